@@ -13,7 +13,8 @@
 
 namespace carillon {
 
-// A node's Feed, with the calls that keep it up to date. It reads only when it is asked to.
+// Reads the cluster's change logs for all followers on a node, and caches their lists in a Feed. It
+// reads only when it is asked to.
 // Threads: any, at once. Errors are those of the store.
 class SharedFeed {
  public:
@@ -27,9 +28,10 @@ class SharedFeed {
   // Sets the listener of `owner`. Null removes it.
   void SetListener(const void* owner, Listener listener);
 
-  // Reads the members' change logs. It reports a gap if a bucket whose tokens or lists were asked
-  // for has got a longer ttl, since that shows seconds again that no log mentions.
-  // Cost: one small request to each member.
+  // Reads the change logs of all nodes, and passes the changes to the listeners. If the ttl of a
+  // bucket that Tokens or List has read was raised, it reports a gap in the logs: expired seconds
+  // are visible again, and no log mentions them.
+  // Cost: one small request to each node.
   Status Poll();
   // For callers that only watch for rare changes: a Poll, unless one began within `max_age`. In a
   // larger cluster that time grows, up to kLongestIdlePause, so that these polls cost a node at
@@ -41,14 +43,15 @@ class SharedFeed {
   // Whether the last Poll had every acknowledged commit to a bucket.
   bool SeesAll(const std::string& bucket);
 
-  // The tokens of the hours that `range` overlaps, as of now. If SeesAll holds afterwards, the
-  // listener has been told every change that they contain. Cost: a Poll, and the digests of the
-  // hours that have changed since they were last asked for. FAILED_PRECONDITION: the cluster's
-  // upgrade is not finished.
+  // The current tokens (digests that change with every commit) of the hours that `range` overlaps.
+  // If SeesAll holds afterwards, the listeners have received every change that the tokens cover.
+  // Cost: a Poll, and reading the tokens of the hours that have changed since they were last asked
+  // for. FAILED_PRECONDITION: the cluster's upgrade is not finished.
   StatusOr<HoursAnswer> Tokens(const std::string& bucket, const EpochRange& range);
 
-  // One page of all chunks, which has every change that the listener was told of. Followers that
-  // ask for the same range share it, so its watermarks and marks of completeness may be old.
+  // Lists one page of the seconds of `range`, unfiltered. It reflects every change that the
+  // listeners have received. The page is cached for other followers that ask for the same range, so
+  // its watermarks and marks of completeness may be old.
   StatusOr<Feed::Page> List(const std::string& bucket, const EpochRange& range);
 
  private:

@@ -30,7 +30,7 @@ Duration UntilDue(const EpochSet& pending, const Clock& clock,
 // Threads: one caller at a time. A call may wait for the cluster.
 class Sink {
  public:
-  // How long a turn works before it gives way to other followers.
+  // How long one call of Follow (a turn) works before it gives way to other followers.
   static constexpr Duration kTimeSlice = std::chrono::milliseconds(200);
 
   struct Turn {
@@ -51,15 +51,17 @@ class Sink {
 
   virtual ~Sink() = default;
 
-  // Reads the sink's records when this node has become the owner. Returns the second before which
-  // changes are ignored (Checkpoint::floor), for a checkpoint that has none yet.
+  // Reads the sink's stored records when this node takes the follower over. Returns the second
+  // before which changes are to be ignored; it becomes Checkpoint::floor if that is not set yet.
   virtual StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) = 0;
-  // Runs one turn. Returns the pause before the next turn if nothing changes, or kNoTurn.
+  // Handles pending seconds for a while (one turn). Returns the pause before the next call if
+  // nothing changes, or kNoTurn if only a change or a request needs another call.
   virtual StatusOr<Duration> Follow(const Turn& turn) = 0;
   // Stores what it has handled so far.
   virtual Status Flush() { return OkStatus(); }
-  // Returns the checkpoint's note for an hour without pending seconds. nullopt: work is left in the
-  // hour, so the next owner must examine it.
+  // Called for an hour without pending seconds. If the sink has finished the hour, returns a number
+  // of its own choice, which the checkpoint stores with the hour. nullopt: work is left in the
+  // hour, so a node that takes the follower over must examine it.
   virtual std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const = 0;
   // Returns the work that is left. `pending`: the seconds that the last turn did not handle.
   virtual Backlog BacklogOf(const EpochSet& pending) const;

@@ -8,14 +8,14 @@
 
 namespace carillon {
 
-// Decides when one follower has a turn on this node, and collects the changes for that turn.
+// Decides when one follower runs on this node (has a turn), and collects the changes for that turn.
 //
-//   idle --news, a request, its own time, a new owner--> due --Schedule, Begin--> running --End--+
+//   idle --changes, a request, its timer, a new owner--> due --Schedule, Begin--> running --End--+
 //     ^------------------------------------------------------------------------------------------+
 //
-// A follower has at most one turn at a time. After a turn that failed, news and its own time wait
-// for a backoff; requests do not. A node that does not own the follower collects nothing for it.
-// Pure. One caller at a time.
+// A follower has at most one turn at a time. After a turn that failed, changes and the timer (set
+// by End) wait for a backoff; requests do not. Only the node that owns the follower runs it, and
+// other nodes collect nothing for it. Pure. One caller at a time.
 class Subscription {
  public:
   static constexpr Duration kFirstPause = std::chrono::milliseconds(250);
@@ -40,7 +40,8 @@ class Subscription {
   Inbox Begin();
   // The changes that have arrived since Begin. They stay for the next turn.
   const Inbox& inbox() const { return inbox_; }
-  // `again_after`: when the follower wants a turn without news; nullopt: the turn failed.
+  // Ends a turn. `again_after`: the pause until the next turn, if no change or request comes first;
+  // nullopt: the turn failed.
   void End(std::optional<Duration> again_after, Instant now);
 
  private:

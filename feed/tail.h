@@ -52,7 +52,8 @@ class Tail {
   // Requires: Next said kList.
   EpochRange NextRange() const;
 
-  // nullopt: the node has no change log (UNIMPLEMENTED).
+  // Takes the result of ListChanges; nullopt: the node has no change log (UNIMPLEMENTED). `second`:
+  // the current second of the wall clock.
   void HandleChanges(const std::optional<BucketChanges>& changes, Instant now, Epoch second);
 
   struct Page {
@@ -63,7 +64,8 @@ class Tail {
   };
   // The first page of NextRange(). Returns the chunks to print, by time.
   std::vector<ChunkInfo> HandlePage(const Page& page);
-  // A chunk of HandlePage was removed before it could be read. Its remainder will be new.
+  // Call it if a chunk that HandlePage returned was removed before it could be read. If a deletion
+  // has put its other events into a new chunk, the tail prints that chunk.
   void HandleRemoved(const ChunkKey& chunk);
 
   // Everything that was stored at the start has been listed.
@@ -98,7 +100,8 @@ class Tail {
   Epoch window_first_;
   std::map<Epoch, std::vector<std::uint64_t>> window_seconds_;
   Hashes window_;
-  // Seen chunks of seconds before the window, in two generations.
+  // The chunks already seen in seconds that are older than `window_first_`. When `outside_` is
+  // full, it replaces `earlier_outside_`, which bounds the memory.
   Hashes outside_;
   Hashes earlier_outside_;
   AddedChunks named_;  // by the log, and not listed yet

@@ -17,9 +17,11 @@ namespace carillon {
 //
 //   open --last answer, a refusal, or the client's end--> lingering --client's end, 2 s--> closed
 //
+// While lingering, it discards input, so that a TCP reset does not destroy the last response.
+//
 // At steady state a request costs one recv, one send, and a share of an epoll_wait. While too many
-// pipelined requests are under way, no more than one read is taken. A streamed body is asked for
-// pieces when all that came before is written.
+// pipelined requests are in progress, it buffers the bytes of at most one more recv. It asks a
+// streamed body for pieces only when all earlier output is written.
 //
 // Threads: its loop's.
 class HttpConnection final : public Connection,

@@ -56,7 +56,8 @@ class HttpService : public LoopService {
 
  private:
   virtual std::unique_ptr<HttpExchange> NewExchange() = 0;
-  // Responds to a completed exchange whose connection is still open.
+  // Responds to an exchange that another thread has returned with Complete, if its connection is
+  // still open.
   virtual void Answer(HttpExchange* /*exchange*/) {}
   void HandleCompleted();
 

@@ -21,7 +21,7 @@ class LoopPoster {
 
   // Runs `work` on the loop's thread; drops it once the loop has ended.
   void Post(std::function<void()> work);
-  // Likewise, after `wait`.
+  // As Post, but runs `work` after `wait`.
   void PostAfter(Duration wait, std::function<void()> work);
 
  private:

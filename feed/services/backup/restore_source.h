@@ -9,8 +9,9 @@
 
 namespace carillon::backup {
 
-// A bucket of a backup as the source of a restore. It can offer a saved chunk of the open hour
-// under another key, or without its dictionary. Threads: one caller at a time.
+// A bucket of a backup as the source of a restore, which reads one hour at a time (Open). It can
+// present a saved chunk of that hour under another key, to undo the chunk's deletion, or compressed
+// again without its dictionary. Threads: one caller at a time.
 class RestoreSource final : public BackupSide {
  public:
   // `repository` outlives it.

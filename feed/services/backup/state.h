@@ -59,7 +59,7 @@ struct SavedState {
   friend bool operator==(const SavedState&, const SavedState&) = default;
 };
 
-// The cluster state as a pass reads it.
+// The cluster state as one run of a backup reads it from the cluster.
 struct SeenState {
   Uuid cluster;
   ClusterVersion version;
@@ -67,17 +67,18 @@ struct SeenState {
   std::optional<SavedAccounts> accounts;
 };
 
-// Whether a backup saves the chunks of a bucket. It skips `jobs`, whose restore would repeat
-// deletions; claims and status lines, which are short-lived; and dictionaries, of which each hour
-// has its own copy.
+// Whether a backup saves the chunks of a bucket. It skips these system buckets: `jobs`, whose
+// restore would repeat deletions; the event ids that collectors have seen, and the status of copies
+// and alerts, which are short-lived; and dictionaries, which a backup stores with each hour.
 bool IsWorthSaving(const std::string& name, const BucketProperties& properties);
 
-// `bucket`, with the properties that backups do not store taken from `rest`. Those suit the racks
-// and the queries of one cluster.
+// Returns `bucket` with rack_quorum, columns, and pinned_fields taken from `rest`. Backups do not
+// store these properties, because they suit only the racks and the queries of one cluster.
 BucketProperties SavedPropertiesOf(BucketProperties bucket, const BucketProperties& rest = {});
 
-// The state to save at `now`; nullopt: `last` says the same, or is newer than `seen`.
-// `only_bucket`: the pass saves the events of no other.
+// Returns the state that a backup saves at `now`, given the state that it saved `last` and the one
+// that it has just `seen` in the cluster. nullopt: nothing has changed, or `last` is the newer one.
+// `only_bucket`: if set, this run of the backup saves the events of that bucket only.
 std::optional<SavedState> NextState(const SavedState& last, const SeenState& seen,
                                     const std::optional<std::string>& only_bucket,
                                     std::uint64_t now);

@@ -16,8 +16,9 @@ namespace carillon {
 
 class Catalog;
 
-// A bucket of a cluster as the source or the target of a Copier. A source needs the right `read` on
-// the bucket, and a target `admin`. Errors are the client's, after `label`.
+// A bucket of a cluster as the source or the target of a Copier. A source needs the permission
+// `read` on the bucket, and a target `admin`. Errors are the client's, prefixed with the
+// constructor's `label`.
 // Threads: one caller at a time. Memory: kMaxBytesUnderWay as a target, and 16 MiB as a source.
 class ClusterSide final : public CopySide {
  public:

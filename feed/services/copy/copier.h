@@ -23,8 +23,9 @@ struct CopyOptions {
   // When the source's bucket was last removed (GetRemovalTime), as of the setup of the copy. If it
   // is removed again later, the copier copies no more deletions. nullopt: this is not checked.
   std::optional<std::uint64_t> source_removed_at = {};
-  // Set if the target is a cluster. From this second on, the copier repeats the commits that the
-  // target lists, unless the copier has seen their acknowledgements (repeat_commits.h).
+  // Set if the target is a cluster, whose lists may show a failed commit that too few replicas
+  // have. For seconds from this one on, the copier makes such commits durable: it repeats each
+  // commit that the target lists, unless it has seen the acknowledgement (repeat_commits.h).
   std::optional<Epoch> repeats_from = {};
   // Is called before each batch, with the bytes of its values. It may wait, print progress, or end
   // the work with an error.
@@ -56,7 +57,8 @@ struct PendingCopy {
   std::deque<Commit> commits = {};  // not made yet
   bool is_whole = true;             // no chunk was left out so far
   bool has_repeated = false;        // the comparison has repeated commits of the target
-  // The source's watermarks from before it was listed. The plan has every commit that they cover.
+  // The source's watermarks by dc, read before its seconds were listed. So this plan misses no
+  // commit of a second up to the watermark.
   std::map<std::string, Epoch> watermarks = {};
   std::vector<std::string> idle_dcs = {};
 };
@@ -79,25 +81,28 @@ class Copier {
   // All three outlive it.
   Copier(CopySide* source, CopySide* target, const Clock* clock, CopyOptions options);
 
-  // One pass: Refresh, and then each hour that is due, newest first. After an error, the hours
-  // before it stay finished. A chunk that is left out is no error: see totals(), and the schedule's
-  // CountIncomplete.
+  // Runs one pass: calls Refresh, and then copies each hour that `schedule` says is due, newest
+  // first. After an error, the hours already copied stay finished. A chunk that cannot be read or
+  // is refused is skipped without an error: see totals(), and HourSchedule::CountIncomplete.
   Status RunPass(HourSchedule* schedule);
 
   // The steps of a pass, for callers with an order of their own.
 
-  // Reads the properties of both buckets, and gives their tokens to `schedule`.
+  // Reads the properties of both buckets, and gives `schedule` their tokens: a digest for each
+  // hour, which changes with every commit to that hour.
   // FAILED_PRECONDITION: the target's chunks are smaller than the source's, or a bucket is being
   // removed.
   Status Refresh(HourSchedule* schedule);
   // The seconds that are to be copied and that both sides keep, as of the last Refresh.
   EpochRange KeptRange() const;
-  // Compares the beginning of `range`, as far as one page of the source reaches. The plan's range
-  // says how far that is. Seconds outside KeptRange are taken as equal. With `repeats_from`, the
-  // lines that the plan skips are durable in the target.
+  // Returns the commits that the target lacks at the beginning of `range`, as far as one page of
+  // the source's list reaches; the result's `range` says how far. Seconds outside KeptRange are
+  // taken as equal. With CopyOptions::repeats_from, it also makes sure that the manifest entries
+  // which the target already lists are durable there.
   StatusOr<PendingCopy> Compare(const EpochRange& range);
-  // Makes the first commits of `plan`: those that add up to `max_bytes`, and at least one.
-  // Dictionaries go first, then values, then lines. After an error, the plan still has the commits.
+  // Makes the first commits of `plan` in the target: those whose values add up to `max_bytes`, and
+  // at least one. It copies dictionaries first, then the chunks' values, and then commits their
+  // manifest entries. After an error, the plan still has the commits.
   Status Apply(PendingCopy* plan, std::uint64_t max_bytes);
   // Compares and applies until the end of `range`. False: a chunk was left out.
   StatusOr<bool> CopyRange(const EpochRange& range);

@@ -13,25 +13,28 @@ namespace carillon {
 inline constexpr std::uint64_t kCopyCommitBytes = std::uint64_t{4} << 20;
 
 struct SecondDifference {
-  // The values of their chunks must be put first. They may be made in any order.
+  // The commits that the target lacks, to be made in any order. The values of their chunks must be
+  // put first.
   std::vector<Commit> commits;
   // The target lists these keys with other bytes, and keeps its own.
   std::vector<ChunkKey> conflicts;
 };
 
+// Returns the commits that add to `target` what it lacks of `source`:
 // * A chunk is added if the target neither lists nor has removed its key.
 // * A chunk is removed only if the source lists its removal. A missing chunk may have expired.
 // * The removals and additions of one stream (cell, type, and subtype) are in one commit, so that
 //   readers never see both a chunk and its replacement, or neither. If they exceed
-//   kMaxChunksPerCommit, each remainder stays with the removals of its predecessors.
+//   kMaxChunksPerCommit, each replacement stays with the removals of the chunks that it replaces.
 //
 // `target`: the same second and dc, or empty. `bucket`: the target's. Cost: O(n log n) of the
-// lines.
+// manifest entries.
 SecondDifference Difference(const SideSecond& source, const SideSecond& target,
                             const std::string& bucket);
 
-// Takes a chunk that could not be copied out of `commit`. If the commit also removes chunks of its
-// stream, the chunk may be their replacement, so the whole stream is taken out.
+// Takes a chunk that could not be copied out of `commit`. If the commit also removes chunks of the
+// same cell, type, and subtype, the chunk may be their replacement, so all entries with that cell,
+// type, and subtype are taken out.
 void Withhold(const ChunkKey& chunk, Commit* commit);
 
 // The bytes of the values that `commit` adds.

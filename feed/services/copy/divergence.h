@@ -12,18 +12,20 @@
 // not replace the target's version by one that has events which the target has deleted.
 namespace carillon {
 
-// A chunk of the source that the target lacks, on a chain of which the target has removed an
-// earlier key.
+// A chunk of the source that the target lacks, and that is a later version of a chunk which the
+// target has removed. Each deletion of single events makes such a version, under the next key.
 struct Successor {
   std::size_t index = 0;  // of source.chunks
-  // The target's remainder on that chain, in target.chunks. Null: it has deleted the whole chunk.
+  // The target's current version of the chunk, with the events that its deletions have left. Points
+  // into target.chunks. Null: the target has deleted the whole chunk.
   const ChunkInfo* kept = nullptr;
   // The source has had the target's version of the chunk, and has changed it since: by a deletion,
   // or by undoing one. False: the target may have made its version by itself.
   bool continues_target = false;
 };
 
-// Pure. Cost: up to kMaxNextNumbers lookups for each chunk that the target has removed.
+// Finds the source's chunks that the target lacks, and that are later versions of chunks which the
+// target has removed. Pure. Cost: up to kMaxNextNumbers lookups for each such removed chunk.
 std::vector<Successor> FindSuccessors(const SideSecond& source, const SideSecond& target);
 
 // Returns a key for each chunk that the target has rewritten more often than the source. The
@@ -31,10 +33,11 @@ std::vector<Successor> FindSuccessors(const SideSecond& source, const SideSecond
 // deleted. Pure.
 std::vector<ChunkKey> OvertakenRemainders(const SideSecond& source, const SideSecond& target);
 
-// The successors that may bring back events which only the target has deleted.
+// Returns the keys of the source's rewritten chunks (Successor) that must not be copied, because
+// they may bring back events which only the target has deleted.
 //
-// Reads both values if a successor does not continue the target's remainder. Errors: those of the
-// sides.
+// If the source's version of a chunk is not derived from the target's, it reads both and compares
+// their events. Errors: those of the sides.
 StatusOr<std::vector<ChunkKey>> FindDivergedRemainders(CopySide* source_side,
                                                        const SideSecond& source,
                                                        CopySide* target_side,

@@ -20,11 +20,11 @@ class HourSchedule {
  public:
   // How long a changed hour waits before it is compared again. By default it is due at once.
   struct Options {
-    // An hour whose tokens are still changing, such as the current one.
+    // The wait for an hour that is still getting commits, such as the current one.
     Duration busy_rest = {};
-    // An hour of which a chunk was left out.
+    // The wait for an hour in which a chunk could not be copied.
     Duration retry_rest = {};
-    // An hour that ended more than `old_after_seconds` ago.
+    // The wait for an hour that ended more than `old_after_seconds` ago.
     Duration old_rest = {};
     std::uint64_t old_after_seconds = 86'400;
   };
@@ -38,14 +38,15 @@ class HourSchedule {
   HourSchedule() = default;
   explicit HourSchedule(const Options& options) : options_(options) {}
 
-  // All tokens of both sides. Hours that the source does not have are forgotten.
+  // Takes the current tokens (digests of commits) of all hours of both sides. An hour whose tokens
+  // have changed must be compared again. Hours that the source does not have are forgotten.
   void HandleTokens(const SideTokens& source, const SideHours& target);
   // The hour was compared, and the difference copied. `is_whole`: no chunk was left out.
   void HandleCompared(const Task& task, bool is_whole, Instant now);
 
-  // The hours that are not finished and do not rest, newest first.
+  // The hours that must be compared and whose wait (Options) is over, newest first.
   std::vector<Task> DueTasks(Instant now, std::uint64_t now_seconds) const;
-  // The hours that are not finished by the last tokens, oldest first.
+  // The hours that must still be compared as of the last HandleTokens, due or not, oldest first.
   std::vector<std::uint64_t> UnfinishedHours() const;
   // The hours whose last comparison left out a chunk.
   std::size_t CountIncomplete() const;

@@ -24,7 +24,7 @@ struct CopyFilter {
   std::string type = {};  // or several, separated by commas
 };
 
-// The lines of one second and dc that match a filter. There is at least one.
+// The manifest entries of one second and dc that match a filter. There is at least one.
 struct SideSecond {
   Epoch epoch = {};
   std::string dc = {};
@@ -39,12 +39,13 @@ struct SidePage {
   // Where the next page begins; this page has every earlier second. nullopt: it has the rest of the
   // range.
   std::optional<Epoch> next_from = {};
-  // For a cluster: as in SecondsAnswer.
+  // Set only by a cluster: the watermark of each dc, and the dcs that have no live writer.
   std::map<std::string, Epoch> watermarks = {};
   std::vector<std::string> idle_dcs = {};
 };
 
-// By hours since 1970. A token changes with every commit to its hour. An empty hour has none.
+// A token for each hour, by hours since 1970. A token is a digest that changes with every commit to
+// its hour. An empty hour has none.
 using SideTokens = std::map<std::uint64_t, Bytes>;
 
 struct SideHours {
@@ -54,7 +55,8 @@ struct SideHours {
   SideTokens copied_from = {};
 };
 
-// Calls block. A list is complete, or fails with UNAVAILABLE. Threads: one caller at a time.
+// The source or the target of a copy: a bucket of a cluster, or of a backup. Calls block. A list is
+// never partial: it fails with UNAVAILABLE instead. Threads: one caller at a time.
 class CopySide {
  public:
   enum class Detail : std::uint8_t {
@@ -75,7 +77,8 @@ class CopySide {
   virtual StatusOr<BucketProperties> GetProperties() = 0;
   // Returns the tokens of all hours that overlap `range`.
   virtual StatusOr<SideHours> ListHours(const EpochRange& range) = 0;
-  // One page, which should end with the second in which it reaches about 10,000 lines.
+  // Lists one page of the seconds of `range`. The page should end with the second in which it
+  // reaches about 10,000 manifest entries.
   virtual StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
                                          Detail detail) = 0;
 
@@ -90,7 +93,8 @@ class CopySide {
   // new bucket of that name lists the old one's chunks as removed, which looks like a deletion of
   // events.
   virtual StatusOr<std::uint64_t> GetRemovalTime() { return 0; }
-  // As Client::ListChanges. It only makes late events arrive sooner.
+  // Returns the seconds, of any age, that were written to since the call that returned `cursor`. A
+  // source need not implement it: it only lets a replication copy late events sooner.
   virtual StatusOr<BucketChanges> ListChanges(const std::string& /*cursor*/) {
     return Unimplemented("this source lists no changes");
   }
@@ -106,11 +110,12 @@ class CopySide {
   // Waits for the puts since the last call, and returns their results in order, with the errors of
   // Client::PutChunk.
   virtual std::vector<Status> FinishPuts() = 0;
-  // Makes commits of stored values and of RemovalLines, in any order or at once. Returns one result
-  // for each, with the errors of Client::CommitSecond.
+  // Makes `commits`, which add chunks whose values are stored, or remove chunks (RemovalLine), in
+  // any order or at once. Returns one result for each, with the errors of Client::CommitSecond.
   virtual std::vector<Status> CommitAll(const std::vector<Commit>& commits) = 0;
-  // A pass has copied what it could of an hour. `source_token`: the target now has all that the
-  // source had under this token; nullopt: a chunk was left out.
+  // Called when the copier has copied what it could of an hour. `source_token`: the source's digest
+  // of the hour from before the copy; the target now has every commit that it covers. nullopt: a
+  // chunk could not be copied.
   virtual Status FinishHour(std::uint64_t /*hour*/, const std::optional<Bytes>& /*source_token*/) {
     return OkStatus();
   }

@@ -31,7 +31,8 @@ class AwsProfiles {
 
   // The first of `variables` that is set, or else `key` of the current profile.
   std::string Setting(std::initializer_list<const char*> variables, const char* key = "") const;
-  // The URL of "s3" or "sts", if the user has given one. `variable` is the service's own.
+  // The URL that the user has set for `service` ("s3" or "sts"), in the environment or the profile;
+  // empty: none. `variable`: the environment variable for that service, which takes precedence.
   std::string Endpoint(const std::string& service, const char* variable) const;
 
  private:

@@ -31,9 +31,9 @@ class AwsSession {
   // UNAVAILABLE: there are none that are valid.
   StatusOr<AwsSettings> Get();
 
-  // S3 has refused `used`. Returns other settings to try, if there are any. It looks for them once
-  // in kRefusalPause. Denied reads have a pause of their own: they are normal for a user who may
-  // only write.
+  // Call it when S3 has refused the credentials of `used`. Returns other settings to try, if there
+  // are any. It searches for new ones at most once in kRefusalPause. Denied reads are timed
+  // separately, because they are normal for a user who may only write.
   std::optional<AwsSettings> RenewRefused(const AwsSettings& used, bool is_denied_read);
 
  private:

@@ -24,10 +24,12 @@ struct AwsSettings {
 // UNAVAILABLE: a program or a service gave no credentials.
 StatusOr<AwsSettings> FindAwsSettings(const AwsEnvironment& around);
 
-// FAILED_PRECONDITION as above. Runs no program, and calls no service.
+// Checks the settings without running a program or calling a service. FAILED_PRECONDITION: no
+// source of credentials is configured, or a setting is wrong.
 Status CheckAwsSettings(const AwsEnvironment& around);
 
-// AwsSettings::endpoint, unchecked. Runs no program, and calls no service.
+// Returns the configured URL of S3 without validating it; empty: Amazon's. Runs no program, and
+// calls no service.
 std::string FindS3Endpoint(const AwsEnvironment& around);
 
 }  // namespace carillon

@@ -73,7 +73,8 @@ class Destination {
   // is neither, or a new directory would have a name such as "gs:/x", "host:/x", or "~/x".
   // FAILED_PRECONDITION: no credentials. They are renewed before they expire.
   static StatusOr<std::unique_ptr<Destination>> Open(const std::string& text);
-  // The same, but the first request looks for credentials, and is UNAVAILABLE without them.
+  // As Open, but it needs no credentials yet. The first request looks for them, and is UNAVAILABLE
+  // without them.
   static StatusOr<std::unique_ptr<Destination>> OpenWithoutCredentials(const std::string& text);
   virtual ~Destination() = default;
 
@@ -119,8 +120,8 @@ class Destination {
   virtual Status Remove(const std::string& name) = 0;
   // Whether an answer has shown that the server keeps removed and replaced files as old versions.
   virtual bool KeepsVersions() const { return false; }
-  // Removes the unlisted files that killed writers have left, if they were last written before
-  // `time`. Cost: may visit every file.
+  // Removes the unfinished files that killed writers have left, which List does not show, if they
+  // were last written before `time`. Cost: may visit every file.
   virtual Status RemoveLeftovers(WallTime /*time*/) { return OkStatus(); }
   // Cancels the running requests and all later ones, with ABORTED.
   virtual void Stop() {}

@@ -8,7 +8,8 @@
 
 namespace carillon {
 
-// `place`: "BUCKET/PREFIX". As Destination::OpenWithoutCredentials.
+// Opens the S3 destination `place`, given as "BUCKET/PREFIX". It writes nothing. The first request
+// looks for credentials, and is UNAVAILABLE without them.
 StatusOr<std::unique_ptr<Destination>> OpenS3(const std::string& place);
 
 // The URL of an object. Every byte that S3 would normalize is escaped, because the signature covers

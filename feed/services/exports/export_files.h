@@ -53,8 +53,9 @@ class ExportFiles {
   ExportFiles(Destination* destination, Options options)
       : destination_(destination), options_(std::move(options)) {}
 
-  // Writes nothing. False: the owner file is not there, or cannot be read. Warns when it has gone.
-  // Writes rely on the last check that found it.
+  // Reads the owner file, and returns whether it names this export. Writes nothing. False: the file
+  // is missing, cannot be read, or names a removed export that this one may replace. Warns if this
+  // export's owner file has disappeared. After true, writes do not read the file again.
   StatusOr<bool> CheckOwner();
   // Makes this export the owner. The writes below call it.
   Status Claim();
@@ -63,7 +64,8 @@ class ExportFiles {
     std::uint32_t number = 0;    // of the file in its window
     std::uint32_t revision = 0;  // how often it has lost events
   };
-  // Without `content` the file has no events, and is removed.
+  // Writes one file of events of the time window. Null `content`: the file has no events, and is
+  // removed.
   Status PutFile(const WindowFiles& window, Version version, const FileContent* content,
                  const Destination::IsWanted& is_wanted);
   // Writes the manifest, and returns the paths of those `files` that are missing in the
@@ -72,7 +74,8 @@ class ExportFiles {
                                                  std::vector<ExportedFile> files,
                                                  const Destination::IsWanted& is_wanted);
 
-  // ExportedFile::erased_from of a file in the stored manifest. Empty also if that cannot be read.
+  // Returns ExportedFile::erased_from of the window's file `number` from the stored manifest. It is
+  // empty if no erasure has rewritten the file, and also if the manifest cannot be read.
   StatusOr<std::string> ErasedFrom(const WindowFiles& window, std::uint32_t number);
 
   // The paths of the window's files that are missing or have another size, or of its manifest if
@@ -98,7 +101,7 @@ class ExportFiles {
                                                   const std::set<std::string>& known);
   Status Refusal(const std::string& path) const;
   std::string HowToWriteAgain() const;
-  // Whether this is the first call for `path`.
+  // Records an attempt to create the file `path`, and returns whether it is the first one.
   bool NoteAttempt(const std::string& path);
   void NoteWritten(const std::string& path);
   // Whether NoteWritten was called for `path`. Forgets the path.

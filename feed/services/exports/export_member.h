@@ -10,8 +10,9 @@ namespace carillon {
 
 class Catalog;
 
-// The cluster as an export sees it: one member of the export's consumer group. A batch is the
-// chunks of a file, or a manifest if it has a digest. Errors are those of the RPCs.
+// An export's access to the cluster, as one consumer of the export's consumer group. Each batch of
+// the group asks for one file: a file of events, made of the batch's chunks, or, if the batch has a
+// `digest`, the manifest file of a time window. Errors are those of the RPCs.
 // Threads: any, at once.
 class ExportMember {
  public:
@@ -28,14 +29,15 @@ class ExportMember {
   GroupMember& batches() { return member_; }
   const Reader& reader() const { return reader_; }
 
-  // Asks the group to compare `range` with what it has written.
+  // Asks the export's consumer group to hand out batches for the files of `range` that are not
+  // written yet, or are out of date.
   Status RequestRange(const EpochRange& range);
   // Whether the files and manifests of all requested ranges are done. NOT_FOUND: the group was
   // removed.
   StatusOr<bool> AreRangesDone();
-  // The second before which a service has written every window.
+  // The second before which a continuous export has written the files of every time window.
   StatusOr<Epoch> WrittenUntil();
-  // Whether the group remembers a finished file.
+  // Whether the export has written a file before, according to the records of its consumer group.
   // PERMISSION_DENIED: the user may not read the records of groups.
   StatusOr<bool> HasWritten();
   StatusOr<bool> HasGroup(const std::string& name);

@@ -13,9 +13,9 @@
 
 namespace carillon {
 
-// Runs an Exporter on several threads, until a range is done or somebody stops it. A temporary
-// error is reported, and the work is retried. Any other error ends the run, unless the run is a
-// service that has already written files.
+// Runs an Exporter on several threads, until a range is done or the user stops it. A temporary
+// error is reported, and the work is retried. Any other error ends the run, unless the export is
+// continuous (has no range) and has already written files.
 class ExportService {
  public:
   static constexpr std::uint64_t kMaxThreads = 64;

@@ -23,12 +23,14 @@ std::optional<KeyedEvent> ParseKeyedLine(std::string_view line);
 
 // The first columns of every Parquet file of events.
 inline constexpr std::size_t kEventColumns = 6;
-// As ParquetReader::Open. DATA_LOSS also if the file lacks those columns.
+// Opens a Parquet file of exported events; `file` outlives the reader. DATA_LOSS: the file is
+// damaged, is another program's, or does not begin with the kEventColumns standard columns.
 StatusOr<ParquetReader> OpenExportedParquet(ByteSpan file);
 KeyedEvent EventOfRow(const std::vector<sql::Value>& row);
 
-// Calls `visit` with each event, until it fails. `packing`: of NDJSON with keys; nullopt: the file
-// is Parquet. DATA_LOSS: the file is damaged, or has no keys.
+// Calls `visit` with each event of an exported file, until it fails. `packing`: the compression, if
+// the file is NDJSON with chunk keys; nullopt: it is Parquet. DATA_LOSS: the file is damaged, or
+// has no keys.
 Status ForEachExportedEvent(ByteSpan file, std::optional<EventFile::Compression> packing,
                             const std::function<Status(const KeyedEvent&)>& visit);
 

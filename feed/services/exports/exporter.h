@@ -26,8 +26,9 @@ struct ExportSettings {
   EventFile::Compression packing = EventFile::Compression::kZstd;
   // The files are Parquet with these further columns; `packing` and `with_key` do not count then.
   std::optional<std::vector<ExportColumn>> parquet = {};
-  // The files are a table, which gets those of the `parquet` columns that it lacks. A new table
-  // without any gets the columns that `propose` returns.
+  // Whether the files form a table: Parquet in Hive's layout, with its list of columns stored in
+  // the destination. The table gets those of the `parquet` columns that it lacks. If the table is
+  // new and `parquet` names no columns, it gets those that `propose` returns.
   bool is_table = false;
   std::function<StatusOr<std::vector<ExportColumn>>()> propose = {};
   // The first second of the bucket that is sure not to have expired.
@@ -59,20 +60,23 @@ class Exporter {
 
   // Call it first. Warns if the export has written files before, but the directory shows none.
   Status CheckStart();
-  // Call it next if the files are a table. Creates the table or changes its columns, and reports
-  // them.
+  // Call it after CheckStart if ExportSettings::is_table is set. Creates the table or changes its
+  // columns, and prints the changes for the user.
   Status OpenTable(std::uint64_t now);
-  // As ExportFiles::CheckOwner.
+  // Checks the destination's owner file, and warns if it has disappeared. Writes nothing.
+  // FAILED_PRECONDITION: the destination belongs to another export.
   Status CheckOwner();
   // Waits a moment for a batch, and makes its file. False: there was none.
   StatusOr<bool> ExportOne();
 
   // The first seconds of the windows of `range` that have events now.
   StatusOr<std::set<std::uint64_t>> WindowsOf(const EpochRange& range);
-  // Looks for the files of `windows`, which WindowsOf(range) returned before they were exported.
-  // Takes out each window that it has checked.
+  // Checks that the destination has the files of `windows`, and notes missing ones for
+  // MissingFiles. `windows`: the result of WindowsOf(range) from before the export; each is taken
+  // out once checked.
   Status CheckWindows(std::set<std::uint64_t>* windows, const EpochRange& range);
-  // Looks for the files of the last window that a service has written.
+  // Checks that the destination has the files of the last time window that a continuous export has
+  // written, and notes missing ones for MissingFiles.
   Status CheckLastWindow();
 
   const ExportCounts& counts() const { return counts_; }

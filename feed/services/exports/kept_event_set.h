@@ -16,7 +16,7 @@ namespace carillon {
 // Pure. One caller at a time. Memory: a hash for each event.
 class KeptEventSet {
  public:
-  // The format of the file. Without both, it is NDJSON without keys.
+  // The format of the file. If both flags are false, it is NDJSON without chunk keys.
   struct Format {
     bool is_parquet = false;
     bool with_key = false;

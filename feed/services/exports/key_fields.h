@@ -8,9 +8,9 @@
 
 namespace carillon {
 
-// The parts of a chunk's key that an export without keys would lose: those of "second", "dc",
-// "cell", "type", and "subtype" that one of the chunk's events has in none of its fields, at the
-// top or one level below. An empty subtype and the default dc and cell need no field.
+// Returns the parts of a chunk's key ("second", "dc", "cell", "type", "subtype") that an export
+// without keys would lose. A part is lost if some event of the chunk has its value in no field, at
+// the top level or one level below. An empty subtype and the default dc and cell need no field.
 //
 // It looks at the first kEventsToSample of `events` and at the last one. Pure.
 inline constexpr int kEventsToSample = 16;

@@ -31,7 +31,8 @@ inline constexpr std::size_t kMaxExportColumns = 256;
 // INVALID_ARGUMENT: one is malformed, two columns would have the same name, or there are too many.
 StatusOr<std::vector<ExportColumn>> ParseExportColumns(const std::vector<std::string>& texts);
 
-// The columns of a ParquetEvents. `has_dictionaries`: for all strings but the event.
+// The columns of a Parquet file of events: the standard ones, and then `columns`. With
+// `has_dictionaries`, all string columns except `event` use dictionary encoding.
 std::vector<ParquetColumn> SchemaOfEvents(const std::vector<ExportColumn>& columns,
                                           bool has_dictionaries = false);
 

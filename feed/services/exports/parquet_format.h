@@ -8,7 +8,8 @@
 namespace carillon::parquet {
 
 inline constexpr std::string_view kMagic = "PAR1";
-// It names the writer's version and not the program's, so that an upgrade changes no file.
+// The footer's `created_by`. It has the version of the Parquet writer and not of the program, so
+// that an upgrade does not change the bytes of any file.
 inline constexpr std::string_view kCreator = "carillon version 1.0.0 (build 1)";
 
 enum PhysicalType : std::uint8_t { kBit = 0, kInt32 = 1, kInt64 = 2, kFloat64 = 5, kByteArray = 6 };

@@ -14,9 +14,9 @@ struct FinishedFile {
   ExportedFile file;
   std::unique_ptr<FileContent> content;  // null: it has no events, and none were erased
 };
-// Fills in the name of `file` and the fields that follow from `bytes`, which will be stored as
-// `path`. A file with `erased_from` keeps that mark, even if it is empty, so that no later version
-// gains events.
+// Completes the manifest entry `file` with the name, size, and SHA-256 of `bytes`, which will be
+// stored as `path`. If an erasure has rewritten the file (`erased_from`), it keeps that mark and is
+// stored even without events, so that no later version brings the erased events back.
 FinishedFile FinishFile(ExportedFile file, const std::string& path, Bytes bytes);
 
 // Ends `events`, stores them as `path`, and returns the file's manifest entry. A file without

@@ -16,11 +16,11 @@ namespace carillon {
 
 struct DatedColumn {
   ExportColumn column;
-  // The first second of a day in UTC. The files of earlier days never have the column, and all
-  // others have it, whenever they are written.
+  // When the column begins: the first second of a day in UTC. The files of earlier days never have
+  // the column, and all others have it, whenever they are written.
   std::uint64_t since = 0;
   // Set for a double column that was an integer. The files from this second until `since` have the
-  // column as an integer, which views do not read.
+  // column as an integer, which the views for query engines (TableSql) do not read.
   std::optional<std::uint64_t> integer_since = {};
 };
 
@@ -32,14 +32,15 @@ struct TableVersion {
   std::vector<ExportColumn> ColumnsAt(std::uint64_t second) const;
 };
 
-// As ParseExportColumns. It also refuses the names that a table has itself, and characters that
-// engines would take for syntax.
+// Parses columns given as FIELD:TYPE, as ParseExportColumns does. It also refuses the names
+// `epoch`, `date`, and `hour`, which every table has, and characters that query engines would take
+// for syntax.
 StatusOr<std::vector<ExportColumn>> ParseTableColumns(const std::vector<std::string>& texts);
 
-// Columns for the 100 most frequent fields that at least `min_events` events have, by name. Arrays,
-// and fields that ParseTableColumns refuses, get none. Nor do fields whose names an engine would
-// take for another field's. `left_out` gets the frequent fields that lack a column for their name.
-// Pure.
+// Proposes columns, sorted by name, for the 100 most frequent fields that at least `min_events`
+// events have. Arrays get none. Nor do fields whose names ParseTableColumns refuses, or that a
+// query engine would confuse with another field's; `left_out` gets the fields that are skipped
+// because of their names. Pure.
 std::vector<ExportColumn> ProposeColumns(const FieldSurvey& survey, std::size_t min_events,
                                          std::vector<std::string>* left_out);
 
@@ -62,7 +63,8 @@ class TableColumns {
   // too. FAILED_PRECONDITION: a column would change otherwise, or the table has files and has lost
   // its columns.
   StatusOr<TableVersion> Add(const std::vector<ExportColumn>& columns, std::uint64_t now);
-  // Writes the versions that it has read again, if they were taken away. Cost: a request.
+  // If the files that list the table's columns have disappeared from the destination, writes every
+  // version that Read has seen again. Cost: one request if they are there.
   Status RestoreFiles();
 
  private:

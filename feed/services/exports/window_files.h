@@ -31,8 +31,9 @@ struct WindowFiles {
   std::string ManifestName() const;
   // The path of a file that the manifest lists.
   std::string PathOf(const std::string& name) const;
-  // "_events.manifest", the same for all windows: it names their owner (ExportOwner). Hadoop and
-  // its like skip names with '_', and scripts that skip manifests skip this one too.
+  // The name of the file that says which export owns the destination (ExportOwner), such as
+  // "_events.manifest"; the same for all windows. Hadoop and similar tools skip names that begin
+  // with '_', and scripts that skip manifests skip this file too.
   std::string OwnerName() const;
 
   // The bucket with the types: "events", "events~WEB~API".

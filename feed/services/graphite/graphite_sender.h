@@ -73,8 +73,8 @@ class GraphiteSender {
     bool has_begun = false;
     bool needs_recent = true;
     bool is_denied = false;  // the user may not read the events' bucket
-    // The changes of the last one or two periods. The view may store them only later, and carbon
-    // may lose them.
+    // The seconds that changed in the current period of 10 minutes, and in the period before. They
+    // are queried again when the view stores their hour, or when the connection to carbon breaks.
     EpochSet lately;
     EpochSet earlier;
     Epoch period_began;

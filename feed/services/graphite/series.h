@@ -23,8 +23,9 @@ struct Series {
   std::string paths;                // with {names}
 };
 
-// `select`: the view's SQL. `paths`: empty, or a template. INVALID_ARGUMENT: the template would
-// give different numbers one path.
+// Derives the Graphite series of a view from its SQL, `select`. `paths`: the template for their
+// paths (--names); empty: the default. INVALID_ARGUMENT: the template is malformed, or would give
+// different series the same path.
 StatusOr<Series> SeriesOf(const std::string& view, const std::string& select,
                           const std::string& paths);
 

@@ -11,7 +11,8 @@ namespace carillon {
 // The files that an erasure finds in a destination, at any depth. Each listed file is in a backup,
 // is of an export or an archive, or is named in `skipped` or `foreign`.
 struct DestinationSurvey {
-  // By their prefixes, such as "" or "safe/cluster1/". True: the backup has packs of the bucket.
+  // The backups in the destination, by their path prefixes, such as "" or "safe/cluster1/". True:
+  // the backup has files with chunks (packs) of the bucket.
   std::map<std::string, bool> backups;
   std::vector<std::string> exported;  // the files of the bucket's events, from exports and archives
   // Directories that cannot be listed, and files that look like events but that no export has

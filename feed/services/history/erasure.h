@@ -23,10 +23,11 @@ struct ErasureCondition {
   EpochRange range;        // no event of another second matches
   bool needs_key = false;  // it names the time, dc, cell, type, or subtype of events
 };
-// INVALID_ARGUMENT: as CheckDeletionCondition.
+// Parses the SQL condition that chooses the events to erase. INVALID_ARGUMENT: it is malformed or
+// implausible, for example true for all events or for none (CheckDeletionCondition).
 StatusOr<ErasureCondition> ParseErasureCondition(const std::string& where, WallTime now);
 
-// The findings of an erasure in some parts.
+// What an erasure or its preview has found in the files that it has examined.
 struct ErasureTally {
   struct Matches {
     std::uint64_t events = 0;
@@ -40,18 +41,19 @@ struct ErasureTally {
   std::uint64_t unfinished_packs = 0;  // too young to be removed, and not examined
   std::set<std::string> warnings;      // of the condition
   std::vector<std::string> failures;   // what may still hold matches, and why
-  // The warnings of the condition's fields that no examined event has, by the part of each warning
-  // that names the field. nullopt: no event was examined.
+  // A warning for each field that the condition names but no examined event has. The key is the
+  // start of the warning, which names the field. nullopt: no event was examined.
   std::optional<std::map<std::string, std::string>> unknown_fields = {};
 
   std::uint64_t matches() const;
   void Add(const ErasureTally& other);
 };
 
-// As ErasureTurn::Check.
+// Checks that this erasure may still rewrite files. ABORTED: a newer erasure has taken over.
 using CheckErasureTurn = std::function<Status()>;
 
-// Applies a condition to the events of one part, and counts them. One caller at a time.
+// Applies a condition to the events of one ErasurePart (an hour of a backup, or a time window of an
+// export), and counts them. One caller at a time.
 class EventEraser {
  public:
   // `tally` outlives it. Requires: `condition` is from ParseErasureCondition.
@@ -63,7 +65,7 @@ class EventEraser {
   // Sets the tally's `unknown_fields`. Call it after the last Match.
   void NoteUnknownFields();
   ErasureTally* tally() const { return tally_; }
-  // A part calls it just before the write that replaces events.
+  // Call it just before the write that replaces events. ABORTED: a newer erasure has taken over.
   Status CheckTurn() const { return check_turn_(); }
 
  private:
@@ -74,7 +76,8 @@ class EventEraser {
 
 struct ErasurePart {
   std::string prefix;  // of the names of the files with its events
-  // Examines the part. With `erases`, it also rewrites it.
+  // Looks for matching events in this part's files. With `erases`, it also rewrites the files
+  // without them.
   std::function<Status(EventEraser* eraser, bool erases)> run;
 };
 
@@ -85,8 +88,8 @@ struct ErasureRun {
   CheckErasureTurn check_turn = [] { return OkStatus(); };
   std::function<void(std::size_t done)> progress = [](std::size_t) {};  // one call at a time
 };
-// Runs `parts`, and leaves only those that had work. The error of a part is one of the tally's
-// failures, and does not stop the others, unless the turn is lost.
+// Runs `parts`, and removes from the vector those that had nothing to erase. The error of a part
+// goes to ErasureTally::failures. The other parts go on, unless a newer erasure has taken over.
 ErasureTally RunErasure(const ErasureCondition& condition, const ErasureRun& run,
                         std::vector<ErasurePart>* parts);
 

@@ -8,15 +8,16 @@
 
 namespace carillon {
 
-// One part for each window of `files`, which exports or collectors' archives have written to the
-// destination, in any format and layout (DestinationSurvey::exported).
+// Divides an erasure into units of work (parts), one for each time window of `files`. Exports or
+// collectors' archives have written these files, in any format and layout
+// (DestinationSurvey::exported).
 //
-// A file with matches is replaced under its name, even if it is left empty. Its manifest is
-// replaced first, so the file still has its matches after a kill between the two, and is found
-// again.
+// A file with matching events is replaced under its name, even if it is left empty. Its manifest is
+// replaced first, so after a kill between the two writes the file still has those events, and the
+// next erasure finds it again.
 //
-// `destination` outlives the parts. INVALID_ARGUMENT: it is only a part of a table. Memory of a
-// part: a file twice, and a row group.
+// `destination` outlives the parts. INVALID_ARGUMENT: it is a subdirectory of an exported table,
+// without the manifests. Memory of a part: a file twice, and a row group.
 StatusOr<std::vector<ErasurePart>> PartsOfExport(Destination* destination,
                                                  const std::vector<std::string>& files,
                                                  const ErasureCondition& condition);

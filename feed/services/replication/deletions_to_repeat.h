@@ -18,7 +18,8 @@ using Deletions = google::protobuf::RepeatedPtrField<v1::Deletion>;
 struct DeletionsOfClusters {
   Deletions source;
   Deletions target;
-  // The replication that brings the dc to the source, if it is not written there.
+  // Set if the source itself gets the dc's events from a third cluster: the status of that
+  // replication.
   std::optional<v1::Replication> upstream;
   // The seconds that the target keeps, and that the source does not keep or does not replicate.
   EpochRange only_in_target;
@@ -26,14 +27,15 @@ struct DeletionsOfClusters {
   std::function<StatusOr<bool>(const EpochRange&)> has_events;
 };
 
-// Updates `deletions_to_repeat`, `upstream_deletions`, and `deletions_examined_to` of a
-// replication's status.
-// A deletion leaves the list when later ones of the target, with the same filters or with some of
-// them, have succeeded for all its seconds.
-// A status without `max_lag_seconds` is that of a single pass, and cannot tell what earlier passes
-// have followed. So it names every deletion of seconds that have expired since, until a repeat
-// covers the first of them. Requires: `clusters` was read after `status->current_at()`. Errors:
-// those of `has_events`.
+// Finds the source's deletions that the target's admin must repeat, because they cover seconds that
+// only the target has. Updates `deletions_to_repeat`, `upstream_deletions`, and
+// `deletions_examined_to` of a replication's status.
+// A deletion leaves the list when later deletions in the target, with the same filters or with some
+// of them, have succeeded for all its seconds.
+// A status without `max_lag_seconds` is that of a one-time copy, which cannot tell what earlier
+// copies have deleted. So it names every deletion of seconds that have since expired in the source,
+// until a repeat covers the first of those seconds.
+// Requires: `clusters` was read after `status->current_at()`. Errors: those of `has_events`.
 Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* status);
 
 // What the admin of the target has to do, in one line.

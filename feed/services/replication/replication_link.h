@@ -51,12 +51,13 @@ class ReplicationLink {
   // Updates the fields of `status` that describe the source.
   // FAILED_PRECONDITION: the dc would be replicated back into the cluster where it is written.
   Status UpdateFromSource(v1::Copy* status);
-  // The dcs of the source that nothing replicates, if they suggest a mistake: a sample of the
-  // source has them, and lacks this replication's dc. Empty: there is no such sign.
+  // Returns a warning that --dc may be wrong, if a sample of the source's seconds lacks this
+  // replication's dc but has other dcs that nothing replicates. Empty: there is no such sign.
   StatusOr<std::string> DescribeMissingDc();
   // The dcs of the source's last 90 seconds that are replicated into neither of the two clusters.
   StatusOr<std::set<std::string>> FindUnreplicatedDcs();
-  // As UpdateDeletionsToRepeat. Cost: little, unless the target has the longer ttl.
+  // Lists in `status` the source's deletions that the target's admin must repeat, because they
+  // cover seconds that only the target has. Cost: little, unless the target has the longer ttl.
   Status FindDeletionsToRepeat(v1::Copy* status);
   // Retires the target's dictionaries that the source has retired or removed. They may contain
   // values of deleted events, and only a retired one is ever removed. Cost: a list in each cluster.

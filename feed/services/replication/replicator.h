@@ -28,14 +28,15 @@ struct ReplicationProgress {
   Status left_out;                  // why a chunk is still missing; OK: none is
 };
 
-// Keeps one dc of a bucket in a target equal to that of a source. It takes turns between two lanes:
+// Keeps one dc of a bucket in a target equal to that of a source. It alternates between two tasks:
 //
-//   new seconds   the seconds after the sealed ones, four times a second
-//   backlog       one slice of: seconds with late commits, or else seconds that hold back the seal,
-//                 or else hours whose tokens have changed; each newest first
+//   new seconds   copies the seconds after those that it has sealed, four times a second
+//   backlog       copies a small batch of older seconds, newest first: seconds with late commits,
+//                 or else those that it must compare before it can seal further, or else hours
+//                 whose tokens (digests of their commits) have changed
 //
-// It is a writer of the dc in the target, and seals the source's watermark when it has copied all
-// seconds up to it. A second counts only if it was listed after the watermark had passed it.
+// It is a writer of the dc in the target. It seals the source's watermark there when it has copied
+// all seconds up to it, each from a list that was made after the watermark had passed that second.
 // Design: docs/design/0023-copier.md.
 //
 // It reaches the outside only through its sides and its clock, so the simulator runs it.
