@@ -40,7 +40,8 @@
   ROW(GetActivity,         "activity",             kReadAll,   kPlain)   \
   ROW(GetMoveProgress,     "",                     kReadAll,   kPlain)
 
-// RevokeToken checks by itself that a token revokes no other token.
+// RevokeToken has a further check in its handler: a caller who is logged in with a token may revoke
+// that token, but revoking any other token needs kSelf.
 #define CARILLON_USER_CALLS(ROW)                                         \
   ROW(ListUsers,           "",                     kUsers,     kPlain)   \
   ROW(CreateUser,          "",                     kFirstUser, kOnce)    \

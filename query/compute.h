@@ -21,7 +21,8 @@ const Query& ReaderOf(const Query& query);
 // Which outputs of its inner query `reader` looks at.
 std::vector<bool> OutputsReadBy(const Query& reader);
 
-// Cached results for groups of the source that are complete, so that they are not computed again.
+// Cached rows of a query's innermost SELECT, for the GROUP BY groups that are already complete.
+// Finish uses them so that these groups are not computed again.
 struct Finished {
   std::vector<ByteSpan> rows;  // EncodeRows
   ByteSpan grouped;            // Partial::Encode of ReaderOf(query) over further cached rows

@@ -18,7 +18,8 @@ struct SocketAddress {
   int family() const { return storage.ss_family; }
 };
 
-// "127.0.0.1:7490", "[::1]:0", "localhost:80". INVALID_ARGUMENT: anything but an IP and a port.
+// Parses IP:PORT, such as "127.0.0.1:7490" or "[::1]:0", and also "localhost:80". INVALID_ARGUMENT:
+// any other text.
 StatusOr<SocketAddress> ParseSocketAddress(std::string_view text);
 // "127.0.0.1:80", "[::1]:80".
 std::string ToString(const SocketAddress& address);

@@ -43,7 +43,8 @@ class SocketLoop {
   // Shared by all connections. A connection copies the bytes that it does not consume.
   char* read_buffer() { return read_buffer_.data(); }
 
-  // Keeps the member until Remove, which also does Unwatch.
+  // The loop holds a reference to `member`, an object with a socket, until Remove is called. Remove
+  // also takes the socket out of epoll (Unwatch).
   void Add(std::shared_ptr<LoopMember> member);
   void Remove(LoopMember* member);
   // Sets the events for which the member's OnReady is called.
@@ -65,8 +66,9 @@ class SocketLoop {
   const std::shared_ptr<LoopPoster>& poster() const { return poster_; }
   void Post(std::function<void()> work) { poster_->Post(std::move(work)); }
 
-  // Any thread. Call Start once. Drain asks every member to close. Stop ends the thread, closes the
-  // remaining members, and returns when no work of the loop is running.
+  // Start starts the loop's thread; call it once. Drain asks each LoopMember to close its socket
+  // when no request is in progress. Stop ends the thread, closes the remaining sockets, and returns
+  // when no work of the loop is running. Threads: any.
   void Start();
   void Drain();
   void Stop();

@@ -22,7 +22,7 @@ class Connection : public LoopMember {
   ~Connection() override {
     if (counter_ != nullptr) counter_->fetch_sub(1);
   }
-  // On its loop's thread.
+  // Begins to serve the connection. Called on the thread of the connection's event loop.
   virtual void Start() = 0;
 
  private:
@@ -34,7 +34,9 @@ class Connection : public LoopMember {
 class LoopService {
  public:
   virtual ~LoopService() = default;
-  // Takes over the descriptor and a slot of the host's connections. Any thread.
+  // Creates the connection for an accepted socket. The connection owns the descriptor, and must
+  // release the share of the connection limit that the caller took (ServerHost::TakeConnection).
+  // Threads: any.
   virtual std::shared_ptr<Connection> NewConnection(int descriptor) = 0;
   // The bytes sent to a client that is refused at the connection limit.
   virtual std::string_view refusal() const { return {}; }
@@ -58,8 +60,9 @@ class SocketServer {
  public:
   using MakeService = std::function<std::unique_ptr<LoopService>(SocketLoop* loop)>;
 
-  // Binds and listens; nobody is served before Start. `make` is called once for each thread. `host`
-  // outlives it. INVALID_ARGUMENT: an option. UNAVAILABLE: the address is taken.
+  // Binds and listens; no client is served before Start. `make` is called once for each thread.
+  // `host` outlives the server. INVALID_ARGUMENT: an option is invalid. UNAVAILABLE: the address is
+  // taken.
   static StatusOr<std::unique_ptr<SocketServer>> Open(const SocketServerOptions& options,
                                                       ServerHost* host, const MakeService& make);
   ~SocketServer();
@@ -68,7 +71,7 @@ class SocketServer {
 
   // The bound address.
   const SocketAddress& address() const { return address_; }
-  // The first loop, to which the caller may add members before Start.
+  // The event loop of the first thread. Before Start, the caller may add its own sockets to it.
   SocketLoop* loop() { return &lanes_.front()->loop; }
 
   void Start();
@@ -78,7 +81,7 @@ class SocketServer {
   void Stop(Duration grace);
 
  private:
-  // One thread.
+  // The state of one server thread: its event loop, its service, and its number of connections.
   struct Lane {
     std::unique_ptr<LoopService> service;
     std::atomic<std::size_t> connections{0};

@@ -27,7 +27,7 @@ struct StoredPassword {
   std::string server_key;
 };
 
-// `salt`: kSaltBytes random bytes. Cost: as Matches.
+// Hashes a password for storage, which takes 1 to 2 ms. `salt`: kSaltBytes random bytes.
 StoredPassword StorePassword(std::string_view password, std::string_view salt);
 
 std::string ToText(const StoredPassword& password);

@@ -18,8 +18,9 @@ inline constexpr std::size_t kMaxTokenTextBytes = 1024;
 // "ct_" and 43 characters of URL-safe base64. Requires: `random` has kTokenBytes random bytes.
 std::string TokenText(std::string_view random);
 
-// The token in the text of a variable or a file: without white space and a byte order mark.
-// INVALID_ARGUMENT: no header can carry what remains. The message does not quote the text.
+// Returns the token in `text`, the content of an environment variable or a file, without the
+// surrounding white space and a byte order mark. INVALID_ARGUMENT: the token is empty, too long, or
+// not one word of printable ASCII, as an HTTP header needs. The message does not quote `text`.
 StatusOr<std::string> TrimToken(std::string_view text);
 
 std::array<std::uint8_t, 32> HashOfToken(std::string_view token);

@@ -12,14 +12,16 @@
 // Whether peers will accept our own certificate, and for how long. Pure.
 namespace carillon {
 
-// Renewal tools replace a certificate of 90 days when 30 are left, so they cause no warning.
+// Warnings begin this many days before a certificate expires. Renewal tools replace a certificate
+// of 90 days when 30 are left, so a certificate that they manage causes no warning.
 inline constexpr std::uint64_t kCertificateWarningDays = 28;
 
 // What a certificate must be good for. By default only its dates count.
 struct CertificateRole {
   bool is_server = false;
   bool is_client = false;
-  // A node: it has a "node:" name, and the authority that it trusts has signed it.
+  // The certificate must be a node's: its name begins with "node:", and it is signed by the
+  // authority that the node itself trusts.
   bool is_node = false;
   std::string host = {};  // a name or an IP that peers connect to; empty: not known
 };
@@ -33,8 +35,8 @@ struct Validity {
 
 struct CertificateReport {
   std::optional<Validity> own;
-  // Of the authorities in our certificate's chain, the one that expires first. Without such a
-  // chain, the trusted authority that expires last. Other trusted authorities may expire.
+  // The validity of the CA certificate that expires first in our certificate's chain. Without such
+  // a chain, that of the trusted CA that expires last. The expiry of other trusted CAs is ignored.
   std::optional<Validity> authority;
   // Why the certificate does not fit its role, whatever the date. Each names the file.
   std::vector<std::string> faults;
@@ -52,7 +54,8 @@ Status CheckDates(const CertificateReport& report, WallTime now);
 // FAILED_PRECONDITION: a certificate has expired or is not valid yet, or the report has faults.
 Status CheckCertificates(const CertificateReport& report, WallTime now);
 
-// Whether new files may replace those in use: they must add no fault. Errors as CheckCertificates.
+// Checks that renewed certificate files may replace those in use. FAILED_PRECONDITION: a renewed
+// certificate has expired or is not valid yet, or `renewed` lists a fault that `current` does not.
 Status CheckRenewal(const CertificateReport& current, const CertificateReport& renewed,
                     WallTime now);
 

@@ -28,8 +28,8 @@ class CertificateWatch {
   CertificateWatch(TlsFiles* files, std::uint64_t warning_days, const Clock* clock = &SystemClock())
       : files_(files), warning_days_(warning_days), clock_(clock) {}
 
-  // Reloads changed files, and logs each new finding. A warning counts the days, so it is logged
-  // once a day. Call it every few seconds. Threads: one.
+  // Reloads changed certificate files, and logs each problem that is new. An expiry warning states
+  // the days left, so it is new once a day. Call Poll every few seconds. Threads: one.
   void Poll();
 
   // Returns the current problems of the certificates, without reading a file. Threads: any.

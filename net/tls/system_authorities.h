@@ -1,5 +1,5 @@
-// Finds the certificate authorities that this system trusts. OpenSSL and libcurl have the path of
-// the distribution that built them, and the portable archive runs on others.
+// Finds the certificate authorities that this system trusts. OpenSSL and libcurl default to the
+// path of the Linux distribution that built them, but our portable binaries also run on others.
 #pragma once
 
 #include <optional>

@@ -58,7 +58,8 @@ class TlsStream {
   std::string peer_;
   mutable std::mutex mutex_;
   ssl_st* const ssl_;  // nullptr: there was no memory
-  // Plain bytes whose records wait in the buffer. Send reports them once the socket has them all.
+  // The number of plaintext bytes that are encrypted but still in the write buffer. Send returns
+  // this number once all their TLS records are written to the socket.
   std::size_t encrypted_ = 0;
   Status refusal_;
 };

@@ -28,7 +28,8 @@ enum class AggregateKind : std::uint8_t {
   kDistinct,
   kQuantile,
   kSketchedDistinct,  // never keeps more than DistinctCounter::kExact hashes
-  // The argument of these is a packed row (query/values/compound.h).
+  // The following aggregates, up to kJoined, take a packed row as their argument: sort keys and
+  // other values, encoded in one string (query/values/compound.h).
   kFirst,        // yields the row that sorts first
   kCorrelation,  // this and the next four read the row's values as y and x
   kCovariance,
@@ -37,7 +38,7 @@ enum class AggregateKind : std::uint8_t {
   kIntercept,
   kArray,   // an array of each row's first value, in sort order
   kJoined,  // as kArray, but as one string; the second value is the separator
-  // These take a plain value.
+  // The following aggregates take a single value, not several values packed into a row.
   kMode,
   kDiscreteQuantile,
   kDistinctSum,
@@ -119,7 +120,8 @@ class AggregateState {
     if (count_ != 0 && sums_ != Kind::kInteger) return std::nullopt;
     return std::pair(count_, integers_);
   }
-  // For callers that add many values at once.
+  // Returns the state of a quantile aggregate, which is created on first use. A caller with many
+  // values adds them to it directly instead of calling Add for each.
   Quantiles* quantiles() {
     if (more()->quantiles == nullptr) more_->quantiles = std::make_unique<Quantiles>();
     return more_->quantiles.get();

@@ -13,14 +13,16 @@
 
 namespace carillon::sql {
 
-// Is called during long operations on groups, after the memory has grown. It may call Shrink. Its
-// error ends the operation, which leaves the groups incomplete.
+// A callback that long operations on the groups of a GROUP BY call after their memory has grown. It
+// may free memory with AggregateColumn::Shrink. If it returns an error, the operation ends and
+// leaves the groups incomplete.
 using Checkpoint = std::function<Status()>;
 
 // One aggregate of all groups, in an array of the type that suits it. Pure; one caller at a time.
 class AggregateColumn {
  public:
-  // Row i belongs to the group groups[classes[i]]. Two classes may have the same group.
+  // Assigns rows to GROUP BY groups through classes, which are sets of rows with equal keys: row i
+  // belongs to the group groups[classes[i]]. Two classes may have the same group.
   struct Rows {
     std::span<const std::uint32_t> classes;
     std::span<const std::uint32_t> groups;
@@ -35,17 +37,19 @@ class AggregateColumn {
   // New groups have no rows. Requires: `groups` is at least the current number.
   virtual void Resize(std::size_t groups) = 0;
 
-  // As AggregateState::Add, `times` times.
+  // Adds `value` to the aggregate of `group`, `times` times; for count(*), pass any value but null.
+  // Returns false and skips a value of the wrong type, such as a string for a sum.
   virtual bool Add(std::uint32_t group, const Value& value, std::uint64_t times) = 0;
-  // Add of each row. `values` is null for count(*). Errors: those of `checkpoint`.
+  // Adds the value of each row to the row's group, and passes values of the wrong type to `skip`.
+  // `values` is null for count(*). Errors: those of `checkpoint`.
   virtual Status AddAll(const Rows& rows, const ValueVector* values, const Skip& skip,
                         const Checkpoint& checkpoint) = 0;
-  // Merges the groups of `other` from `first` on into `groups`. Requires: `other` has the same
-  // aggregate. Errors: those of `checkpoint`.
+  // Merges group `first + i` of `other` into group `groups[i]` of this column, for each i.
+  // Requires: `other` has the same aggregate. Errors: those of `checkpoint`.
   virtual Status Merge(const AggregateColumn& other, std::size_t first,
                        std::span<const std::uint32_t> groups, const Checkpoint& checkpoint) = 0;
 
-  // Bytes: docs/FORMATS.md, "Partial results".
+  // Appends the aggregate's state for `group` to `out` (docs/FORMATS.md, "Partial results").
   virtual void Encode(std::size_t group, Encoding encoding, Bytes* out) const = 0;
   // Merges what Encode wrote. If it is malformed, the decoder fails.
   virtual void MergeEncoded(std::uint32_t group, Encoding encoding, Decoder* decoder) = 0;

@@ -19,7 +19,8 @@ void ResizeAndCount(std::size_t size, LargeVector<T>* array, std::size_t* memory
   *memory += (array->capacity() - before) * sizeof(T);
 }
 
-// Calls a checkpoint whenever the memory has grown by a step.
+// Watches a memory counter, and calls the `checkpoint` callback whenever the counter has grown by a
+// fixed amount. The callback can free memory, or end the operation with an error.
 class GrowthWatch {
  public:
   GrowthWatch(const std::size_t* memory, const Checkpoint* checkpoint)
@@ -39,7 +40,8 @@ class GrowthWatch {
   std::size_t next_;
 };
 
-// Calls `step` for each number below `count`, and the checkpoint as the memory grows.
+// Calls `step` for each number below `count`. In between, `watch` calls its callback as the memory
+// grows; an error of the callback ends the loop.
 template <typename Step>
 Status RepeatWatched(std::size_t count, GrowthWatch watch, const Step& step) {
   for (std::size_t i = 0; i < count; ++i) {

@@ -94,7 +94,8 @@ class Quantiles {
   void Decode(bool with_bounds, Decoder* decoder);
 
  private:
-  // Consecutive buckets of one sign.
+  // The positive or the negative half of the histogram: counts[i] is the number of values in the
+  // histogram bucket `first + i`.
   struct Buckets {
     std::int32_t first = 0;
     std::vector<std::uint64_t> counts;

@@ -22,7 +22,8 @@ class Tally {
   void Merge(const Tally& other);
   // The values and their counts, in ascending order. Strings are valid until the tally changes.
   std::vector<Entry> Sorted() const;
-  // As Sorted, for values that are packed rows (query/values/compound.h).
+  // Returns the values and their counts, if each value is a packed row (query/values/compound.h).
+  // They are ordered by the sort keys that the rows contain.
   std::vector<Entry> SortedRows() const;
 
   void Encode(Bytes* out) const;

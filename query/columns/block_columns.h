@@ -28,7 +28,8 @@ class BlockColumns {
     std::vector<std::uint32_t> slots;
     bool ignores_fractions = false;  // the start of the second can stand in for `time`
   };
-  // Describes a slot whose values are all numbers, or all times.
+  // Describes an input column whose values are all numbers, or all times. They are stored as
+  // unsigned integers, which `scale` maps to the values.
   struct Numbers {
     NumberScale scale;
     std::uint64_t least = 0;  // bounds of the numbers other than 0
@@ -39,42 +40,48 @@ class BlockColumns {
   BlockColumns(const Query* query, const ColumnBlock* block, const BlockFields* fields,
                const ReadPart* read);
 
-  // Computes the slots of `expression` that follow from the columns of other fields. Requires:
-  // `expression` is part of the query, and later calls of any function pass only some of `rows`.
+  // Computes the input columns of `expression` that the block does not store but can derive from
+  // stored columns, such as an element of an array. Requires: `expression` is part of the query,
+  // and later calls of any function of this object pass only subsets of `rows`.
   Status Derive(const Expression& expression, RowSpan rows);
-  // Whether the block has the values of all slots of `expression`. InputsOf and all functions that
-  // take a slot require that; FieldOf does not.
+  // Whether the block has the values of all input columns (slots) that `expression` reads. InputsOf
+  // and all functions that take a slot, except FieldOf, require that.
   bool Has(const Expression& expression) const;
   Inputs InputsOf(const Expression& expression) const;
   // Why the block has no values for a slot. kLeftOut: the block was built without a needed column.
   // kImpossible: no column can hold the values.
   enum class Lack : std::uint8_t { kNothing, kLeftOut, kImpossible };
   Lack LackOf(std::uint32_t slot) const;
-  // Checks which of the query's fields occur in `rows`. Skips the fields that `known` has already
-  // found. Call it before the other functions.
+  // Checks which of the query's fields occur in `rows`, for the warning about fields that no event
+  // has. Skips the fields that `known` records as found. Call it before the other functions.
   Status FindMissingFields(RowSpan rows, const Warnings& known);
-  // The ids (FieldIdOf) of the fields that none of those rows has, as far as the columns show.
+  // Returns the ids (FieldIdOf) of the query's fields that occur in none of the rows that were
+  // passed to FindMissingFields, as far as the columns show.
   std::vector<std::uint32_t> MissingFields() const;
 
-  // The column of a field, of which only the head is read. Null: the block has none for this slot.
+  // Opens the column of the query's input number `slot`. Reads only the column's header, not its
+  // values. Null: the block has no column for this input.
   StatusOr<ColumnValues*> FieldOf(std::uint32_t slot);
-  // As FieldOf, but the block may lack the slot's values. Find on the result misses no matching
-  // row.
+  // Opens the column of the query's input number `slot` for ColumnValues::Find, which misses no
+  // matching row. Works even if the block stores only the column's filters, such as Bloom filters,
+  // and not its values. Null: there is no column to search.
   StatusOr<ColumnValues*> FiltersOf(std::uint32_t slot);
   // Reads only the column's head. nullopt: the slot is not stored as numbers or times.
   StatusOr<std::optional<Numbers>> NumbersOf(std::uint32_t slot);
-  // The number of each row of the block. Requires: NumbersOf has a value.
+  // Returns the stored integer of input column `slot` for each row of the block. NumbersOf returns
+  // the scale that maps these integers to values. Requires: NumbersOf(slot) has a value.
   StatusOr<std::span<const std::uint64_t>> LoadNumbers(std::uint32_t slot);
   // The time of each row of the block, as a number of time_scale().
   StatusOr<std::span<const std::uint64_t>> LoadTimes();
   NumberScale time_scale() const;
 
-  // Prepares Classify and Fill for these rows.
+  // Reads the values of the input columns `inputs` in `rows`. Call it before Classify or Fill.
   Status Load(const Inputs& inputs, RowSpan rows);
   // Reads all that any later call for `expression` could read.
   Status LoadAll(const Expression& expression);
   RowClasses Classify(const Inputs& inputs, RowSpan rows) const;
-  // Returns a query row with the slots of `inputs` set from `row`. Valid until the next call.
+  // Returns the input row for Evaluate, in which the columns of `inputs` have their values from the
+  // block's row `row`. The result is valid until the next call.
   std::span<const Value> Fill(const Inputs& inputs, std::uint32_t row);
   // Returns the slot's value in each of `rows`, which may have any order.
   std::vector<Value> ValuesOf(std::uint32_t slot, std::span<const std::uint32_t> rows) const;
@@ -97,7 +104,8 @@ class BlockColumns {
     return SourceOf(slot) == Column::Source::kEvent ||
            slots_[slot].place.kind == FieldPlace::Kind::kObjects;
   }
-  // Whether the slot's values are those of FieldOf.
+  // Whether input column `slot` is a field of the event or the whole event, so that FieldOf has its
+  // values. Other inputs are computed, such as the time and the parts of the chunk key.
   bool IsOfEvent(std::uint32_t slot) const {
     return SourceOf(slot) == Column::Source::kField || SourceOf(slot) == Column::Source::kEvent;
   }

@@ -15,8 +15,9 @@ namespace carillon::sql {
 // Computes expressions for many rows of a block at once, with the results of Evaluate. It calls
 // Evaluate once for each class of equal rows, and compares numbers with constants as integers.
 //
-// Warnings count rows, and the caller may yet decide to read some rows from their events. So the
-// evaluator only notes the rows that raise a warning, and ReportWarnings evaluates them again.
+// A warning states how many rows it concerns, and the caller may still discard results and scan
+// some chunks as JSON, which would count their rows twice. So the evaluator only notes the rows
+// that raise a warning, and ReportWarnings evaluates them again.
 //
 // Requires: BlockColumns::Has is true for every expression. Errors: those of BlockColumns and
 // Partial::Poll. One caller at a time.
@@ -25,7 +26,7 @@ class BlockEvaluator {
   // The memory budget, in bytes, for all results of Compute that a caller holds at once.
   static constexpr std::size_t kRoom = 32 << 20;
 
-  // Both outlive it.
+  // `columns` and `partial` outlive the evaluator.
   BlockEvaluator(BlockColumns* columns, Partial* partial, Shortcuts shortcuts)
       : columns_(columns), partial_(partial), shortcuts_(shortcuts) {}
 
@@ -41,7 +42,8 @@ class BlockEvaluator {
   StatusOr<std::optional<ValueVector>> ComputePresence(const Expression& expression, RowSpan rows,
                                                        std::size_t* room);
 
-  // The column of the only slot that `expression` reads, if it is a dictionary. Null otherwise.
+  // If `expression` reads exactly one input column, and that column is dictionary-encoded, returns
+  // the column. Otherwise returns null.
   StatusOr<ColumnValues*> DictionaryOf(const Expression& expression);
 
   // The number of notes. A note records the rows in which an expression raised warnings.
@@ -70,12 +72,14 @@ class BlockEvaluator {
   StatusOr<Truths> Test(const Expression& condition, RowSpan rows, Nulls nulls);
   StatusOr<Truths> TestLogic(const Expression& condition, RowSpan rows, Nulls nulls);
   StatusOr<Truths> TestByClasses(const Expression& condition, RowSpan rows);
-  // `of_words`: the truth of each code of `words`, as far as it is known.
+  // Evaluates `condition` in `rows` of the dictionary-encoded column `words`, at most once for each
+  // dictionary entry. `of_words`: the result for each entry's code, or kUntested if it is unknown.
   StatusOr<Truths> TestByCodes(const Expression& condition, ColumnValues* words, Truths of_words,
                                RowSpan rows);
   StatusOr<std::uint8_t> TestWord(const Expression& condition, std::uint32_t slot,
                                   const Value& word);
-  // These return nullopt for a condition or a column of another form.
+  // Fast paths for evaluating a condition in `rows`. Each returns nullopt if it does not apply to
+  // the condition or to the column's encoding; the caller then tries another way.
   StatusOr<std::optional<Truths>> TestByFewWords(const Expression& condition, RowSpan rows,
                                                  Nulls nulls);
   StatusOr<std::optional<Truths>> TestBySearch(const Expression& condition, RowSpan rows,
@@ -84,7 +88,8 @@ class BlockEvaluator {
                                               Nulls nulls);
   StatusOr<std::optional<Truths>> TestIsNull(const Expression& operand, RowSpan rows);
 
-  // A column of numbers, with the scale on which they are the values of an expression.
+  // A numeric column, with a scale that maps its stored integers directly to the values of an
+  // expression such as `column * 2 + 1`.
   struct ScaledColumn {
     std::uint32_t slot = 0;
     BlockColumns::Numbers numbers;
@@ -93,7 +98,8 @@ class BlockEvaluator {
   StatusOr<std::optional<ValueVector>> ComputeSlot(const Expression& slot, RowSpan rows,
                                                    std::size_t* room);
 
-  // Calls `visit(value, warns)` for each class, until it returns false.
+  // Groups `rows` into classes with equal inputs, and evaluates `expression` once for each class.
+  // Calls `visit(value, warns)` with each result, until `visit` returns false.
   template <typename Visit>
   StatusOr<RowClasses> ForEachClass(const Expression& expression, RowSpan rows, const Visit& visit);
   Status AddNote(const Expression& expression, std::vector<std::uint32_t> rows);

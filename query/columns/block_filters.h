@@ -16,15 +16,18 @@
 // threads: any, at once.
 namespace carillon::sql {
 
-// The filters of one page. An empty filter rules out nothing.
+// The filters that let a search skip one page of a column's dictionary. An empty filter rules out
+// nothing.
 struct PageFilter {
   ByteSpan values;    // a Bloom filter of whole values
   ByteSpan trigrams;  // a bitmap of the three-byte substrings, without case
 };
-// Returns an empty filter if some word is neither a string nor a number.
+// Builds a Bloom filter of the dictionary entries `words`. Returns an empty filter, which rules out
+// nothing, if some entry is neither a string nor a number.
 Bytes EncodeValueFilter(std::span<const Word> words, std::size_t bits_per_word);
-// Returns an empty filter if a useful one needs more than `max_bytes`, or if the words are not all
-// plain strings.
+// Builds a bitmap of the three-byte substrings of the dictionary entries `words`. Returns an empty
+// filter, which rules out nothing, if a useful one needs more than `max_bytes`, or if the entries
+// are not all plain strings.
 Bytes EncodeTrigramFilter(std::span<const Word> words, std::size_t max_bytes);
 // Whether both filters have possible sizes.
 bool IsWellFormed(const PageFilter& filter);
@@ -41,7 +44,9 @@ class WordSearch {
   // A word *may match* if it can make the condition true or raise a warning. Returns false if the
   // filter shows that no word of the page may match.
   bool MayMatch(const PageFilter& filter) const;
-  // Appends `first` plus the index of each word that may match, unordered and perhaps repeated.
+  // Appends to `codes` the code of each dictionary entry in `page` that may make the condition true
+  // or raise a warning, unordered and perhaps repeated. `first` is the code of the page's first
+  // entry.
   void AppendMatches(const WordPage& page, std::uint32_t first,
                      std::vector<std::uint32_t>* codes) const;
   // The only numbers that may match, as doubles, ascending. nullopt: not known.
@@ -62,7 +67,7 @@ class WordSearch {
 
   std::uint32_t slot_ = 0;
   bool has_slot_ = false;
-  // The alternatives.
+  // The values and patterns that are searched for. A dictionary entry needs to match only one.
   std::vector<std::uint64_t> hashes_;  // of whole values; sorted
   std::vector<double> numbers_;  // the values searched for that are numbers or numeric strings
   std::uint64_t sizes_ = 0;      // a bit for the length, modulo 64, of each other value

@@ -19,8 +19,9 @@ struct BlockInMemory {
 StatusOr<std::vector<FieldPath>> FindLeftOut(const BlockInMemory& made,
                                              std::span<const FieldPath> used);
 
-// `base`, with the columns that only `more` has. Requires: both have the same chunks in the same
-// order, and neither is_old. DATA_LOSS: damaged.
+// Returns the block `base`, extended by the columns that only `more` has. Requires: both blocks
+// have the same chunks in the same order, and format version 4 or later (not is_old). DATA_LOSS: a
+// block is damaged.
 StatusOr<BlockInMemory> MergeBlocks(const BlockInMemory& base, const BlockInMemory& more);
 
 }  // namespace carillon::sql

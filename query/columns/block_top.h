@@ -24,9 +24,11 @@ Status DropRowsBehind(const TopRows& top, std::span<const SortKey> order, BlockC
 Status KeepFirstRows(const Query& query, const Partial& partial, BlockColumns* columns,
                      BlockEvaluator* evaluator, std::vector<std::uint32_t>* rows);
 
-// For AggregateKind::kFirst with the argument `packed`: narrows `*passed` (see RowBatch::Input) to
-// the positions in `rows` that can sort first in their class. Does nothing unless the first sort
-// key is a column of numbers or times, and no part of `packed` can raise a warning.
+// Speeds up an aggregate that yields the first row of each group in some order (kFirst). Narrows
+// `*passed`, the positions in `rows` to aggregate (nullopt: all), to those that can sort first
+// among the rows with the same number in `classes`. `packed` is the aggregate's argument, which has
+// the sort keys. Does nothing unless the first sort key is a column of numbers or times, and no
+// part of `packed` can raise a warning.
 Status KeepFirstOfClasses(const Expression& packed, const RowClasses& classes, RowSpan rows,
                           BlockColumns* columns, std::optional<std::vector<std::uint32_t>>* passed);
 

@@ -21,7 +21,8 @@ inline constexpr std::size_t kMaxBlockChunks = 65'536;
 // chunks, because fetching such a chunk by its key costs more than searching it.
 inline constexpr std::size_t kTinyChunkBytes = 8 << 10;
 
-// Why a row that has a field is null in its column.
+// Why a column is null in a row whose event has the field: the value is JSON null, or it is an
+// object, whose members have their own columns. kNoMark: neither.
 enum RowMark : std::uint8_t { kNoMark = 0, kMarkOfNull = 1, kMarkOfObject = 2 };
 
 struct ColumnBlock {
@@ -51,13 +52,16 @@ struct ColumnBlock {
   std::vector<ChunkKey> names;  // each distinct dc, cell, type, and subtype; other members are 0
   FilePart times;               // kNumbers: microseconds since the begin of the event's second
   FilePart table;               // of its fields
-  // A kWords column with a row for each chunk, which has the events of a tiny chunk. May be empty.
+  // A dictionary-encoded column with one row for each chunk. The row holds the text of the chunk's
+  // events if that has at most kTinyChunkBytes. The block may lack this column (size 0).
   FilePart texts = {};
-  // Made before version 4: it has no texts, no marks, and no column of a field with objects.
+  // The block has a format before version 4. It lacks the text of small chunks (`texts`), the
+  // RowMarks that tell JSON null from a missing field, and columns for fields that hold objects.
   bool is_old = false;
-  // A file of version 2 has the fields in its directory. They are held here, encoded as a table.
+  // Format version 2 lists a block's fields in the file's directory, not in the block. For such a
+  // file this holds that list, as EncodeFieldTable writes it.
   Bytes held_table = {};
-  // All parts lie in these bytes of the file.
+  // The byte range of the file that holds all of the block's data.
   std::uint64_t offset = 0;
   std::uint64_t size = 0;
 
@@ -70,13 +74,15 @@ struct ColumnBlock {
   void MoveTo(std::uint64_t new_offset);
 };
 
-// Every field that an event of a block has, except inside a field that hides its members.
+// The fields that occur in the events of a block. If an object was skipped when the block was built
+// (Field::hides_members), the fields inside that object are not listed.
 using BlockFields = std::vector<ColumnBlock::Field>;
 
 // Appends `part` to `bytes`, which begin at `offset` of a file.
 FilePart AppendPart(ByteSpan part, std::uint64_t offset, Bytes* bytes);
 
-// The table of a block that begins at `offset` of its file. It stays valid if the block is moved.
+// Encodes the list of a block's fields and of their columns' positions. The block begins at
+// `offset` of its file. The positions are relative, so they stay valid if the block is moved.
 Bytes EncodeFieldTable(const BlockFields& fields, std::uint64_t offset);
 // Errors: those of `read`, and DATA_LOSS for a malformed table.
 StatusOr<BlockFields> ReadFields(const ColumnBlock& block, const ReadPart& read);
@@ -109,7 +115,8 @@ struct ColumnFile {
   std::vector<ColumnBlock> blocks;
 };
 
-// The file's end, after its blocks. Requires: no block has a held_table.
+// A column file ends with the directory of its blocks and a trailer of this size.
+// EncodeColumnDirectory encodes both. Requires: no block is from a file of version 2 (held_table).
 inline constexpr std::size_t kColumnTrailerBytes = 16;
 Bytes EncodeColumnDirectory(const ColumnFile& file);
 

@@ -12,9 +12,10 @@ namespace carillon::sql {
 
 // Builds the blocks of a column file from the events of chunks. One caller at a time.
 //
-// Fields in use are always kept. The other fields are kept as long as they take at most twice what
-// the block's chunks take on disk, which only events that repeat a value in many fields exceed.
-// Then the largest columns are replaced by their filters, and then the largest filters are dropped.
+// The fields that the caller names as used by queries always get a column. The other fields get one
+// as long as their columns take at most twice the disk space of the block's chunks; only events
+// that repeat a value in many fields exceed that. Beyond the limit, the largest columns keep only
+// their search filters, and then the largest filters are dropped.
 //
 // Memory: the different values of a block, 8 bytes for each value, and the tiny chunks.
 class ColumnMaker {
@@ -23,8 +24,8 @@ class ColumnMaker {
   static constexpr std::size_t kBlockEvents = 65'536;
   static constexpr std::size_t kBlockRawBytes = std::size_t{64} << 20;
   static constexpr std::size_t kBlockPaths = 8000;  // of fields and objects
-  // With more paths, a block should get no further types of events: each field has a code for each
-  // row, and a query reads the names of all fields.
+  // Once a block has more field paths than this, it should get no further types of events: each
+  // field stores a dictionary code for each row, and a query reads the names of all fields.
   static constexpr std::size_t kManyPaths = 2000;
   // Add refuses larger chunks, which bounds the memory.
   static constexpr std::size_t kMaxRawBytes = std::size_t{32} << 20;

@@ -26,7 +26,8 @@ class ColumnScan {
   StatusOr<std::vector<std::uint32_t>> Add(const ColumnBlock& block,
                                            std::span<const std::uint32_t> chunks);
 
-  // The number of events in the chunks whose keys pass MayCount, except chunks that Add returned.
+  // The number of events scanned. Leaves out the chunks that the query excludes by their keys
+  // (MayCount), and those that Add returned for the caller to read.
   std::uint64_t events() const { return events_; }
 
   // A field of the query, or the event, that has no column in a block.

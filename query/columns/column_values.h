@@ -75,8 +75,8 @@ class ColumnValues {
     kNumbers = 2,  // numbers with many different values
   };
 
-  // How the codes of a kWords column are stored. Except in kPlain, 0 means null, and 1 means the
-  // next word that has not occurred yet.
+  // How a dictionary-encoded column stores the code of each row. In all layouts but kPlain, a
+  // stored 0 means null, and a stored 1 means the next dictionary entry that no earlier row has.
   enum class CodeLayout : std::uint8_t {
     kPlain = 0,
     kFromFirst = 1,  // the code plus 1: for values of which some are frequent
@@ -86,7 +86,8 @@ class ColumnValues {
   // `read` outlives the result.
   static StatusOr<ColumnValues> Open(const ReadPart* read, Form form, const FilePart& head,
                                      std::size_t rows);
-  // Makes a loaded kWords column in memory. Copies `words`, which get the codes from 1 on.
+  // Makes a dictionary-encoded column in memory, which needs no Load. Copies the dictionary entries
+  // `words`, which get the codes from 1 on. `codes` has the code of each row; 0 is null.
   static ColumnValues OfWords(std::span<const Value> words, std::vector<std::uint32_t> codes);
 
   Form form() const { return form_; }
@@ -94,18 +95,19 @@ class ColumnValues {
 
   // Loads codes() or numbers(). Cost: 1 to 3 ns a row.
   Status LoadRows();
-  // Loads all words, but not the rows.
+  // Loads the whole dictionary, but not the codes of the rows.
   Status LoadWords();
-  // LoadRows, and all words. Cost: 1 to 2 ns for each byte of the words.
+  // Loads all rows and the whole dictionary. Cost: 1 to 2 ns for each byte of the dictionary.
   Status Load();
-  // LoadRows, and only the pages of words that `rows` use.
+  // Loads the codes or numbers of all rows, but only the dictionary pages that `rows` use.
   Status Load(std::span<const std::uint32_t> rows);
 
   // The rows for which the condition of `search` may be true or raise a warning, ascending. The
   // caller evaluates the condition for them; they are loaded. Pages that the filters rule out are
   // not read, and if no word matches, neither are the codes.
   StatusOr<std::vector<std::uint32_t>> Find(const WordSearch& search);
-  // As Find, for kWords only, but returns the words' codes, unordered. Does not load the rows.
+  // Returns the codes of the dictionary entries for which the condition of `search` may be true or
+  // raise a warning, unordered. Does not load the rows. Requires: a dictionary-encoded column.
   StatusOr<std::vector<std::uint32_t>> FindCodes(const WordSearch& search);
 
   // Requires: the row is loaded. Strings live as long as this object, also if it is moved.
@@ -113,8 +115,9 @@ class ColumnValues {
     return form_ == Form::kWords ? word(codes_[row]) : scaling_.ValueOf(numbers_[row]);
   }
 
-  // For kWords. Only code 0 is null. The other codes are numbered in order of first occurrence. Two
-  // words are equal only after OfWords, or if events spell one value in two ways: 1 and 1.0.
+  // For a dictionary-encoded column (kWords). Only code 0 is null. The other codes are numbered in
+  // order of first occurrence. Two dictionary entries can be equal only in a column from OfWords,
+  // or if events spell one value in two ways: 1 and 1.0.
   std::size_t word_count() const { return word_count_; }  // with null; known after Open
   std::span<const std::uint32_t> codes() const { return codes_; }
   // Requires: the word is loaded.
@@ -123,7 +126,8 @@ class ColumnValues {
     return pages_[(code - 1) >> page_bits_].words.At((code - 1) & ((1U << page_bits_) - 1));
   }
 
-  // Of kNumbers. The bounds leave out null, and are known after Open; 0: all rows are null.
+  // For a numeric column (kNumbers): each row's stored integer, their mapping to values, and their
+  // minimum and maximum. These bounds ignore null and are known after Open; 0: all rows are null.
   std::span<const std::uint64_t> numbers() const { return numbers_; }
   const Scaling& scaling() const { return scaling_; }
   std::uint64_t least_number() const { return least_number_; }
@@ -131,7 +135,8 @@ class ColumnValues {
   Value OfNumber(std::uint64_t number) const { return scaling_.ValueOf(number); }
 
  private:
-  // Bytes that stand in the head, or in a part of their own.
+  // A section of a column, such as a dictionary page. It is stored either inside the column's
+  // header (`in_head`), or in a separate range of the file (`part`).
   struct Piece {
     FilePart part;
     ByteSpan in_head;

@@ -29,8 +29,9 @@ struct DerivedColumn {
 StatusOr<DerivedColumn> DeriveElements(const StoredBlock& stored, const ColumnBlock::Field& list,
                                        const FieldPath& path, std::span<const std::uint32_t> rows);
 
-// Builds stand-ins for the values of `field`, or for whole events if `field` is null. A stand-in is
-// a reduced value for which each expression that MemberReads covers has the same result.
+// Builds a column of reduced values that stand in for the objects of `field`, or for whole events
+// if `field` is null. They keep only the details in `wanted`, which is enough for tests such as IS
+// NULL, ?, and @> (see MemberReads) to have the same result as on the full value.
 StatusOr<DerivedColumn> DeriveStandIns(const StoredBlock& stored, const ColumnBlock::Field* field,
                                        const WantedMember& wanted,
                                        std::span<const std::uint32_t> rows);

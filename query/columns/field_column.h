@@ -40,7 +40,8 @@ class FieldColumn {
   EncodedColumn Encode(std::size_t rows) const;
   // Encodes a kWords column without filters, for strings that are never compared.
   EncodedColumn EncodeWithoutFilters(std::size_t rows) const;
-  // In the form kLeftOut: only filters, for each run of rows.
+  // Encodes a column without its values (kLeftOut). It has only a Bloom filter and a trigram filter
+  // for each fixed-size range of rows, with which a search can rule out that range.
   EncodedColumn EncodeFilters(std::size_t rows) const;
 
  private:
@@ -48,7 +49,8 @@ class FieldColumn {
   // Returns each row's dictionary code: 0 for null, and n for the dictionary's key number n - 1.
   std::vector<std::uint32_t> Codes(std::size_t rows) const;
 
-  // The key of a word is its bytes, and then a byte that is 1 for a string.
+  // The dictionary of distinct values. A value's key is its bytes, followed by one byte that is 1
+  // if the value is a string.
   KeyTable keys_;
   std::vector<std::uint32_t> rows_;     // the non-null rows; most fields of wide events are rare
   std::vector<std::uint32_t> numbers_;  // the key number of each flushed row

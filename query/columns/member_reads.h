@@ -12,8 +12,8 @@
 // the query names: IS NULL, count, ?, ?|, ?&, @>, <@, and jsonb_typeof. Pure.
 namespace carillon::sql {
 
-// The details of a value that such expressions depend on, besides whether it is absent, null, or an
-// object.
+// What tests such as ?, @>, and jsonb_typeof need to know about a JSON value or one of its members,
+// besides whether it is absent, null, or an object.
 struct WantedMember {
   std::string name;
   std::vector<WantedMember> members = {};  // if the value is an object
@@ -21,15 +21,18 @@ struct WantedMember {
   bool needs_value = false;                // the value itself is needed, unless it is an object
 };
 
-// Threads: any may read it.
+// Finds where a query tests an object or the whole event in a way that needs only named members, as
+// IS NULL, ?, and @> do. Columns can answer such tests. Threads: any may read it.
 class MemberReads {
  public:
   // `query` outlives it.
   explicit MemberReads(const Query* query);
 
-  // Whether only such an expression reads `use`. `use` must be a kSlot in the query, not a copy.
+  // Whether the column reference `use` is read only by a test that needs just named members of an
+  // object, such as IS NULL, ?, or @>. `use` must be a kSlot expression in the query, not a copy.
   bool Covers(const Expression& use) const { return uses_.contains(&use); }
-  // The details that all covered uses of the slot need together. Null: no use is covered.
+  // The object members of input column `slot` that the query's tests need, combined over all
+  // references for which Covers is true. Null: there is no such reference.
   const WantedMember* WantedOf(std::uint32_t slot) const;
 
  private:
@@ -45,7 +48,8 @@ class MemberReads {
   std::size_t members_ = 0;
 };
 
-// The fields whose columns can serve a query: those that it reads, and the members that it names.
+// Returns the fields whose columns can serve a query: those that it reads, and the object members
+// that it names in tests such as ? and @>.
 std::vector<FieldPath> FieldsInUse(const Query& source);
 
 }  // namespace carillon::sql

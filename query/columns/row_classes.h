@@ -51,9 +51,11 @@ class RowClassifier {
   static constexpr std::size_t kMaxRange = 1 << 21;
   static constexpr std::size_t kRangePerRow = 256;
 
-  // Returns false if `range` is at most 1, or if every row has become a class of its own.
+  // Prepares the lookup table for a split by codes below `range`. Returns false if the split is
+  // needless: `range` is at most 1, or the table would be too large, so each row is its own class.
   bool MakeRoom(std::uint64_t range);
-  // Replaces the codes by the numbers of their classes, and returns an example of each.
+  // Numbers the distinct codes consecutively, so that each row's code becomes the number of its
+  // class of equal rows. Returns the position of one row of each class.
   std::vector<std::uint32_t> Renumber();
 
   const std::size_t max_range_;

@@ -5,13 +5,17 @@ namespace carillon::sql {
 // The ways in which the scan of a block avoids work. None changes the rows of a result, and tests
 // switch each one off to show that. Plain data.
 struct Shortcuts {
-  // An expression over one dictionary is evaluated for its words, without classifying the rows.
+  // An expression over one dictionary-encoded column is evaluated for each dictionary entry,
+  // without first grouping the rows by their values.
   bool words = true;
-  // Aggregates over one small dictionary add each word once for each group, with its count.
+  // An aggregate over a column with a small dictionary adds each distinct value once for each
+  // group, with its number of rows, instead of once for each row.
   bool weights = true;
-  // A column of integers plus, minus, or times a constant is the same column on another scale.
+  // Adding, subtracting, or multiplying an integer column and a constant computes nothing for each
+  // row: it only changes how the stored integers map to values.
   bool scales = true;
-  // A group key that follows from other keys does not take part in classifying the rows.
+  // A GROUP BY key that is computed only from other keys, as in `GROUP BY a, a + 1`, is ignored
+  // when finding the rows with equal keys.
   bool dependent_keys = true;
   // ORDER BY with LIMIT skips a block whose values all sort behind the rows so far.
   bool bounds = true;

@@ -35,7 +35,8 @@ struct NumberScale {
   }
 };
 
-// Either a number for each row, or a code for each row and a value for each code.
+// The values of one expression in many rows. They are either an integer for each row, which `scale`
+// maps to the value, or a dictionary code for each row and a value for each code.
 struct ValueVector {
   std::optional<NumberScale> scale;  // if set, `numbers` is used; otherwise `codes` and `values`
   std::vector<std::uint64_t> numbers;
@@ -50,8 +51,8 @@ struct ValueVector {
   }
 };
 
-// Representative rows of a block. Each stands for `weights[i]` rows that have the same class and
-// the same value in one field.
+// Rows of a block that stand for others in an aggregate. `rows[i]` stands for `weights[i]` rows
+// that have the same GROUP BY keys (`classes[i]`) and the same value in the aggregated field.
 struct WeightedRows {
   std::vector<std::uint32_t> rows;  // ascending
   std::vector<std::uint32_t> classes;

@@ -6,8 +6,9 @@
 
 #include "base/bytes.h"
 
-// A split-block Bloom filter over words. A block has 32 bytes, and a word sets one bit in each of
-// the eight u32 of one block. Pure. Threads: any, at once.
+// A split-block Bloom filter over words, which are the values in a column's dictionary. A filter
+// block has 32 bytes, and a word sets one bit in each of the eight u32 of one block. Pure. Threads:
+// any, at once.
 namespace carillon {
 
 inline constexpr std::size_t kFilterBlockBytes = 32;

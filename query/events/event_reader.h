@@ -21,7 +21,7 @@ bool TakeScalar(JsonScanner* json, Scratch* scratch, Value* value);
 // The path of a value in an event: object keys and array indexes (from 0), outermost first. `folds`
 // is set if the name was written without quotes. The path then also matches keys that differ only
 // in case, and "a_b" also matches the key b in the object a. If an event has no value at `parts`,
-// they are looked up as a DottedName.
+// keys that contain dots match too: a.b.c finds {"a.b":{"c":1}} (see DottedName).
 struct FieldPath {
   std::vector<std::string> parts;
   bool folds = true;
@@ -36,7 +36,8 @@ struct FieldPath {
 
 // Whether two names are equal, ignoring ASCII case.
 bool EqualFolded(std::string_view a, std::string_view b);
-// An unquoted name is split into nested keys at up to this many of its first underscores.
+// The unquoted name a_b also matches the key b in the object a. Only this many underscores, from
+// the start of the name, can stand for such nesting.
 inline constexpr int kMaxSplits = 3;
 
 // Reads the values of some fields out of events. One caller at a time.

@@ -17,7 +17,8 @@ inline constexpr std::string_view kExpiredRange = "the range begins before the t
 // empty. `epoch >= 0` and `epoch > 0` mean all that is kept, and get none. Pure.
 inline std::string ExpiredRangeWarning(std::string_view name, const BucketProperties& bucket,
                                        const EpochRange& range, std::uint64_t now_seconds) {
-  // A client that asks for exactly the ttl has its own clock, and may round the start down.
+  // The margin avoids a warning for a client that asks for exactly the ttl: its clock may differ
+  // from ours, and it may round the start down.
   const std::uint64_t margin = 2 + bucket.ttl_seconds / 1000;
   if (bucket.ttl_seconds == 0 || range.first.value() <= 1 || range.first >= range.limit ||
       range.first.value() + bucket.ttl_seconds + margin >= now_seconds) {

@@ -29,9 +29,11 @@ class FieldCheck {
   void Add(ByteSpan ndjson, const std::vector<std::uint32_t>& absent = {});
 
   bool has_events() const { return survey_.events() > 0; }
-  // No field is left to report. The arguments of coalesce are alternatives: one of them is enough.
+  // Whether the search can stop, because each field of the query was found in some event. Of the
+  // fields in one coalesce, finding one is enough.
   bool is_done() const { return missing_.empty(); }
-  // One warning for each field that is left. `is_filtered`: chunks were skipped for their keys.
+  // Returns a warning for each field of the query that no event had. `is_filtered`: the caller has
+  // skipped chunks because of their keys.
   std::vector<std::string> Texts(bool is_filtered) const;
 
  private:

@@ -10,8 +10,9 @@ namespace carillon {
 
 // Returns `name`, quoted if SQL needs the quotes to read it unchanged.
 std::string NameInSql(std::string_view name);
-// A name that needs no quotes where that is possible: "userId" and tuning.wallclock become userid
-// and tuning_wallclock. Tables of event types and their columns in PostgreSQL have such names.
+// Converts a name so that SQL needs no quotes for it, where that is possible: "userId" becomes
+// userid, and tuning.wallclock becomes tuning_wallclock. In PostgreSQL, the tables of event types
+// and their columns have such names.
 std::string PlainName(std::string_view name);
 
 // Collects the fields that occur in events, and their types. Pure. One caller at a time.

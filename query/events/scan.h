@@ -32,13 +32,14 @@ class Scan {
     std::uint64_t unreadable = 0;  // lines that are no JSON objects: passed over
   };
 
-  // Both outlive it.
+  // `query` and `partial` outlive the scan.
   Scan(const Query* query, Partial* partial);
 
   // `ndjson`: the chunk's events. Errors: those of Partial::Add; INVALID_ARGUMENT: an unquoted
   // field name is ambiguous.
   Status Add(const ChunkKey& key, ByteSpan ndjson);
-  // The same, if the caller has the Hash64 of the key's text.
+  // Adds the events `ndjson` of a chunk as the other Add does, for a caller that already has
+  // `key_hash`, the Hash64 of the key's text.
   Status Add(const ChunkKey& key, std::uint64_t key_hash, ByteSpan ndjson);
   // Adds a chunk by its number of events alone. Requires: CountsOnly(query).
   Status AddCount(const ChunkKey& key, std::uint64_t events);

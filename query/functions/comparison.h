@@ -43,11 +43,12 @@ struct Operand {
 // An expression without a type, to use as Operand::of for an array element or a lookup table's key.
 const Expression& AnyField();
 
-// `warnings` may be null, here and below.
+// Counts in `warnings` a value that an operation could not use. Does nothing if `warnings` is null.
 void CountMismatch(Warnings* warnings, Mismatch mismatch);
 
-// As Compare, but first converts strings where a field or a literal allows it, such as a string
-// that is compared with a time. Counts mismatches in `warnings`.
+// Compares two values as Compare does, but first converts a string from a field or a literal to the
+// other value's type where possible, for example to a time. Counts values that cannot be compared
+// in `warnings`, which may be null.
 std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_equality,
                                    Warnings* warnings);
 

@@ -43,9 +43,9 @@ enum class Op : std::uint8_t {
   kAny,     // `first op ANY(second)`; `slot` has the Ordering bits of op
   kLookup,  // column `slot` of the row of `table` whose keys are the arguments; null: no such row
   kWindow,  // only while a query is planned: `slot` is the window function's number
-  // True if the second argument holds for the first, or for one of its elements if it is an array.
-  // The second argument has no kSlot. It reads the tested value as kElement 0, and further
-  // arguments as kElement 1, 2, and so on.
+  // kAnyElement(value, condition, extra...) is true if `condition` holds for `value`, or for one of
+  // its elements if it is an array. `condition` reads no column (kSlot) directly. It reads the
+  // tested value as kElement 0, and the extra arguments as kElement 1, 2, and so on.
   kAnyElement,
   kElement,
 };
@@ -66,7 +66,8 @@ struct Expression;
 class ValueSet {
  public:
   explicit ValueSet(const std::vector<Expression>& constants);
-  // nullopt: the value must be compared with each constant, because its type may be a mistake.
+  // Whether `value` is in the list. nullopt: hashing cannot decide, because a constant of another
+  // type may need a conversion or a warning; the caller must compare the value with each constant.
   std::optional<bool> Has(const Value& value) const;
 
  private:
@@ -87,7 +88,8 @@ struct Expression {
   std::optional<Kind> element;
   std::uint32_t slot = 0;  // kSlot, kAggregate
   Value constant;          // a string in it points into `text`
-  // kSlot: its name, for warnings. Of a constant that was written as a string: that string.
+  // For a column reference (kSlot): the column's name, for warnings. For a constant that was
+  // written as a string: that string.
   std::shared_ptr<const std::string> text;
   // For a string constant that is compared with a field: the time that the string spells. For a
   // string that was converted to a date: its full time, if it has a time of day.
@@ -103,7 +105,7 @@ struct Expression {
   static Expression Slot(std::uint32_t slot, Kind kind);
   static Expression Of(Op op, Kind kind, std::vector<Expression> arguments);
 
-  // As Slot and Constant, with the type of `like`.
+  // Make a reference to the input column `slot`, or a constant, with the type of `like`.
   static Expression SlotLike(std::uint32_t slot, const Expression& like);
   static Expression ConstantLike(const Value& value, const Expression& like);
 
@@ -124,7 +126,8 @@ struct Expression {
 // `row`, the expression, or `scratch`.
 Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch* scratch);
 
-// Calls `visit` with the number of every slot that is read.
+// Calls `visit` with the index (slot) of the input column for each column reference in
+// `expression`.
 template <typename Visit>
 void ForEachSlot(const Expression& expression, const Visit& visit) {
   if (expression.op == Op::kSlot) visit(expression.slot);

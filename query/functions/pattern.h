@@ -31,9 +31,10 @@ class Pattern {
   ~Pattern();
 
   bool Matches(std::string_view text) const;
-  // Matches an object or array as compact JSON with decoded strings, so its writer's spelling does
-  // not count. A pattern that spells a space behind a separator, or a backslash, is also tried on
-  // JSON with such spaces or with escapes. Only one that spells \u or \/ sees the stored bytes.
+  // Matches the pattern against a JSON object or array, rewritten without spaces and with decoded
+  // strings, so the event's own formatting does not matter. If the pattern has a space after a JSON
+  // colon or comma, or searches for a backslash, it is also tried on JSON with such spaces or with
+  // escapes. Only a pattern that searches for \u or \/ is also tried on the stored bytes.
   bool MatchesJson(std::string_view json) const;
   // The first match at or after the byte `from`: all of it, then its groups, as far as `groups` has
   // room. A group that took no part has a null pointer. Requires: Kind::kSearch.

@@ -25,7 +25,8 @@ struct Mismatch {
     kJsonInString,  // `operation` takes the JSON in a string for a plain string
     kNumberOrder,   // a string that spells a number was ordered as a string
   };
-  // What the advice depends on, besides the type of the value.
+  // What the unusable value looks like. Together with the value's type, this selects the advice in
+  // the warning.
   enum class Shape : std::uint8_t {
     kOther,
     kArray,
@@ -52,9 +53,10 @@ std::string SentenceOf(const Mismatch& mismatch);
 // The warning for a quotient that PostgreSQL would truncate if its fields were integers.
 std::string DivisionWarning(const Expression& quotient);
 
-// The start of each warning of a FieldCheck.
+// The start of each warning about a field that the query reads and no event has.
 inline constexpr std::string_view kUnknownField = "no event in the range has the field ";
-// A part of the warning of Scratch::Admit.
+// A part of the warning that functions built too many bytes of strings for one row
+// (Scratch::Admit). The parser recognizes that warning by this text.
 inline constexpr std::string_view kStringsTooLong = "would build strings of more than";
 
 // Reasons why a result may not be what its query meant, each with the number of values concerned.
@@ -66,7 +68,8 @@ class Warnings {
   // Counts a mismatch without building its text. The operand must outlive this object, but not a
   // Warnings that this object is merged into.
   void Count(const Mismatch& mismatch);
-  // `values`: 0 for a warning about the query itself.
+  // Adds the warning `text`. `values` is the number of values that it concerns, or 0 for a warning
+  // about the query itself.
   void Add(std::string_view text, std::uint64_t values = 0);
   // Removes a warning about the query itself.
   void Remove(const std::string& text) { texts_.erase(text); }
@@ -80,7 +83,7 @@ class Warnings {
   // Whether every field has been found in some event.
   bool has_all_fields() const { return missing_ && missing_->empty(); }
 
-  // The sum of all counts.
+  // The number of values that raised a warning, summed over all warnings.
   std::uint64_t values() const { return values_; }
   // One sentence each, in alphabetical order.
   std::vector<std::string> Texts() const;

@@ -18,7 +18,8 @@ class LongNames {
 
   // The SQL for the parser. Each token begins at the same byte as in the original.
   const std::string& sql() const { return sql_; }
-  // A parse tree or an error message of sql(), with the names, escaped as in a JSON string.
+  // Returns `text`, the parser's JSON tree or error message, with each placeholder replaced by the
+  // original long name. The names are escaped as in a JSON string.
   std::string Restore(std::string_view text) const;
 
  private:

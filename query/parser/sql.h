@@ -25,8 +25,9 @@ struct SqlOptions {
   Explain explain = Explain::kNo;         // what EXPLAIN before the SELECT sets
   const Views* views = nullptr;           // FROM may name them, too
   const TypeTable* type_table = nullptr;  // likewise, unless a view has the name
-  // Set if some release has accepted the SQL, as for a stored view. An expression that this release
-  // refuses then yields null with a warning, so that the stored groups stay readable.
+  // Set if some release of Carillon has already accepted this SQL, as with a stored view. An
+  // expression that this release refuses then yields null with a warning, so that the view's stored
+  // results stay readable.
   bool was_accepted = false;
 };
 
@@ -35,7 +36,8 @@ struct SqlOptions {
 // message has the position, and a workaround if there is one. Pure; any thread.
 StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlOptions& options);
 
-// Whether ParseSql has refused a statement that AnswerInStages (query/stages/stages.h) may answer.
+// Whether `refusal`, an error of ParseSql, only means that the statement must run as several
+// queries in sequence. AnswerInStages (query/stages/stages.h) may then answer it.
 bool NeedsStages(const Status& refusal);
 
 // Returns `why` with a hint that `carillon psql` can run the query.

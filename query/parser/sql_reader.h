@@ -23,7 +23,8 @@ struct Node {
 
   static Node Of(const Element& element);
   Node Get(const char* member) const { return Of(body[member]); }
-  // A member that is not wrapped in an object with its type's name.
+  // Returns the child `member` of this parse tree node, if the JSON holds the child's fields
+  // directly. Use Get if they are wrapped in an object that names the child's type.
   Node Part(const char* member) const { return {.type = {}, .body = body[member]}; }
   std::vector<Node> List(const char* member) const;
   std::string_view Text(const char* member) const;
@@ -47,7 +48,8 @@ std::vector<std::string> NamesOf(const Node& node, const char* member);
 std::vector<Node> NodesWithin(const Node& node, std::string_view type);
 
 inline constexpr int kMaxExpressionDepth = 200;
-// Expression::slot of the Op::kWindow that stands for a row's position in its window.
+// A special window function number (Expression::slot of an Op::kWindow). The expression then yields
+// the row's position in its window.
 inline constexpr std::uint32_t kPositionInWindow = UINT32_MAX;
 // The end of the error message for SQL that ParseSql refuses, but AnswerInStages supports.
 inline constexpr std::string_view kNeedsStages = "is not supported in a view or a filter";
@@ -69,7 +71,8 @@ struct SelectContext {
   int depth = 0;                                        // of the expressions and SELECTs around it
 };
 
-// An element of the array that EXISTS steps through, and its names in the condition.
+// The current element of an array that an EXISTS subquery iterates over, with the table and column
+// names by which the subquery's condition refers to it.
 struct NamedElement {
   std::string table;
   std::string column;
@@ -92,7 +95,8 @@ class ExpressionReader {
   StatusOr<Expression> ReadComparison(std::string_view sign, Expression left, Expression right);
   StatusOr<Expression> Call(std::string_view name, std::vector<Expression> arguments, int location);
   Expression Coalesce(std::vector<Expression> arguments);
-  // Warns if `expression` needs a whole number, and divides a field to get it.
+  // Adds a warning if `expression` divides values that may be integers, because PostgreSQL would
+  // truncate the quotient. Called where the fraction matters, as in a key of PARTITION BY.
   void WarnOfDivision(const Expression& expression);
 
   // Columns (sql_names.cc).
@@ -108,14 +112,16 @@ class ExpressionReader {
   std::vector<SortKey> InputOrder();
 
   // Arrays (sql_arrays.cc).
-  // `value sign ANY (array)`, or ALL.
+  // Builds `value OP ANY (array)`, or ALL if `is_all`. `sign` is the operator OP, such as "=".
   StatusOr<Expression> Quantify(std::string_view sign, bool is_all, Expression value,
                                 Expression array, int location);
-  // Turns a string constant such as '{a,b}' into an array. kNull: digits become numbers.
+  // Turns a string constant such as '{a,b}' into an array with elements of the type `element`. If
+  // that is kNull (unknown), elements that spell numbers become numbers.
   Status CoerceToArray(Expression* text, Kind element);
   // Gives `value`, which was taken out of `array`, the type of its elements.
   StatusOr<Expression> AsElementOf(const Expression& array, Expression value);
-  // Returns the expression for the current element, to pass to the next call of ReadOverElements.
+  // Returns an expression that stands for the current array element in an EXISTS over an array.
+  // Pass it to the next call of ReadOverElements.
   Expression NextElement(const std::string& name) const;
   // Whether `condition`, which may be absent, is true for some element of `array`. Never null.
   StatusOr<Expression> ReadOverElements(Expression array, NamedElement element,
@@ -140,7 +146,8 @@ class ExpressionReader {
   Status CountBytes(std::size_t bytes, int location);
 
   int depth() const { return depth_; }
-  // Whether only AND and OR stand between a filter and the subquery that is being read.
+  // Whether the subquery that is being read may yield false instead of null. It may if it is part
+  // of a filter such as WHERE, and is nested only in AND and OR there.
   bool null_is_false() const { return null_is_false_; }
 
   // INVALID_ARGUMENT with the position of `location`.
@@ -195,11 +202,12 @@ class ExpressionReader {
 
   // sql_arrays.cc
   StatusOr<Expression> MakeArray(std::vector<Expression> elements, int location);
-  // INVALID_ARGUMENT unless HasKnownElements.
+  // Returns the elements of a constant array or of ARRAY[...]. INVALID_ARGUMENT: `array` is another
+  // expression, whose elements are not known before the query runs, or is a malformed literal.
   StatusOr<std::vector<Expression>> ElementsOf(const Expression& array);
   StatusOr<Expression> OrSameContents(Expression equality);
   StatusOr<Expression> MakeConcatenation(Expression left, Expression right, int location);
-  // `name`: without its json_ or jsonb_.
+  // Builds a call of a JSON function. `name` lacks the prefix json_ or jsonb_: "build_object".
   StatusOr<Expression> MakeJsonCall(std::string_view name, std::vector<Expression> arguments,
                                     int location);
   StatusOr<Expression> ReadAnyElement(const Node& call);
@@ -220,7 +228,8 @@ class ExpressionReader {
 
   // sql_windows.cc
   StatusOr<Expression> ReadWindowFunction(const std::string& name, const Node& node);
-  // `value`: has the function's type, and becomes its Op::kWindow.
+  // Reads the OVER clause of `call` into `window`, and adds that to windows(). Returns `value`,
+  // which must have the function's result type, turned into a reference to it (Op::kWindow).
   StatusOr<Expression> AddWindow(const Node& call, Window window, Expression value);
   Status ReadWindow(const Node& definition, std::string_view base, std::size_t known,
                     Window* window);
@@ -229,14 +238,17 @@ class ExpressionReader {
 
   // sql_types.cc
   StatusOr<Value> TimeOfConstant(const Value& constant) const;
-  // Prepares a comparison of `side` with `other`, if that is a constant.
+  // If `other` is a constant, converts the operands so that they can be compared, usually `other`
+  // to the type of `side`. For example, a string that is compared with a time becomes a time.
   Status Align(Expression* side, Expression* other, bool for_equality);
   Status CoerceArguments(const Function& function, std::vector<Expression>* arguments);
   Status CoerceOperand(std::string_view sign, Expression* text, Kind other) const;
   void WarnOfArrayOrder(const Expression& ordered);
-  // Warns if `literal` keeps a zone that PostgreSQL may ignore beside `time`.
+  // Warns if the string `literal` has a time zone, and `time` may be a timestamp without one.
+  // PostgreSQL then ignores the literal's zone, whereas Carillon applies it.
   void WarnOfZone(const Expression& time, const Expression& literal, bool is_difference);
-  // Evaluates an expression without columns, and keeps its warnings about the query.
+  // Evaluates an expression that reads no column into the constant `*result`, and returns the
+  // warnings. If none of them concerns a value, also adds them to the query's warnings.
   Warnings Try(const Expression& expression, Expression* result);
 
   const std::string_view sql_;
@@ -271,7 +283,8 @@ bool IsPatternSign(std::string_view sign);
 // Whether the elements of an array are known before the query runs.
 bool HasKnownElements(const Expression& array);
 
-// A packed row (query/values/compound.h), and one of its parts, which has the type of `like`.
+// PackedRowOf builds an expression that encodes sort keys and `parts` in one string, a packed row
+// (query/values/compound.h). PartOf extracts one part, and gives it the type of `like`.
 Expression PackedRowOf(const std::vector<SortKey>& order, std::vector<Expression> parts);
 Expression PartOf(Expression row, std::size_t part, const Expression& like);
 
