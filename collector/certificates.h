@@ -28,7 +28,7 @@ class CollectorCertificates {
 
   // Adds the certificates' expiry times to `metrics`. This object must outlive the last scrape.
   void Register(CollectorMetrics* metrics) const;
-  // Calls CertificateWatch::Poll for each certificate. Call it periodically.
+  // Reloads the certificate files that have changed, and logs new problems. Call it periodically.
   void Poll();
   // Returns the certificates' current problems, such as expiry. Threads: any.
   ClusterProblems Problems() const;

@@ -19,13 +19,15 @@ namespace carillon {
 StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& config,
                                                         TenantDirectory* tenants);
 
-// Requires: the configuration names peers to send to, or only an archive.
+// Returns the client through which a collector without a cluster sends its chunks to peers, or a
+// stub if it only writes an archive. Requires: the configuration is of one of these two kinds.
 StatusOr<std::unique_ptr<ChunkClient>> ConnectToOthers(const CollectorConfig& config);
 
-// The status of the cluster. Errors count only if they last for seconds, so a successful retry
-// hides them.
+// The status of the collector's connection to the cluster. An error in storing chunks is shown only
+// once it has lasted for 5 s, so a quick successful retry hides it.
 RingContact ContactOf(const TenantFollower& follower, const PipelineStats& stats);
-// The status of the peers. They count as reachable until a call gets no answer.
+// The status of the peers to which the collector sends. They count as reachable until a call gets
+// no answer. `expected` is false if the collector has no peers and only writes an archive.
 RingContact ContactOf(const ChunkClient& others, bool expected, const PipelineStats& stats);
 
 }  // namespace carillon

@@ -24,19 +24,20 @@ class ValueStream {
   virtual StatusOr<SharedBytes> Next() = 0;
 };
 
-// Which chunks a list has. An empty field means any.
+// Selects the chunks that ListSeconds returns. An empty field matches any value.
 struct ListFilter {
   std::string dc = {};
   std::string cell = {};
   std::string type = {};  // or several, separated by commas
   std::optional<std::string> subtype = {};
-  // A partial page is an error (ListIsPartial), unless one of these is set. The caller must then
-  // look at SecondsAnswer::partial, or say why it need not.
+  // A partial page (one that may lack acknowledged commits) is an error, ListIsPartial, unless one
+  // of the next two flags is set. A caller that sets one must check SecondsAnswer::partial, or
+  // explain in a comment why it need not.
   bool takes_partial = false;    // as long as enough replicas of each partition answer
   bool allow_partial = false;    // also with too few replicas
   std::uint32_t max_chunks = 0;  // of a page, which ends with a whole second; 0: the most
-  // Also the chunks that a shortened ttl hides; for deletions and sizes. It has no effect over a
-  // client.
+  // Also lists the chunks that are still on disk, but hidden because the bucket's ttl was
+  // shortened. Deletions and size reports need them. ClientBucketStore ignores this flag.
   bool with_hidden = false;
 };
 
@@ -52,12 +53,13 @@ class BasicBucketStore {
   // Returns one page.
   StatusOr<SecondsAnswer> ListSeconds(const std::string& bucket, const EpochRange& range,
                                       const ListFilter& filter);
-  // A chunk without a size may have any bytes; the others have those that their entry describes.
+  // Fetches the values of `chunks`, in order. Each value matches the size and checksum in its
+  // ChunkInfo. If a ChunkInfo has no size, any value stored under its key is accepted.
   virtual std::unique_ptr<ValueStream> GetChunks(const std::string& bucket,
                                                  const std::vector<ChunkInfo>& chunks) = 0;
   virtual Status PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) = 0;
-  // Puts a chunk that is to replace `predecessor`. A node's store also accepts a second that a
-  // shortened ttl hides (BucketStore::ReplacesHiddenChunks).
+  // Puts a chunk that is to replace `predecessor`. Unlike PutChunk, a node's store accepts it even
+  // if its second is hidden because the ttl was shortened (BucketStore::ReplacesHiddenChunks).
   virtual Status PutSuccessor(const std::string& bucket, const ChunkKey& /*predecessor*/,
                               const ChunkKey& key, Bytes value) {
     return PutChunk(bucket, key, std::move(value));
@@ -69,7 +71,8 @@ class BasicBucketStore {
   virtual StatusOr<SecondsAnswer> ListPage(const std::string& bucket, const EpochRange& range,
                                            const ListFilter& filter) = 0;
 
-  // Every list of a store passes through this function.
+  // Turns a partial page into an error, unless `takes_partial`. Every function of a store that
+  // lists must pass its result through this check.
   template <typename Page>
   static StatusOr<Page> RefusePartial(StatusOr<Page> page, bool takes_partial = false) {
     if (page.ok() && page->partial && !takes_partial) return ListIsPartial();
@@ -80,11 +83,13 @@ class BasicBucketStore {
 // Lists all of `range`, a page at a time. An error of `visit` ends the list, and is returned.
 Status ForEachPage(BasicBucketStore* store, const std::string& bucket, const EpochRange& range,
                    const ListFilter& filter, const std::function<Status(SecondsAnswer&)>& visit);
-// The same, for each second. If the filter takes partial pages, use ForEachPage to see the mark.
+// Lists all of `range`, and calls `visit` for each second. An error of `visit` ends the list, and
+// is returned. `visit` cannot see whether a page was partial; use ForEachPage if that matters.
 Status ForEachSecond(BasicBucketStore* store, const std::string& bucket, const EpochRange& range,
                      const ListFilter& filter, const std::function<Status(const Second&)>& visit);
-// Whether `matches` holds for a page of `range`. Later pages are not listed. If the filter takes
-// partial pages, such a page can prove a match. Without a match, it is still an error.
+// Lists `range` page by page, and returns true at the first page for which `matches` holds. If the
+// filter accepts partial pages, a match in such a page counts. But if nothing matches and a page
+// was partial, the result is an error, because the match may be in the missing part.
 StatusOr<bool> AnyPage(BasicBucketStore* store, const std::string& bucket, const EpochRange& range,
                        const ListFilter& filter,
                        const std::function<bool(const SecondsAnswer&)>& matches);
@@ -97,7 +102,8 @@ class ChunkOpener {
  public:
   // `store` outlives it.
   explicit ChunkOpener(BasicBucketStore* store) : store_(store) {}
-  // DATA_LOSS: the value holds no events. NOT_FOUND: its dictionary is gone.
+  // Decompresses a chunk's `value` into its events. DATA_LOSS: the value cannot be decoded.
+  // NOT_FOUND: the dictionary with which it was compressed is gone.
   StatusOr<Bytes> Open(const std::string& bucket, const ChunkKey& key, ByteSpan value);
   BasicBucketStore* store() const { return store_; }
 

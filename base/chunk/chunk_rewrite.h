@@ -33,11 +33,11 @@ StatusOr<SecondsAnswer> ListAndConfirm(BasicBucketStore* store, const std::strin
 // Switches that each inject one bug into deletion, to prove that a test detects it. Only tests set
 // any.
 struct DeletionMutations {
-  // A deleted event never returns.
+  // Breaks the guarantee that a deleted event never returns.
   bool leaves_successors = false;  // removing a whole chunk ignores what replaces it meanwhile
-  // An event that was not deleted stays exactly once.
+  // Breaks the guarantee that an event that was not deleted is stored exactly once.
   bool keeps_predecessor = false;  // a commit adds the remainder, and removes nothing
-  // Two deletions at once have the effect of both.
+  // Breaks the guarantee that two concurrent deletions both take effect.
   bool trusts_rival = false;  // a rival's remainder is committed, and not filtered again
   friend bool operator==(const DeletionMutations&, const DeletionMutations&) = default;
 };
@@ -52,35 +52,41 @@ struct DeletedCounts {
   friend bool operator==(const DeletedCounts&, const DeletedCounts&) = default;
 };
 
-// Removes the chunks of `seconds`, which are all or some of those listed, and their successors.
-// Writes nothing but removals, so it also works on a full disk. After an error, call it again.
-// `is_closed`: the bucket takes no chunks, so there can be no successors. Requires: `seconds` are
-// ordered by time. Cost: a commit for each second or 250 chunks, and a list of their range.
+// Removes the chunks in `seconds`, which may be a subset of a listing, and any chunks with which a
+// concurrent deletion replaces them. Writes nothing but removals, so it also works on a full disk.
+// After an error, call it again. `is_closed`: the bucket accepts no chunks, so none can be replaced
+// meanwhile. Requires: `seconds` are ordered by time. Cost: a commit for each second or 250 chunks,
+// and a list of their range.
 StatusOr<DeletedCounts> RemoveWholeChunks(BasicBucketStore* store, const std::string& bucket,
                                           std::span<const Second> seconds, bool is_closed = false,
                                           DeletionMutations mutations = {});
 
-// Replaces chunks of one second by others with different lines.
+// Replaces chunks of one second by chunks with other lines, which a caller's Rule computes. Each
+// chunk goes through these states. If a concurrent deletion replaces it first, the work starts
+// again with that replacement.
 //
 //   unread --rule changes it--> planned --put--> stored --still listed; commit--> done
 //     ^                                            |
-//     +-- the successor: a rival's bytes were -----+
+//     +-- another deletion's replacement was ------+
 //         committed, or the chunk is gone
 //
-// Threads: one caller at a time. Memory: the compressed successors.
+// Threads: one caller at a time. Memory: the compressed replacements.
 class ChunkRewrite {
  public:
-  // The lines that a chunk should have; none removes it. The rule is applied again to each
-  // successor that a rival has made.
+  // Given a chunk's lines, returns the lines that it should have; an empty result removes the
+  // chunk. If a concurrent deletion replaces the chunk, the rule is applied again to the
+  // replacement.
   using Rule = std::function<StatusOr<Bytes>(const ChunkKey& key, ByteSpan lines)>;
   static constexpr std::size_t kMaxChunks = 500;  // of one rewrite
 
-  // It works on the store of `opener`, which outlives it. `max_chunk_bytes`: of the bucket.
+  // Reads and writes through the store of `opener`, which must outlive this object.
+  // `max_chunk_bytes` is the bucket's limit for the size of a chunk.
   ChunkRewrite(ChunkOpener* opener, std::string bucket, Rule rule, std::size_t max_chunk_bytes,
                DeletionMutations mutations = {});
 
-  // Adds a listed chunk, and applies the rule to `value`. Without a value, Run reads it.
-  // FAILED_PRECONDITION: the successor does not fit in a chunk. Other errors: of Open and Rule.
+  // Adds a committed chunk to the rewrite, and applies the Rule to `value`, its stored bytes.
+  // Without `value`, Run fetches them. FAILED_PRECONDITION: the new lines do not fit in one chunk.
+  // Other errors: those of ChunkOpener::Open and of the Rule.
   Status Add(const ChunkInfo& chunk, std::optional<ByteSpan> value = {});
   // From now on, a chunk that needs a dictionary is replaced even if the rule changes nothing.
   void DropDictionaries() { drops_dictionaries_ = true; }

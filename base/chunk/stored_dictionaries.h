@@ -27,7 +27,8 @@ struct StoredDictionary {
 // Returns the dictionaries in a listing of kDictionaryBucket, ordered by key.
 std::vector<StoredDictionary> DictionariesOf(const std::vector<Second>& seconds);
 
-// Leaves only the dictionaries that are not retired.
+// Filters a listing of kDictionaryBucket down to the dictionaries that writers may still start to
+// use, that is, those that are not retired.
 void LeaveOutRetired(std::vector<Second>* seconds);
 
 }  // namespace carillon

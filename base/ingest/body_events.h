@@ -13,13 +13,14 @@ namespace carillon {
 // the value begins. The value is valid during the call. An error ends the body.
 using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonValue>& value)>;
 
-// Visits the values of a body: the elements of one array, or values one after the other, each of
-// which may span lines. Unless the rest of the body is valid JSON, a line that is no JSON by itself
-// is visited as an error. The other lines are still visited, except those that are indented below
-// the bad line's bracket, and one that stands between its brackets or commas.
+// Calls `visit` for each JSON value of a request body: the elements of one array, or values one
+// after the other, each of which may span lines. If the body is malformed, it is read line by line,
+// and each invalid line is visited as an error. So is a line that seems to be part of a malformed
+// value: one that is indented under an invalid line that opens an object or array, or one that has
+// JSON punctuation before and after it. The other lines are visited as values.
 //
-// INVALID_ARGUMENT: the body is an array or indented, and malformed. OUT_OF_RANGE: such a body has
-// more than kMaxDocumentNodes. Other errors: of `visit`.
+// INVALID_ARGUMENT: the body is an array or pretty-printed, and malformed. OUT_OF_RANGE: such a
+// body has more than kMaxDocumentNodes. Other errors: those of `visit`.
 // Pure. Memory: 16 bytes for each value and name of a line, or of a body that is not NDJSON.
 Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit);
 

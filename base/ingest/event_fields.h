@@ -26,12 +26,12 @@ struct EventTime {
   bool has_clock = true;     // false: a date alone, which was read as midnight
 };
 
-// A time that needs no context: a number in the unit that its size shows, or any spelling of
-// written_time.h. nullopt: no time, or its year, its order of day and month, or its zone is
-// unclear, or it is outside the years 1900 to 2999.
+// Parses a time that is clear by itself: a Unix time, whose magnitude shows its unit, or a date in
+// any format of written_time.h. nullopt: `text` is no time; or its year, its order of day and
+// month, or its zone is unclear; or it is outside the years 1900 to 2999.
 std::optional<EventTime> TimeOfSpelling(std::string_view text);
-// The same for a number or a string, and for the objects of Log4j ({"epochSecond":..}) and MongoDB
-// ({"$date":..}).
+// Parses the time in a JSON value: a number or a string as TimeOfSpelling does, or a time object of
+// Log4j ({"epochSecond":..}) or MongoDB ({"$date":..}). nullopt: it holds no clear time.
 std::optional<EventTime> TimeOfField(JsonValue value);
 
 struct TimeField {
@@ -68,8 +68,9 @@ bool IsSharedId(std::string_view id, JsonValue event);
 // The fields that hold the text of a log line; the first that an event has counts.
 inline constexpr std::string_view kMessageFields[] = {"message", "msg", "body", "log", "MESSAGE"};
 
-// The fields that the agent adds to a program's own JSON, to say where it read the line. An event
-// that the agent makes of a text line has `file`, `host`, and `stream` instead of the first three.
+// The fields that the agent adds to a JSON log line, to record where it read the line. An event
+// made from a plain text line has `file`, `host`, and `stream` instead of `_file`, `_host`, and
+// `_stream`.
 inline constexpr std::string_view kOriginFile = "_file";
 inline constexpr std::string_view kOriginHost = "_host";
 inline constexpr std::string_view kOriginStream = "_stream";  // stdout, stderr

@@ -24,7 +24,8 @@ struct NativeFields {
   JsonValue type;
   JsonValue subtype;
 };
-// Cost: one pass over the members.
+// Finds the JSON members that decide the event's time, type, and subtype. Cost: one pass over the
+// members.
 NativeFields NativeFieldsOf(JsonValue event);
 
 // Which version's rules find an event's time. A retried request must get the same times as its

@@ -23,7 +23,8 @@ struct WrittenDate {
 
 struct WrittenTime {
   std::size_t size = 0;  // of its text
-  // The date in each DateOrder if `is_unordered` (01/02/2026); otherwise only the first counts.
+  // If `is_unordered`, the order of day, month, and year is ambiguous (01/02/2026), and this has
+  // one reading of the date for each DateOrder. Otherwise only the first element is used.
   std::array<WrittenDate, kDateOrders> dates;
   bool is_unordered = false;
   bool has_clock = false;
@@ -44,7 +45,8 @@ struct WrittenTime {
 //
 // The year may also come last, as in "Thu Dec 24 14:05:01 UTC 2026".
 std::optional<WrittenTime> ScanTime(std::string_view text);
-// The same, if the time is all of `text`. This also takes glog's "1224 14:05:01".
+// Parses `text` as ScanTime does, but returns nullopt unless the whole text is a time. It also
+// accepts glog's "1224 14:05:01".
 std::optional<WrittenTime> ScanWholeTime(std::string_view text);
 // The time that `text` begins with, by a pattern of strptime(3). %f is a fraction of any length.
 std::optional<WrittenTime> ScanTimeAs(const std::string& pattern, std::string_view text);

@@ -12,7 +12,7 @@
 
 namespace carillon {
 
-// How the change log names a chunk. Requires: Validate(key).ok().
+// The hash that identifies a chunk in a node's log of recent changes. Requires: Validate(key).ok().
 inline std::uint64_t ChunkKeyHash(const ChunkKey& key) {
   return Hash64(ToString(key));
 }
@@ -23,14 +23,16 @@ using AddedChunks = std::map<Epoch, std::set<std::uint64_t>>;
 // What has changed in one bucket since a cursor: the response of ListChanges (feed.proto).
 struct BucketChanges {
   std::string cursor = {};  // opaque; for the next request
-  // A second may be named several times for one commit, and also for a repair.
+  // The seconds whose manifests were written to. One commit may cause its second to be reported
+  // several times, and a repair between replicas causes a report too.
   EpochSet changed = {};
-  // The chunks that writers added. A chunk is named once by each replica, and may be named a moment
-  // before lists have it; then its second is named again.
+  // The chunks that writers added. Each replica reports a chunk once, perhaps a moment before
+  // listings show the chunk; its second is then reported in `changed` again.
   AddedChunks added = {};
-  // Changes may be missing: the cursor is empty or too old, or a member is new or has restarted.
+  // Changes may be missing: the request's cursor is empty or too old, or a node is new or has
+  // restarted.
   bool has_gap = false;
-  // Members that did not answer. A later response has their changes.
+  // The number of nodes that did not answer. A later response has their changes.
   std::uint32_t silent_members = 0;
   // The cluster's upgrade is not finished, so these are only the changes of one node.
   bool is_local = false;

@@ -14,12 +14,13 @@ namespace carillon {
 // A wrong clock is assumed to be off by less than this. A time further ahead is invalid.
 inline constexpr std::uint64_t kMaxClockErrorSeconds = 86'400;
 
-// The refusal of an epoch that is `ahead` seconds ahead where `at_most` are allowed. UNAVAILABLE,
-// with the time until it passes: another node may take the write at once. OUT_OF_RANGE when it is
-// more than kMaxClockErrorSeconds beyond what is allowed.
+// The error for a write whose epoch is `ahead` seconds in the future, where `at_most` are allowed.
+// It is UNAVAILABLE, with a hint of how long to wait; another node may accept the write at once. It
+// is OUT_OF_RANGE if the epoch exceeds the allowance by more than kMaxClockErrorSeconds.
 Status EpochIsAhead(Epoch epoch, std::uint64_t ahead, std::uint64_t at_most);
 
-// Whether `status` is such a refusal. Also recognizes that of an older node, which is OUT_OF_RANGE.
+// Whether `status` refuses a write because its epoch is in the future (EpochIsAhead). Also
+// recognizes the refusal of an older node, which is OUT_OF_RANGE.
 bool SaysEpochIsAhead(const Status& status);
 
 }  // namespace carillon

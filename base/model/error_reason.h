@@ -6,7 +6,8 @@
 
 namespace carillon {
 
-// The gRPC trailer that carries the reason. Over HTTP it is the member `reason` of a problem.
+// The gRPC trailer that carries an error's machine-readable reason (ErrorReasonOf). Over HTTP, the
+// reason is the JSON member `reason` of the error response.
 inline constexpr char kReasonTrailer[] = "carillon-reason";
 
 // A stable name for a refused write whose code has several meanings (docs/using/SENDING.md, "Errors
@@ -14,7 +15,8 @@ inline constexpr char kReasonTrailer[] = "carillon-reason";
 // reason is read from the message. Pure.
 std::string_view ErrorReasonOf(const Status& status);
 
-// The parts of messages that name a reason. Programs written for released versions match them too.
+// The substrings by which ErrorReasonOf recognizes an error message. Programs written for released
+// versions search for them too, so they must not change.
 inline constexpr std::string_view kStaleRouteMark = "stale route: ";
 inline constexpr std::string_view kNotStoredMark = " chunks are not stored, ";
 inline constexpr std::string_view kOtherBytesMark = ", the commit says ";

@@ -13,19 +13,20 @@ namespace carillon {
 // name is truncated to kMaxNameBytes.
 void AppendName(std::string_view text, std::string* out);
 
-// As AppendName, for each text of a comma-separated list.
+// Converts each item of a comma-separated list into a valid type or subtype, as AppendName does.
 std::string NamesOf(std::string_view texts);
 
-// Decodes a name: restores the non-ASCII characters from its Punycode.
+// Decodes a type or subtype of a chunk key: restores the non-ASCII characters from its Punycode.
 std::string TextOfName(std::string_view name);
 
 // Applies TextOfName to the type and subtype of `key`.
 ChunkKey WithTexts(ChunkKey key);
 
-// The name that version 0.1 gave the same text: '_' for each byte of a non-ASCII character.
+// Returns how version 0.1 spelled the type or subtype `name` in chunk keys: instead of Punycode, it
+// wrote '_' for each byte of a non-ASCII character.
 std::string FormerName(std::string_view name);
 
-// Whether `name` may have been made of characters outside ASCII.
+// Whether a type or subtype starts with "xn--", and so may be the Punycode of a non-ASCII text.
 bool IsEncodedName(std::string_view name);
 
 }  // namespace carillon

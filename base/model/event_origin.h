@@ -18,15 +18,17 @@ struct EventOrigin {
   std::uint64_t run = 0;
 };
 
-// The number of a chunk that holds `lines`; `first` is the origin of the first line. It has 32 bits
-// of the position, so that a second is read in the order of the input, and 31 bits of a hash of the
-// source, the position, and the lines. The upper half is never 0, which would mean that a writer's
-// number is missing.
+// Derives the number in a chunk's key from its `lines` and from `first`, the origin of its first
+// line. The number has 32 bits of that line's position in the input, so that a second is read in
+// input order, and 31 bits of a hash of the source, the position, and the lines. The upper half,
+// where other writers put their id, is never 0, which would mean that the id is missing.
 std::uint64_t ChunkNumberOf(const EventOrigin& first, ByteSpan lines);
 
-// The number of a removed chunk is never reused. The same lines then get the number returned here.
+// Returns the chunk number to use after the chunk with `number` was removed, because a removed
+// number is never reused. The result depends only on `number`, so all writers choose the same one.
 std::uint64_t NextChunkNumber(std::uint64_t number);
-// Whether `number` is ChunkNumberOf(first, lines), or one of the kMaxNextNumbers after that.
+// Whether `number` is ChunkNumberOf(first, lines), or results from applying NextChunkNumber to that
+// up to kMaxNextNumbers times.
 bool IsChunkNumberOf(std::uint64_t number, const EventOrigin& first, ByteSpan lines);
 inline constexpr int kMaxNextNumbers = 100;
 
@@ -34,8 +36,8 @@ inline constexpr int kMaxNextNumbers = 100;
 // more deletions of single events.
 bool IsRemainderOf(const ChunkKey& chunk, const ChunkKey& removed);
 
-// The position part of a chunk number: computed from the first event's `record`, or extracted from
-// `number`.
+// A loaded chunk's number encodes the position of its first event in the input. PlaceInNumber
+// computes that part from the position (`record`); PlaceOfNumber extracts it from a chunk number.
 std::uint64_t PlaceInNumber(std::uint64_t record);
 std::uint64_t PlaceOfNumber(std::uint64_t number);
 

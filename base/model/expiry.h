@@ -44,14 +44,16 @@ struct RecordTimes {
   std::uint64_t expire_at = 0;
 };
 
-// `ttl_seconds` is the bucket's present ttl.
+// Whether a stored record is visible, hidden by a shortened ttl, or expired. `ttl_seconds` is the
+// bucket's present ttl.
 inline Retention RetentionOf(const RecordTimes& record, std::uint64_t ttl_seconds,
                              std::uint64_t now_seconds) {
   if (IsExpired(record.expire_at, now_seconds)) return Retention::kGone;
   return record.epoch < FirstKept(ttl_seconds, now_seconds) ? Retention::kHidden : Retention::kKept;
 }
 
-// The seconds of `range` in which all events are hidden or gone. The result may be empty.
+// The part of `range` that is older than the ttl, so that readers see no events in it. The result
+// may be empty.
 inline EpochRange PastTtl(const EpochRange& range, std::uint64_t ttl_seconds,
                           std::uint64_t now_seconds) {
   const Epoch limit = std::min(range.limit, FirstKept(ttl_seconds, now_seconds));

@@ -31,8 +31,9 @@ struct SecondsAnswer {
   // The dcs of `watermarks` and `seconds` without a live writer. Their watermark does not advance
   // until a writer appears.
   std::vector<std::string> idle_dcs = {};
-  // Removals that some of the replicas that were asked do not have, by time. Their commit may not
-  // be acknowledged, and the next list may show the chunk again.
+  // The keys of removed chunks whose removal only some of the queried replicas have, ordered by
+  // time. Such a removal may not have been acknowledged, and the next list may show the chunk
+  // again.
   std::vector<ChunkKey> unconfirmed = {};
   RemovedCrcs removed_crcs = {};  // of `removed`
 };
@@ -42,7 +43,8 @@ inline Status ListIsPartial() {
   return Unavailable("too few nodes answer to list all events");
 }
 
-// SecondsAnswer::removed has the order of the seconds, so this finds the keys of each in one pass.
+// Whether `key` has the epoch and dc of `second`. SecondsAnswer::removed is ordered like the
+// seconds, so a caller can match the removed keys to their seconds in one pass.
 inline bool IsOfSecond(const ChunkKey& key, const Second& second) {
   return key.epoch == second.epoch && key.dc == second.dc;
 }
@@ -62,7 +64,7 @@ struct HoursAnswer {
   bool partial = false;            // as of SecondsAnswer
 };
 
-// How far the change log of one member has been read.
+// How far a reader has read one node's log of recent changes.
 struct LogPosition {
   std::uint64_t boot = 0;  // a log lasts as long as its process
   std::uint64_t sequence = 0;
@@ -74,14 +76,14 @@ using ChangeCursor = std::map<NodeId, LogPosition>;
 struct ChangesAnswer {
   ChangeCursor cursor;                      // for the next request
   std::map<std::string, EpochSet> changed;  // by bucket
-  // Changes may be missing: the cursor is empty or too old, or a member is new or has restarted.
-  // The tokens of the hours show what has changed.
+  // Changes may be missing: the request's cursor is empty or too old, or a node is new or has
+  // restarted. The reader can find them by comparing the hashes of each hour's data (HourTokens).
   bool has_gap = false;
-  // Members that did not answer. A later answer has their changes. While they are fewer than a
-  // bucket's `w`, this answer has every acknowledged commit to the bucket.
+  // The number of nodes that did not answer. A later answer has their changes. As long as the
+  // number is below a bucket's `w`, this answer has every acknowledged commit to the bucket.
   std::uint32_t silent_members = 0;
-  // The cluster's upgrade is not finished, so only this node's log was read, and there are no
-  // tokens.
+  // The cluster's upgrade is not finished, so the answer has only this node's changes, and the
+  // hashes of each hour's data (HourTokens) are not available.
   bool is_local = false;
   AddedChunks added = {};  // as of BucketChanges; only if the request names a bucket
 };

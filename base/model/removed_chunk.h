@@ -18,12 +18,14 @@ bool SaysRemoved(const Status& status);
 // ALREADY_EXISTS: the error for a put or a commit that uses the number of a removed chunk.
 Status IsNumberOfRemoved(const ChunkKey& chunk);
 
-// Why a put or a commit was refused. A put has the code ALREADY_EXISTS for both conflicts, and a
-// commit FAILED_PRECONDITION; the message tells them apart.
+// Why the key of a put or a commit was refused: its chunk was removed, or it holds other bytes. The
+// code is ALREADY_EXISTS for a put and FAILED_PRECONDITION for a commit, so only the message tells
+// the causes apart.
 enum class KeyConflict : std::uint8_t {
   kNone,
-  // The key was removed. If the writer has sent this chunk under the key before, its events were
-  // stored and then deleted: the chunk counts as delivered. Another number would bring them back.
+  // The chunk with this key was removed. If the writer has sent this chunk under the key before,
+  // its events were stored and then deleted, so the chunk counts as delivered. Sending it again
+  // under another chunk number would bring the deleted events back.
   kRemoved,
   kOtherBytes,  // of a put only: the key is another writer's, so use another number
 };

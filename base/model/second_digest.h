@@ -8,8 +8,9 @@
 
 namespace carillon {
 
-// Extends `digest`, the digest of the seconds before `second`, by that second. The result changes
-// with the order of the seconds and with each revision. Stored keys of views contain it.
+// Adds `second` to `digest`, a running hash of the seconds before it. The result depends on the
+// order of the seconds and on each revision. The keys under which views store their results contain
+// this hash.
 std::uint64_t DigestWith(std::uint64_t digest, const Second& second);
 
 // A hash of a second's listed chunks and removals; never 0. Unlike the revision, it ignores the

@@ -9,7 +9,8 @@
 // versions let users take them: a bucket with such a name and another ttl is a user's. Pure.
 namespace carillon {
 
-// kViewsBucket is in query/plan/view.h, and kDictionaryBucket in base/chunk/dictionary.h.
+// The names of some buckets that store definitions. Two more system buckets are named elsewhere:
+// kViewsBucket in query/plan/view.h, and kDictionaryBucket in base/chunk/dictionary.h.
 inline constexpr char kHooksBucket[] = "hooks";
 inline constexpr char kGroupsBucket[] = "groups";
 inline constexpr char kAlertRulesBucket[] = "alert-rules";

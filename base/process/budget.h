@@ -20,7 +20,8 @@ class Budget {
     // If not 0, the last eighth of the limit is reserved for holders of at most this amount, so
     // that large holders cannot lock small ones out.
     std::size_t small = 0;
-    // The parent is charged too, and treats this whole budget as one holder.
+    // An optional larger budget. Each amount taken here is also taken from the parent, which treats
+    // this whole budget as one holder.
     std::shared_ptr<Budget> parent = {};
   };
   explicit Budget(Options options) : options_(std::move(options)) {}
@@ -59,8 +60,9 @@ class Lease {
 
   // Errors: the budget's refusal; the size then stays as it was. Shrinking never fails.
   Status Resize(std::size_t size);
-  // As Resize, but never shrinks. A size above half of the limit counts as that half, so that an
-  // item of any size can be held while the budget is nearly unused.
+  // Grows the lease to at least `size`, or returns the budget's refusal. A size above half of the
+  // budget's limit is charged as that half, so that an item of any size can be held while the
+  // budget is nearly unused.
   Status Cover(std::size_t size);
 
   std::size_t size() const { return size_; }

@@ -13,7 +13,7 @@ inline constexpr std::size_t kHugePageBytes = std::size_t{2} << 20;
 
 // Like operator new, it ends the program if there is no memory.
 void* AllocateLarge(std::size_t bytes);
-// Requires: `bytes` as they were allocated.
+// Frees memory from AllocateLarge. Requires: `bytes` is the size that was passed to AllocateLarge.
 void FreeLarge(void* memory, std::size_t bytes);
 
 template <typename T>

@@ -20,7 +20,7 @@ namespace carillon {
 template <typename Message>
 class Mailbox {
  public:
-  // False: it is closed, and the message is unchanged.
+  // Queues `message`. Returns false, and does not move from `message`, if the mailbox is closed.
   bool Post(Message&& message) {
     const std::lock_guard lock(mutex_);
     if (closed_) return false;
@@ -76,7 +76,7 @@ class MailboxThread {
   MailboxThread(const MailboxThread&) = delete;
   MailboxThread& operator=(const MailboxThread&) = delete;
 
-  // `loop` returns when Wait returns nullopt.
+  // Starts the thread, which runs `loop`. `loop` must return when Wait returns nullopt.
   void Start(std::function<void()> loop) { thread_ = std::thread(std::move(loop)); }
 
   // These three forward to the Mailbox.
@@ -95,7 +95,7 @@ class MailboxThread {
 
   bool is_running() const { return thread_.joinable(); }
 
-  // For callbacks that may run after this object is destroyed.
+  // Shares the mailbox, so that a callback can post safely even after this object is destroyed.
   std::shared_ptr<Mailbox<Message>> mailbox() const { return mailbox_; }
 
  private:

@@ -10,8 +10,9 @@ namespace carillon {
 inline constexpr char kWithheldResponse[] =
     "the response is not shown, because it may quote a secret";
 
-// Text from another server, as an error may quote it: `response` itself, or kWithheldResponse if it
-// has eight consecutive letters or digits of one of `secrets`, whatever stands between them.
+// Makes another server's response safe to quote in an error. Returns kWithheldResponse if it
+// contains eight consecutive letters or digits of one of `secrets`, ignoring case and all other
+// characters. Otherwise returns `response` unchanged.
 std::string WithoutSecrets(std::string_view response, const std::vector<std::string_view>& secrets);
 
 // The path and the query of a URL, which may hold a secret.

@@ -16,8 +16,8 @@ namespace carillon {
 // Far longer than the time from 1970 to any epoch, and small enough that sums do not overflow.
 inline constexpr std::chrono::microseconds kLongestDuration = std::chrono::microseconds::max() / 4;
 
-// `plain_unit`: of a number without a unit; zero if a unit is required. A longer duration than
-// kLongestDuration is returned as that. nullopt: `text` is not a duration.
+// Parses a duration such as "1h30m". A bare number counts `plain_unit`s; pass zero to require a
+// unit. The result is capped at kLongestDuration. nullopt: `text` is not a duration.
 std::optional<std::chrono::microseconds> ParseDuration(std::string_view text,
                                                        std::chrono::microseconds plain_unit);
 

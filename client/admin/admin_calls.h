@@ -47,18 +47,20 @@ Request RequestFor(const std::string& name) {
   return request;
 }
 
-// Makes the calls of proto/calls.h; the protos have the meaning and the errors of each. Calls go to
-// the endpoints as these are given, so an admin gets the view of the node that it names.
-// Threads: any, at once.
+// Makes the admin RPCs listed in proto/calls.h; the .proto files describe each and its errors.
+// Calls go to the configured endpoints and are not routed by the ring, so an admin sees the state
+// of the node that they named. Threads: any, at once.
 class AdminCalls {
  public:
-  // As Client::Connect. With `any_member`, calls go on at other members when the endpoints fail.
+  // Connects lazily, with the errors of Client::Connect. With `any_member`, calls fail over to the
+  // cluster's other nodes when the configured endpoints fail.
   static StatusOr<std::unique_ptr<AdminCalls>> Open(ClientOptions options, bool any_member = false);
   virtual ~AdminCalls() = default;
 
-  // The type of `request` chooses the RPC. The call is retried as ClientOptions says, unless it is
-  // of CallKind::kOnce and no dry run. Such a call goes to the first endpoint that answers a
-  // harmless call just before. After UNAVAILABLE or DEADLINE_EXCEEDED it may have made its change.
+  // Makes the RPC that takes this type of `request`, and retries it as ClientOptions says. An RPC
+  // that must not be repeated (CallKind::kOnce, unless it is a dry run) is sent only once, to the
+  // first endpoint that answers a read-only probe. After UNAVAILABLE or DEADLINE_EXCEEDED, it may
+  // still have made its change.
   template <typename Request>
   StatusOr<ResponseOf<Request>> Call(const Request& request) {
     bool once = CallOf<Request>::kKind == CallKind::kOnce;

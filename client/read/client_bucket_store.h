@@ -11,14 +11,15 @@
 
 namespace carillon {
 
-// The cluster's buckets through a client. Threads: any, at once, but not the client's own.
+// Lists, reads, and writes the cluster's buckets through a Client. Threads: any, at once, except
+// the Client's own threads, because the calls block.
 class ClientBucketStore final : public BasicBucketStore {
  public:
   // `client` outlives it.
   explicit ClientBucketStore(Client* client) : client_(client) {}
 
-  // As ListSeconds, for a caller that has a ListQuery or needs digests. A partial page is an error,
-  // unless the query allows it.
+  // Lists one page of seconds. Unlike ListSeconds, it takes a ListQuery and can return a hash of
+  // each second (SecondsPage::digests). A partial page is an error, unless the query allows it.
   StatusOr<SecondsPage> List(const ListQuery& query) {
     return RefusePartial(client_->ListSeconds(query), query.allow_partial);
   }

@@ -7,10 +7,12 @@
 // Threads: any.
 namespace carillon {
 
-// Instant::max(), the default, means no deadline. A signal handler may call it.
+// Sets the time after which no client in this process waits to retry a call. Instant::max(), the
+// default, means no deadline. A signal handler may call it.
 void SetRetryDeadline(Instant deadline);
 
-// `left`, or the time until the deadline if that is shorter.
+// How long a call may still spend on retries: `left`, its own remaining time, or the time until the
+// deadline of SetRetryDeadline if that is shorter.
 Duration TimeForRetries(Duration left);
 
 }  // namespace carillon

@@ -25,9 +25,11 @@ class ClientSecurity {
   bool MayTell(const std::string& endpoint) const;
   // nullptr: no TLS.
   const TlsFiles* files() const { return files_.get(); }
-  // For a new connection; reads the files. nullptr: no TLS.
+  // Returns the TLS context for a new connection, from the certificate files as they are now.
+  // nullptr: no TLS.
   std::shared_ptr<const TlsContext> CurrentTls() const;
-  // The same settings for the frame protocol. The result may outlive this object.
+  // Returns these TLS settings and credentials in the form that connections of Carillon's own
+  // binary protocol (frames) need. The result may outlive this object.
   FrameSecurity ForFrames() const;
 
  private:

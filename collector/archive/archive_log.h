@@ -37,9 +37,10 @@ class ArchiveLog final : public ChunkArchive {
  public:
   static constexpr std::size_t kMaxChunks = 1'000'000;
 
-  // Set `spare_bytes` if the cluster stores the events too. The log then never blocks the outbox:
-  // beyond that size it keeps chunks without their values, and beyond kMaxChunks it skips them.
-  // With nullopt, nothing is left out. Errors: those of SpoolLog::Open.
+  // Set `spare_bytes`, a limit for the log's size, if the cluster stores the events too. A full log
+  // then never delays sending to the cluster: beyond that size it keeps chunks without their
+  // values, and beyond kMaxChunks it skips them. With nullopt, nothing is left out. Errors: those
+  // of SpoolLog::Open.
   static StatusOr<std::unique_ptr<ArchiveLog>> Open(SpoolLogOptions options,
                                                     std::optional<std::uint64_t> spare_bytes);
 
@@ -49,7 +50,8 @@ class ArchiveLog final : public ChunkArchive {
 
   // The waiting chunks, in order of arrival. Cost: a copy of each.
   std::vector<ArchivedChunk> Waiting() const;
-  // DATA_LOSS: the value is damaged, or was left out. NOT_FOUND: the record has been removed.
+  // Reads the compressed events of the chunk with this record `number`. DATA_LOSS: they are
+  // damaged, or were not stored because the log was full. NOT_FOUND: the record has been removed.
   StatusOr<SharedBytes> ReadValue(std::uint64_t number) const;
   void Done(std::span<const std::uint64_t> numbers);
   // Closes the current segment, and removes the segments before the first waiting chunk.

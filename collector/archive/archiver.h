@@ -82,7 +82,8 @@ class Archiver {
 
   std::promise<void> drained_;
   std::future<void> is_drained_ = drained_.get_future();
-  // A message asks the thread to drain. Declared last, because it uses all members above.
+  // The thread that writes the files. Any message in its mailbox asks it to write all waiting
+  // chunks (Drain). Declared last, because it uses all members above.
   MailboxThread<> thread_;
 };
 

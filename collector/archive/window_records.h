@@ -17,8 +17,9 @@ struct ArchiveWindow {
   std::string bucket;
   std::uint64_t first = 0;   // its first second
   std::uint64_t length = 0;  // seconds
-  // 0 for a window's first record. If that record was deleted or damaged: the time when the new
-  // record was begun, which gives its files new names.
+  // Distinguishes the records (lists of archive files) of one window. It is 0 for the first. If
+  // that record was deleted or damaged, it is the time when the new record was begun, so that new
+  // archive files get names that differ from the earlier ones.
   std::uint64_t part = 0;
 
   std::uint64_t limit() const { return first + length; }

@@ -37,7 +37,8 @@ struct WindowWriterOptions {
 // chunks.
 class WindowWriter {
  public:
-  // How long a window's record is kept. It covers the time for which late events can arrive.
+  // How long the record of which chunks are in a time window's files is kept. It covers the time
+  // for which late events can arrive.
   static constexpr std::uint64_t kRemembered = 9 * 24 * 3600;  // seconds
 
   explicit WindowWriter(WindowWriterOptions options) : options_(std::move(options)) {}
@@ -58,7 +59,8 @@ class WindowWriter {
   };
   using Chunks = std::map<std::string, Waiting>;  // by key, so by time
 
-  // Resumes the windows of `bucket` that already have a record (`known`).
+  // Resumes interrupted work. Takes out of `chunks` those that the record of a `known` time window
+  // of `bucket` already assigns to a file, and writes the files that are not finished.
   Status GoOn(const std::string& bucket, const std::vector<ArchiveWindow>& known, Chunks* chunks);
   Status WriteNew(const ArchiveWindow& window, const Chunks& chunks, Epoch until);
   Status MakeFiles(const ArchiveWindow& window, GroupWindow* record, const Chunks& chunks);

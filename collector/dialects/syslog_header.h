@@ -16,8 +16,8 @@ struct SyslogHeader {
   std::string_view device;  // UniFi's MAC and model: "f09fc226cf74,U7-Pro-XG-8.6.11+18870"
 };
 
-// Whether a word may be the name of a host or a program: it has none of the marks of JSON and of
-// "name=value".
+// Whether a word may be the name of a host or a program: it has none of the punctuation that is
+// typical of JSON or of "name=value" pairs.
 bool IsSyslogName(std::string_view word);
 
 // Parses the header, and removes it from the front of `text`. The known forms are:

@@ -19,7 +19,8 @@ class HttpHandler final : public HttpService {
   HttpHandler(SocketLoop* loop, EdgeHost* host) : HttpService(loop, host), host_(host) {}
 
   void Receive(HttpExchange* exchange) override;
-  // Retries a waiting request. If its client has disconnected, refuses it; the client will resend.
+  // Retries a request whose response was postponed. If its client has disconnected, refuses the
+  // request instead; the client will resend it.
   void TryAgain(HttpExchange* exchange, bool client_is_there) override;
   // Sends the refusal in the format of the request's protocol, if the request's head has arrived.
   void Refuse(HttpExchange* exchange, int status, std::string_view text) override;

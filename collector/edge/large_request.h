@@ -7,7 +7,8 @@
 
 namespace carillon {
 
-// The most bytes that the intake accepts as one spool record. kMaxRequestEvents applies too.
+// The most bytes of a request that the spool accepts as one record; a larger request is split.
+// kMaxRequestEvents limits the number of events in a record too.
 inline constexpr std::size_t kMaxPartBytes = std::size_t{15} << 20;
 
 // Stores a request of any size, in parts if it is too large for the intake. Calls `done` once, as

@@ -15,7 +15,8 @@ struct KnownPattern {
 
 inline constexpr std::string_view kPlainPattern = "plain";
 
-// The groups of the known patterns that hold numbers. A host or a key is text, even if it is 123.
+// The named regex groups of the built-in patterns whose values become JSON numbers. Other groups,
+// such as a host or a key, stay strings even if the value is 123.
 inline constexpr auto kNumberGroups = std::to_array<std::string_view>(
     {"bytes", "client_port", "object_bytes", "pid", "priority", "received_bytes", "request_seconds",
      "response_seconds", "status", "target_seconds", "target_status", "thread", "total_ms",
@@ -51,7 +52,8 @@ inline constexpr auto kKnownPatterns = std::to_array<KnownPattern>({
      R"re((?P<pairs>(?:[^\s="]+=(?:"(?:[^"\\]|\\.)*"|[^\s"]*) +(?:[^\s="]+ +)*)*?)re"
      R"re((?:time|timestamp|ts|t)=)re"
      R"re((?:"(?P<time>[^"]{8,})"|(?P<time>[^\s"]{10,})).*))re"},
-    // The tag is optional. It has spaces only before a pid, and is no part of a URL or an address.
+    // The syslog tag ("program[pid]:") is optional. The program name may contain spaces only if a
+    // pid follows. The colon in a URL or an address does not end a tag.
     {"syslog", "log",
      R"re((?:<(?P<priority>\d+)>)?%{TIME} )re"
      R"re((?P<host>[^\s:]+|(?:[[:xdigit:]]*:){2,}[[:xdigit:].]*(?:%\S+)?)(?: +|$))re"
@@ -65,7 +67,8 @@ inline constexpr auto kKnownPatterns = std::to_array<KnownPattern>({
     {"prefixed", "log", R"re((?:\S+\s+){0,3}(?:\S*[\[(|])?%{TIME})re", true},
     {"unix", "log",
      R"re((?:\S+\s+){0,4}?(?:\S*[\[(])?(?P<time>1\d{9}(?:\d{3}|\.\d+)?)(?:[\s\]):|,]|$))re", true},
-    // No colon before a digit: that could be a time of day.
+    // Lines that start with a date and have no time of day. The rest of the line must have no colon
+    // before a digit, because that could be a time of day.
     {"dated", "log",
      R"re(\[?(?P<time>\d{4}[-/]\d\d[-/]\d\d)\]?[:,]?(?:\s+[^\d\s](?:[^:]|:\D)*:?)?$)re"},
 });

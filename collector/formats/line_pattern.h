@@ -22,7 +22,7 @@ struct LogEntry {
   std::string time;     // as written; empty: none
   std::string fields;   // members of a JSON object, separated by commas
   std::string message;  // any bytes
-  // Guesses that the caller may warn about.
+  // The next two fields record guesses made in parsing the line, so that the caller can warn.
   bool has_stray_text = false;  // some text is no key=value pair; the message is the whole line
   std::vector<std::pair<std::string, std::string>> padded_numbers;  // names and values such as 1.10
 
@@ -69,8 +69,9 @@ class LinePattern {
   // The names of the built-in patterns, as a list for messages: "access, alb, ...".
   static std::string KnownNames();
 
-  // Replaces `entry` with that of `line`. After kContinues, `entry` is unspecified. The fields
-  // that `strings` names never become numbers, except those of an access log.
+  // Parses `line` into `entry`, replacing its content. If the result is kContinues (the line
+  // belongs to the previous entry), `entry` is unspecified. The fields named in `strings` are never
+  // converted to numbers, except in an access log.
   LineFit Read(std::string_view line, const TimeFormat& format, LogEntry* entry,
                std::span<const std::string> strings = {}) const;
 

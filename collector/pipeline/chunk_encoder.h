@@ -44,8 +44,8 @@ class ChunkEncoder {
   // Encodes a batch of events as one or more chunks. Each event is in exactly one of them.
   std::vector<NewChunk> Encode(const EventsOfChunk& events);
 
-  // Logs a line if reading or storing a dictionary has failed since the last call. At most one line
-  // for each pause of DictionaryMaker.
+  // Logs a line if reading or storing a dictionary has failed since the last call. DictionaryMaker
+  // pauses after a failure, by default for 30 s, so at most one line is logged in that time.
   void LogFailures();
 
   DictionaryStats stats() const;

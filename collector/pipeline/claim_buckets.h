@@ -26,8 +26,8 @@ class ClaimBuckets {
   // Stops the thread, after any bucket creation in progress has ended.
   void Stop() { thread_.Stop(); }
 
-  // A mailbox for the lifetimes, in seconds, whose buckets are missing. Duplicates are harmless.
-  // The mailbox may outlive this object.
+  // The mailbox through which callers ask for a missing bucket of claims: they post the claims'
+  // lifetime in seconds. Duplicates are harmless. The mailbox may outlive this object.
   std::shared_ptr<Lifetimes> missing() const { return thread_.mailbox(); }
 
  private:

@@ -27,22 +27,26 @@ struct ReplayedRequest {
   std::optional<ClaimOwner> ended_group;  // the previous claim owner, if this request has another
 };
 
-// Reads the requests that an earlier process left in the intake, and finds out which of their
-// events the outbox has.
+// After a restart, reads the requests that the earlier process left in the intake (the spool's log
+// of accepted requests), and finds out which of their events are already in the outbox (its log of
+// chunks to send).
 //
 // Pure. One caller at a time.
 class IntakeReplay {
  public:
-  // `covered` and `dropped` are the fields of IntakeRecovery with these names.
+  // `covered`: the events that the outbox, the spool's log of chunks to send, already accounts for.
+  // `dropped`: those of them that were dropped and are in no chunk. Both are in ascending order.
   IntakeReplay(std::vector<CoveredEvent> covered, std::vector<CoveredEvent> dropped)
       : covered_(std::move(covered)), dropped_(std::move(dropped)) {}
 
-  // Requires: items in the order of their numbers. An error: the request is lost; the next one can
-  // be read.
+  // Decodes the next spooled request. Requires: items come in the order of their record numbers.
+  // After an error this request is lost, but the next one can be read.
   StatusOr<ReplayedRequest> Read(SpoolItem item);
-  // The request that was read last; its views point into the value.
+  // The request that Read decoded last. Its string views point into the bytes that Read returned
+  // (ReplayedRequest::kept), and are valid only as long as those.
   const IntakeRequest& request() const { return request_; }
-  // Call it after the last request. Returns the claim owner of the last group of requests.
+  // Consecutive requests claim their event ids as one group, under one ClaimOwner. Call this after
+  // the last request to get the owner of the final group; nullopt: no request claimed ids.
   std::optional<ClaimOwner> EndGroup() { return std::exchange(group_, std::nullopt); }
 
  private:

@@ -23,7 +23,8 @@ struct OutboxWrite {
   std::vector<WrittenChunk> chunks;
 };
 
-// Gives chunks their numbers and writes them to the outbox, with the events that were dropped.
+// Gives chunks their numbers and writes them to the outbox, the spool's log of chunks to send. It
+// also records there which events were dropped, so that a restart does not process them again.
 //
 //   Add, Drop --> held --Write--> on the disk
 //                   \--cannot be written--> held, and tried again a second later

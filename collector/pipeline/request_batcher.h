@@ -10,11 +10,11 @@
 
 namespace carillon {
 
-// Puts the events of requests into batches, and leaves out those that are stored already.
+// Puts the events of requests into batches, and leaves out duplicates of stored events.
 //
-// A request comes with the cluster's verdicts on its event ids. The cluster may have given no
-// verdict, or may have missed the first event with an id. So each event that it has not rejected is
-// also looked up in StoredIds.
+// A request comes with the cluster's verdict on whether each event id is a duplicate. The cluster
+// may have given no verdict, or may have missed the first event with an id. So each event that it
+// has not rejected is also looked up in StoredIds, this collector's own memory of ids.
 //
 // Pure. One caller at a time; any thread may call repeats().
 class RequestBatcher {
@@ -30,7 +30,8 @@ class RequestBatcher {
   // Records the ids of events that an earlier process has put into a chunk. `at`: when they
   // arrived.
   void AddStored(const std::vector<ClaimId>& ids, Instant at);
-  // Reports the events of a chunk that is now on the disk. Appends their duplicates to `dropped`.
+  // Call it when a chunk with the events `chunk` has reached the disk. Duplicates of those events
+  // were held back until then, and are now appended to `dropped`.
   void HandleWritten(const std::vector<CoveredEvent>& chunk, Instant now,
                      std::vector<CoveredEvent>* dropped);
 

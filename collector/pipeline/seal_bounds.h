@@ -10,12 +10,12 @@
 namespace carillon {
 
 // Computes the last second for which a collector has committed all punctual events. An event is
-// punctual if it arrives before its second has ended and the allowed lateness has passed. A late
+// punctual if it arrives no later than the allowed lateness after the end of its second. A late
 // event is still stored under its own second, but does not delay the seal.
 //
-// A request is in flight from Begin until it is packed. Its events are then in open batches, which
-// are written once their second's lateness has passed. They then wait in the outbox to be
-// committed. Times are wall clock times, in milliseconds since 1970.
+// A request is in flight from Begin until its events are added to open batches (HandlePacked). A
+// batch is written once its second's lateness has passed. It then waits in the outbox, the spool's
+// log of chunks to send, to be committed. Times are wall clock times, in milliseconds since 1970.
 //
 // Pure. One caller at a time. Memory: two words for each request in flight.
 class SealBounds {
@@ -27,8 +27,9 @@ class SealBounds {
   Token Begin(std::int64_t now_ms) { return on_the_way_.insert(now_ms); }
   // Stops tracking a request, because it was refused or now waits only for its commit.
   void End(Token token) { on_the_way_.erase(token); }
-  // The request is in the intake under `number`, and is in flight until HandlePacked(number).
-  // HandlePacked ignores an unknown number.
+  // HandleKept records that the request is in the spool as record `number`. It keeps holding back
+  // the seal until HandlePacked(number) reports that its events are in batches. HandlePacked
+  // ignores an unknown number.
   void HandleKept(Token token, std::uint64_t number) { kept_.emplace(number, token); }
   void HandlePacked(std::uint64_t number);
 

@@ -41,14 +41,16 @@ class Sealer {
     std::optional<Epoch> waiting;  // likewise
     bool ready = false;            // the requests that an earlier process left are packed
   };
-  // The sealer's thread calls `look` once a second, with the last sealed second.
+  // The sealer's thread calls `look` once a second, with the last sealed second. `look` returns how
+  // far the collector has written and committed its events, which limits the next seal.
   Sealer(SealerOptions options, std::function<Progress(Epoch sealed)> look);
   ~Sealer();  // Stop
 
   void Start();
   void Stop();
 
-  // These four track requests in flight, as in SealBounds.
+  // These four calls track each request from its arrival until its events are in batches, so that
+  // no second is sealed while its events are still on the way. SealBounds describes each call.
   SealBounds::Token Begin();
   void End(SealBounds::Token token);
   void HandleKept(SealBounds::Token token, std::uint64_t number);

@@ -33,20 +33,22 @@ class StoredIds {
     kRepeat,   // the original is stored: drop this event
     kFollows,  // the original is in a batch: HandleWritten reports when to drop this event
   };
-  // `seconds`: how long an id is remembered. Requires: `place` was not added before.
+  // Checks whether an event's id was seen before, and records it if not. `seconds`: how long an id
+  // is remembered. `place` identifies the event in the spool. Requires: it was not added before.
   Fate Add(ClaimId id, std::uint64_t seconds, const CoveredEvent& place, Instant now);
   // Records the id of an event that an earlier process has put into a chunk. `at`: when it arrived.
   void AddStored(ClaimId id, Instant at);
 
-  // Reports the events of a chunk that is now on the disk, and ignores those without an id. Appends
-  // their duplicates (kFollows) to `dropped`.
+  // Call it when a chunk with the events `chunk` has reached the disk. Marks their ids as stored,
+  // and appends to `dropped` the duplicates that waited for this (Fate::kFollows). Events without
+  // an id are ignored.
   void HandleWritten(const std::vector<CoveredEvent>& chunk, Instant now,
                      std::vector<CoveredEvent>* dropped);
 
   std::size_t size() const { return stored_.size() + batched_.size(); }
 
  private:
-  // Ids are hashes.
+  // A ClaimId is already a hash, so its first bytes serve as the hash value.
   struct HashOfId {
     std::size_t operator()(ClaimId id) const {
       std::size_t hash = 0;
