@@ -14,7 +14,8 @@ namespace carillon {
 // FAILED_PRECONDITION: another process holds the lock.
 StatusOr<std::unique_ptr<FileLock>> ClaimDataDirectory(FileSystem* files, const std::string& path);
 
-// Formats a new directory for `identity`. A formatted directory gets `identity`, and keeps its own
+// Writes `identity`, the ids of the cluster and the node, into the data directory `path`. An
+// unformatted directory is formatted, and gets the id `new_directory`; a formatted one keeps its
 // id. The change is atomic, also in a crash.
 Status SaveIdentity(FileSystem* files, const std::string& path, const StoreIdentity& identity,
                     const Uuid& new_directory);

@@ -9,7 +9,7 @@
 #include "storage/index.h"
 #include "storage/segment_scanner.h"
 
-// The entries of an index that may point into one segment, so that they can be removed.
+// Finds the index entries that may point into a segment, so that they can be removed with it.
 namespace carillon {
 
 struct SegmentKey {
@@ -26,7 +26,8 @@ struct SegmentKey {
 };
 using SegmentKeys = std::vector<SegmentKey>;
 
-// Reads the keys from the segment itself: the heads of chunks, commits, and claims.
+// Reads a segment file, and returns the index keys of its records: chunks, commits, and claims (the
+// event ids used for deduplication). It skips the contents of chunks.
 // Threads: one caller at a time.
 class SegmentKeyScanner {
  public:
@@ -53,7 +54,8 @@ class SegmentKeyScanner {
 // Cost: a scan of the partition.
 StatusOr<SegmentKeys> FindKeysOf(SegmentId segment, const Index& index, PartitionId partition);
 
-// Takes whole records from the end of `keys`, until it has `least` keys or all of them.
+// Removes and returns the last `least` keys of `keys`, or all if there are fewer. It takes more if
+// necessary to keep the keys of one segment record together.
 SegmentKeys TakeKeys(SegmentKeys* keys, std::size_t least);
 
 // Removes the index entries of `keys` that still point into `segment`.

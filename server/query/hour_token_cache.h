@@ -16,7 +16,8 @@ struct ChangeWatch {
   bool has_gap = false;  // any second may have changed
 };
 
-// The watches of the calls that are running. Pure. One caller at a time.
+// Holds a ChangeWatch for each call to the cluster that is in progress, and adds the changes that
+// the change feed reports to all of them. Pure. One caller at a time.
 class ChangeWatches {
  public:
   // The watch ends when the caller drops it.
@@ -32,9 +33,10 @@ ChangeWatch ChangeOf(const Feed::News& news, const std::string& bucket);
 // Caches hour tokens for queries. A token is a digest of an hour's manifests: stored counts, column
 // files, and views are valid as long as the tokens of their hours are unchanged.
 //
-// A digest costs a step for each write that the index has not flushed, so reading all tokens could
-// cost more than a query. A token therefore stays in memory until the feed reports a commit to its
-// hour. It also expires after some minutes, because the feed does not report repairs.
+// Computing a digest takes time in proportion to the writes that the store's index has not flushed,
+// so reading all tokens could cost more than a query. A token therefore stays in memory until the
+// change feed reports a commit to its hour. It also expires after some minutes, because the feed
+// does not report repairs.
 //
 // Threads: any, at once. Errors are those of BucketStore::ListHours.
 class HourTokenCache {
@@ -45,8 +47,9 @@ class HourTokenCache {
   HourTokenCache(const HourTokenCache&) = delete;
   HourTokenCache& operator=(const HourTokenCache&) = delete;
 
-  // The tokens of the hours that `range` overlaps. Unless they are partial, they cover every
-  // acknowledged commit. Cost: a Poll, and the digests of the hours that have changed.
+  // Returns the token (the digest of the manifests) of each hour that `range` overlaps. Unless the
+  // answer is partial, the tokens reflect every acknowledged commit. Cost: one Poll of the change
+  // feed, and computing the digests of the hours that have changed.
   StatusOr<HoursAnswer> Read(const std::string& bucket, const EpochRange& range);
   // As Read, but bypasses the cache and asks the nodes for their digests, so the tokens also
   // reflect repairs and lost data.

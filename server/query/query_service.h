@@ -42,21 +42,22 @@ struct QueryRequest {
   // Checks that the caller may read the query's bucket, or else the view that the SQL names (empty:
   // none). Null allows everything.
   std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};
-  // Is called when the query begins to wait for a list or a member's share, and again when the wait
-  // has `ended`. A wait for chunks is reported only at its end. May be null.
+  // Is called when the query begins to wait for a list of seconds or for a node's result, and again
+  // when the wait has `ended`. A wait for chunks is reported only at its end. May be null.
   std::function<void(const std::string& what, Instant began, std::optional<Instant> ended)> waits =
       {};
   std::shared_ptr<const sql::TypeTable> type_table = {};  // set by the service
-  // Set by the service for a source of a statement with several stages: the query that is answered
-  // instead of `sql`, and what other nodes get as its SQL (sql::EncodeSource, or that of a view).
+  // The service sets these when it runs one input of a join, a UNION, or a similar statement as a
+  // query of its own. `plan` is then executed instead of `sql`, and other nodes receive
+  // `shared_sql` as its text (from sql::EncodeSource, or the SELECT of a view).
   std::shared_ptr<const sql::Query> plan = {};
   std::string shared_sql = {};
-  // Only these fields are reported if no event has them; nullopt: all.
+  // Limits the warning that no event has a field to these fields; nullopt: any field of the query.
   std::optional<std::vector<sql::FieldPath>> checked_fields = {};
-  // No earlier second is read, so the SQL needs no lower time bound.
+  // If set, no second before this epoch is read, so the SQL needs no lower time bound.
   std::optional<std::uint64_t> since = {};
-  // now() is the last microsecond before this second, and a range of time that is open towards the
-  // future ends there.
+  // If set, the query runs as of this epoch: now() is the last microsecond before it, and a time
+  // range with only a lower bound ends there.
   std::optional<std::uint64_t> as_of = {};
 
   // The query's now(), in microseconds, if it begins at `began`.
@@ -75,7 +76,7 @@ struct QueryProgress {
 struct QueryAnswer {
   sql::Result result;
   QueryProgress progress;
-  // Every second up to it was complete when it was listed; nullopt: none was.
+  // All seconds up to this epoch were complete when the query listed them; nullopt: none was.
   std::optional<Epoch> complete_to;
   bool partial = false;  // acknowledged events may be missing
   // Reasons why the result may not be what the query meant, one sentence each, for the user.
@@ -115,20 +116,20 @@ struct NodeContext {
   sql::Limits limits;
 };
 
-// The limits of one query on this node. The query has its own budget within that of all queries;
-// exceeding it is INVALID_ARGUMENT. Its poll function takes turns with other queries
-// (ComputeTurns), and then calls `is_cancelled`.
+// Derives the limits of one query from those of the node. The query gets its own memory budget
+// within that of all queries; exceeding it is INVALID_ARGUMENT. The `poll` callback in the result
+// yields the CPU to waiting queries (ComputeTurns), and then calls `is_cancelled`.
 sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_cancelled);
 
 // Encodes a partial result for other nodes. Until the upgrade of the cluster is finished, it drops
 // from `partial` and from the bytes what older versions cannot read.
 Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Partial* partial);
 
-// Answers queries over the whole cluster: lists the seconds, has each chunk computed by a member
-// that holds it, and merges the results. A chunk crosses the network only if no replica can compute
-// it.
+// Answers queries over the whole cluster: lists the chunks of the time range, has a node that
+// stores each chunk run the query on it, and merges the results. A chunk crosses the network only
+// if none of its replicas can run the query on it.
 //
-// Threads: any, at once. Callbacks run on threads of its own and must not block.
+// Threads: any, at once. Callbacks run on the service's own threads and must not block.
 class QueryService {
  public:
   using Done = std::function<void(StatusOr<QueryAnswer>)>;
@@ -139,9 +140,10 @@ class QueryService {
                const QueryOptions& options = {});
   ~QueryService();  // Stop
 
-  // `done` is called once. INVALID_ARGUMENT: the SQL, no lower bound of time, or too large an
-  // answer. NOT_FOUND: no such bucket, view, or event type. RESOURCE_EXHAUSTED: too many queries
-  // at once, or they have used up their memory. Setting the returned flag cancels.
+  // Starts a query, and calls `done` once with its result. Setting the returned flag cancels it.
+  // INVALID_ARGUMENT: invalid SQL, no lower time bound, or too large an answer. NOT_FOUND: no such
+  // bucket, view, or event type. RESOURCE_EXHAUSTED: too many queries at once, or they have used up
+  // their memory.
   CancelFlag Ask(QueryRequest request, Progress progress, Done done);
 
   // Computes this node's share of another node's query (ComputeRequest, ComputeReply).
@@ -159,7 +161,7 @@ class QueryService {
   const NodeContext& parts() const { return parts_; }
   CountKeeper* counts() const { return count_keeper_.get(); }
   std::uint64_t column_bytes() const;  // of all column files
-  // How long the oldest stored change has waited for its columns.
+  // The age of the oldest change in this node's store that its column files do not reflect yet.
   std::uint64_t ColumnLagSeconds() const;
   // Reports a problem for `node` if ColumnLagSeconds() is too high.
   ClusterProblems ColumnProblems(const std::string& node) const;

@@ -24,8 +24,9 @@ struct MemoryPlan {
   std::size_t column_threads = 1;  // as many as fit in the remaining memory
 };
 
-// The budgets that all threads and protocols of a node share. Both refuse with RESOURCE_EXHAUSTED
-// and a retry hint, and reserve a part for small holders.
+// The memory budgets that all threads and protocols of a node share. When one is used up, it
+// refuses with RESOURCE_EXHAUSTED and a retry hint. Each reserves a part for queries or responses
+// that need little memory, so that large ones cannot lock them out.
 struct NodeBudgets {
   explicit NodeBudgets(const MemoryPlan& plan);
 
@@ -33,11 +34,11 @@ struct NodeBudgets {
   const std::shared_ptr<Budget> responses;
 };
 
-// The bytes that a stream of chunks is charged for its lists, before its first chunk.
+// The memory that a streaming read of chunks reserves at its start, for its lists of chunk keys.
 inline constexpr std::size_t kLeastReadBytes = 256 << 10;
-// The bytes that the core may buffer for such a stream, if its largest chunk has `largest` bytes.
-// The core knows the sizes of the chunks of a range, and only estimates those of chunks that are
-// requested by key.
+// The memory that the node may use to read ahead for a streaming read of chunks, the largest of
+// which has `largest` bytes. A read of a range (`is_range`) knows the sizes of its chunks. A read
+// by keys only estimates them, and so may need more.
 std::size_t ReadAheadBytes(std::size_t largest, bool is_range);
 
 void RegisterBudgets(Metrics* metrics, const NodeBudgets& budgets);

@@ -8,9 +8,9 @@
 
 namespace carillon {
 
-// The clock of a node and its store: the machine's clock, minus the offset that the node has
-// measured (SetClock). If the machine's clock jumps by more than MemberClocks::kTolerance while
-// SetClock::holds is set, this clock ignores the jump.
+// The clock of a node and its store: the machine's clock, minus the error that the node has
+// measured against the other nodes (SetClock). Once they have confirmed the time (SetClock::holds),
+// this clock ignores jumps of the machine's clock by more than MemberClocks::kTolerance.
 //
 // Threads: any.
 class NodeClock final : public Clock {
@@ -22,7 +22,7 @@ class NodeClock final : public Clock {
   NodeTime Read() const;
 
   void Set(const SetClock& set);
-  // Whether the time is reliable enough to decide what is removed permanently.
+  // Whether the time is reliable enough to remove expired data, which cannot be undone.
   bool KnowsTime() const;
 
  private:

@@ -22,15 +22,17 @@ namespace carillon {
 class RightsWatch {
  public:
   static constexpr Duration kRenewEvery = std::chrono::seconds(1);
-  // A process whose thread has not run for so long was suspended.
+  // If the watch's thread has not run for this long, the process counts as suspended, and its users
+  // and permissions as possibly outdated.
   static constexpr Duration kTrustFor = std::chrono::seconds(4);
   static constexpr Duration kAskTimeout = std::chrono::seconds(3);
-  // How long to wait for silent voters, and for a newer state that one has reported. A node that
-  // force-recover left out never gets that state. Without users, kAskTimeout is the limit.
+  // How long the node refuses clients while it waits for unresponsive voters, or for a newer
+  // cluster state that a voter has reported. The wait needs a limit because a node that
+  // force-recover left out never gets that state. A cluster without users waits only kAskTimeout.
   static constexpr Duration kPatience = std::chrono::seconds(10);
 
-  // Makes the AccessGate refuse clients, so create the watch before the node's ports serve. All
-  // outlive it.
+  // Makes the AccessGate refuse clients until Start, so create the watch before the node's ports
+  // serve. `node`, `peers`, and `gate` must outlive it.
   RightsWatch(const NodeId& self, const NodeLoop* node, PeerTransport* peers, AccessGate* gate);
   ~RightsWatch();
   RightsWatch(const RightsWatch&) = delete;
@@ -42,12 +44,13 @@ class RightsWatch {
 
  private:
   void CatchUp();
-  // Waits for the voters' verdict. Returns kAsking only if the watch is stopping.
+  // Asks the voters whether this node's cluster state is current, and waits for the outcome.
+  // Returns kAsking only if the watch is stopping.
   StateCheck::Verdict CheckOnce();
   // Extends the time until which the AccessGate trusts this node's cluster state, and returns it.
   Instant Renew(Instant now);
   void Loop(Instant trusted_until);
-  // False: the watch is stopping.
+  // Sleeps for `time`. Returns false, without further waiting, if the watch is stopping.
   bool Sleep(Duration time);
 
   const NodeId self_;

@@ -19,7 +19,7 @@ std::vector<DirectoryFacts> LookAtDirectories(FileSystem* files,
 // Threads: one caller.
 class StartFiles {
  public:
-  // `files` outlives it. `new_uuid` names directories that are formatted.
+  // `files` must outlive this object. `new_uuid` generates the id of each new data directory.
   StartFiles(FileSystem* files, std::vector<std::string> directories,
              std::function<Uuid()> new_uuid);
 
@@ -36,8 +36,9 @@ class StartFiles {
   std::vector<std::unique_ptr<FileLock>> locks_;
 };
 
-// Runs all steps of a start except the last, and blocks. `ask` sends one join request.
-// Errors: why the node must not start.
+// Runs the steps of NodeStart, and blocks. Returns the last step, which opens the node, for the
+// caller to carry out. `ask` sends one request to join the cluster. An error says why the node must
+// not start.
 StatusOr<OpenNode> RunStart(FileSystem* files, const std::vector<std::string>& directories,
                             NodeStartOptions options,
                             const std::function<StatusOr<SharedState>(const Member& self)>& ask);

@@ -8,8 +8,9 @@
 
 namespace carillon {
 
-// Executes a node's effects on its store, and returns their results. The real node and the
-// simulated one share this code; they differ only in their threads and in how long an effect takes.
+// Executes the storage requests (effects) that a node's state machine emits, and returns their
+// results. The real node and the simulated one share this code; they differ only in their threads
+// and in how long an effect takes.
 //
 // Threads: any, as the store's; Do(DropPartition) only on the write thread of the partition's disk.
 // Each call waits for the disk.
@@ -39,8 +40,9 @@ class StoreEffects {
   std::size_t entries_per_page_;
 };
 
-// Convert a node's write effect to a store request, and the store's outcome to the node's input.
-// Claims are split in claim_writes.h.
+// ToWrite converts a write that the node's state machine emits to a store request, and ToDone
+// converts the store's outcome to the state machine's input. Writes of claims (the event ids used
+// for deduplication) are handled in claim_writes.h.
 WriteRequest ToWrite(StoreChunk effect);
 WriteRequest ToWrite(StoreCommit effect);
 WriteDone ToDone(OperationId operation, WriteOutcome outcome);

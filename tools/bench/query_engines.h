@@ -24,18 +24,20 @@ class QueryEngine {
 
   // Adds a file of ShopEvents to a table, which the first call creates.
   virtual Status Load(const std::string& table, const std::string& path) = 0;
-  // Creates a table of any JSON lines. `time_field`: as of `carillon load`, or empty.
+  // Creates a table from the NDJSON file `path`, whatever its fields. `time_field` names the field
+  // with the event's time, as for `carillon load`; it may be empty.
   virtual Status LoadAny(const std::string& table, const std::string& path,
                          const std::string& time_field) = 0;
-  // Rewrites a query on a table from LoadAny for this program. `variation`: as in SqlOf.
+  // Rewrites a query on a table from LoadAny for this engine. For Carillon, `variation` goes into
+  // an always-true condition, so that a new value bypasses the result cache.
   virtual StatusOr<std::string> Adapt(const std::string& sql, const std::string& /*table*/,
                                       std::uint64_t /*variation*/) const {
     return sql;
   }
   // Runs the engine's background work on a loaded table, such as merges, at once.
   virtual Status Optimize(const std::string& table) = 0;
-  // Whether it is writing a file in the background. CPU time does not show that for a starved
-  // thread.
+  // Whether the engine is writing a file in the background. Its CPU time alone does not show that,
+  // because the writing thread may be waiting for a CPU.
   virtual bool IsWriting() const = 0;
   // The size of all its tables, without chunk indexes and without space that is only reserved.
   virtual StatusOr<double> StoredBytes() = 0;

@@ -17,7 +17,8 @@ enum class SqlDialect : std::uint8_t { kCarillon, kClickHouse, kDuckDb };
 struct BenchQuery {
   const char* name;
   const char* sql;  // with the placeholders that SqlOf fills in
-  // Rows that tie in ORDER BY may differ in the columns before this one.
+  // The index of the first column that CompareAnswers checks. Earlier columns may differ between
+  // engines, because rows that tie in ORDER BY can come in any order.
   std::size_t first_checked = 0;
   double tolerance = 1e-6;  // of numbers, relative
 };

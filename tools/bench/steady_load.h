@@ -23,7 +23,8 @@ struct SteadyCalls {
 };
 
 struct SteadyLoad {
-  // All times count from the end of the second, when the logger begins to write it.
+  // The latencies of `puts`, `commits`, and `new_reads` count from the end of the events' second,
+  // which is when the benchmark's writer begins to store that second.
   SteadyCalls puts;
   SteadyCalls commits;
   SteadyCalls new_reads;  // until a reader has the whole second
@@ -50,13 +51,14 @@ struct SteadyLoad {
 };
 
 // Runs all of these at once for options.seconds, each with a client of its own:
-//   * a logger that puts 200 chunks at the end of each second, whether or not the last are stored;
+//   * a writer that puts 200 chunks at the end of each second, even if earlier puts are pending;
 //   * readers that read each new second, and half a second later a random earlier one;
 //   * a dashboard that counts the last 15 minutes, and queries a view, every two seconds;
 //   * a dashboard that asks for the top users of the last minute, every ten seconds;
-//   * two more panels of the last minute, one of them between two top users;
-//   * a member of a consumer group that reads one type of twenty.
-// The first second is `first`, or the next one if that has begun. Requires: kSteadyBucket exists.
+//   * two more queries of the last minute in turn, one midway between each two top-users queries;
+//   * a consumer in a consumer group, which reads one of the twenty event types.
+// The run begins with the second `first`, or with the next one if `first` has already begun.
+// Requires: kSteadyBucket exists.
 StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChunks& chunks,
                                    const ClientOptions& connection, Epoch first);
 

@@ -10,7 +10,7 @@
 
 namespace carillon {
 
-// Reads the events of the batches that a consumer group hands to a member. Threads: any, at once.
+// Reads the events of the batches that a consumer group hands to a consumer. Threads: any, at once.
 class BatchReader {
  public:
   using Visitor = std::function<Status(const ChunkKey&, Bytes)>;

@@ -12,7 +12,8 @@ struct ReplicationRun {
   ClientOptions source;
   ClientOptions target;
 
-  // Connects to both clusters and calls `work`; again with new connections while it returns true.
+  // Connects to the source and the target cluster, and calls `work`. As long as `work` returns
+  // true, it reconnects and calls `work` again.
   Status Run(const std::function<StatusOr<bool>(ReplicationLink*)>& work) const;
 };
 

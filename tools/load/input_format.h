@@ -17,8 +17,9 @@ StatusOr<InputFormat> ParseInputFormat(std::string_view text);
 
 // Detects the format of an input from its `beginning`. `whole`: no more bytes will be examined. One
 // object per line is kNdjson. An array of objects, or an object over several lines, is kJson. A
-// header with matching rows is kCsv, an access log is kClf, and any other text is kLines. JSON
-// after other lines counts as JSON, unless more lines have a time. nullopt: more bytes are needed.
+// header with matching rows is kCsv, an access log is kClf, and any other text is kLines. Text that
+// has JSON only after other lines counts as JSON, unless log lines with a timestamp outnumber the
+// JSON lines. nullopt: more bytes are needed.
 std::optional<InputFormat> DetectFormat(std::string_view beginning, bool whole,
                                         const TimeFormat& time_format = {});
 

@@ -35,8 +35,8 @@ class StoredBefore {
  public:
   // Lists the bucket's chunks in a range, for the events' dc and cell.
   using List = std::function<StatusOr<SecondsPage>(EpochRange)>;
-  // Stores all lines of a chunk again, after some of its events were deleted. An error for which
-  // SaysRemoved is true means that the chunk is gone.
+  // Stores all `lines` of a chunk again, after some of its events were deleted. If the whole chunk
+  // has been removed meanwhile, it returns an error for which SaysRemoved is true.
   using Restore = std::function<Status(const EventPlace&, std::uint64_t number, ByteSpan lines)>;
   // Repeats the commit of an already stored chunk whose events this load skips. In the key of
   // `chunk`, only the number is set. If the chunk replaced older chunks, `removed` has their

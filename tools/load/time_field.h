@@ -15,8 +15,8 @@ struct TimeFieldGuess {
   std::string advice;   // without a pointer: the options that may help
 };
 
-// Guesses from the fields of one event. The advice suggests `--time now` only if no field resembles
-// a time.
+// Guesses the time field from the fields of one event. If it finds none, the result's `advice`
+// names options for the user to try; it suggests `--time now` only if no field resembles a time.
 TimeFieldGuess GuessTimeField(std::span<const FieldText> fields, const TimeReader& times);
 
 // If the field `date` holds only a date, returns the JSON pointer of another field that holds the

@@ -8,10 +8,11 @@ namespace carillon::postgres {
 // partial output.
 bool AppendFunction(NodeSql* sql, const FuncExpr* call);
 
-// Appends an operator other than comparisons and arithmetic within one type: a time with an
-// interval, #>>, and numeric, as in floor(extract(epoch FROM time) / 300) * 300. Nodes have no
-// numeric, but integers and comparisons are the same in any type. Returns false if nodes cannot
-// compute it; `sql` may then have partial output.
+// Appends one of these operators to the SQL for the nodes: a time plus or minus an interval, #>>,
+// or an operator on `numeric`, as in floor(extract(epoch FROM time) / 300) * 300. Nodes have no
+// numeric type, so of those operators only comparisons and arithmetic on whole numbers are
+// translated, whose results do not depend on the type. Returns false if nodes cannot compute the
+// operator; `sql` may then have partial output.
 bool AppendMixedOperator(NodeSql* sql, const OpExpr* operation);
 
 // Appends ILIKE or NOT ILIKE with a constant pattern. Returns false if nodes cannot compute it;

@@ -14,13 +14,14 @@ struct TableOptions {
 };
 
 TableOptions OptionsOfTable(Oid table);
-// The endpoint of a server, with the login of a user mapping if there is one: that of `view_owner`,
-// or else of the current user. A server with `session_mapping` uses only that of the session's
-// user.
+// The node addresses of a foreign server, with the credentials of a user mapping if there is one:
+// the mapping of `view_owner`, or else that of the current user. If the server has the option
+// `session_mapping`, only the mapping of the session user counts.
 NodeEndpoint DoorOfServer(Oid server, Oid view_owner = InvalidOid);
 const char* BucketOfServer(Oid server);
-// The path of a column's value in an event, as SQL: "tuning"."wallclock". nullptr: the column is
-// one that every event has, or the field with the column's name.
+// The column's `field` option: the path of its value in an event, as SQL, such as
+// "tuning"."wallclock". nullptr: the option is not set, so the column is a built-in one such as
+// `time`, or reads the field with the column's name.
 const char* FieldOfColumn(Oid table, AttrNumber column);
 
 }  // namespace carillon::postgres

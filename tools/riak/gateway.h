@@ -45,9 +45,9 @@ class Gateway {
   ~Gateway();
 
   // Carries out one Riak request. A missing key is a normal response, never NOT_FOUND.
-  // ALREADY_EXISTS: the key of a put has other events, was deleted, or exists against
-  // if_none_match. FAILED_PRECONDITION: a metadata value lists a key that is not stored, or the
-  // bucket is gone. Other errors: as of Client.
+  // ALREADY_EXISTS: the key of a put already holds other events, was deleted, or exists although
+  // the put has if_none_match. FAILED_PRECONDITION: a metadata value lists a key that is not
+  // stored, or the bucket is gone. Other errors: as of Client.
   StatusOr<Response> Answer(const Request& request);
 
  private:

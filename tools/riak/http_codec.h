@@ -31,7 +31,8 @@ HttpReply ErrorReply(const Status& status);
 // The body of a list of keys, page by page. One caller at a time.
 class KeyListBody {
  public:
-  // `page`: the response to `request`. The last page ends the body.
+  // Returns the next part of the HTTP body, with the keys of `page`, which is the gateway's
+  // response to `request`. The part for the last page also closes the JSON.
   std::string Next(const Request& request, const Response& page);
 
  private:

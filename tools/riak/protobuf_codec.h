@@ -17,8 +17,9 @@ inline constexpr std::size_t kLengthBytes = 4;
 // malformed. Other errors: as of RequestAt and Unsupported.
 StatusOr<Request> ParseMessage(ByteSpan message);
 
-// Whether a successful response to the request `message` has only a message code and no fields.
-// Riak's Java client 1.4 reads the error of such a request until the connection closes.
+// Whether a successful response to the request `message` has only a message code and no fields. If
+// such a request fails, Riak's Java client 1.4 keeps reading the error response until the
+// connection closes, so the gateway must know when a client may be waiting for that.
 bool HasBareResponse(ByteSpan message);
 
 // Encodes `response` as a frame, with its length prefix. A list of keys is sent as one frame for

@@ -38,10 +38,11 @@ StatusOr<Events> EventsOfContent(const Content& content, bool reads_sereal,
 // events `stored` under the same key.
 bool IsRepeatedPut(ByteSpan stored, const Content& content, ByteSpan lines);
 
-// What a get returns for the events of a chunk: the value that was wrapped, a JSON array in a
-// string if it was put so, or else all events as one JSON array or Sereal list. The JSON is ASCII,
-// because Java's client reads Latin-1 unless the type has a charset, and Perl's takes no such type
-// for JSON.
+// Converts a chunk's events to the value that a Riak get returns. A value that EventsOfContent
+// wrapped in one event is unwrapped, and an array that was put inside a JSON string is returned in
+// one. Otherwise the events become one JSON array, or with `writes_sereal` a Sereal list. The JSON
+// is ASCII, because Riak's Java client reads Latin-1 unless the content type has a charset, and its
+// Perl client does not recognize a content type with a charset as JSON.
 Content ContentOfEvents(ByteSpan lines, bool writes_sereal);
 
 // Parses a key of the Riak bucket `metadata`, such as "1428415043-1", into a ChunkKey in which only

@@ -13,7 +13,8 @@
 
 namespace carillon {
 
-// The blocks of counts in a node's memory, and the seconds for which each is valid.
+// Caches blocks of counts in a node's memory, and tracks the seconds for which each is valid. A
+// block has the event counts of one hour or minute for each series (dc, type, and subtype).
 //
 // An hour's block is validated once against the hour's token, a digest of its manifests. From then
 // on the change feed names the outdated seconds, so a late event costs one listing of its minute.
@@ -36,7 +37,8 @@ class CountCache {
     Instant made_at;
   };
   using Entries = std::map<std::uint64_t, Entry>;  // by their first seconds
-  // The moment at which a caller began, and the bucket's ttl at that moment.
+  // The time at which a call began, on the monotonic clock and as Unix time, and the bucket's ttl
+  // at that time.
   struct Moment {
     Instant at;
     std::uint64_t epoch = 0;
@@ -60,21 +62,25 @@ class CountCache {
   // All seconds that may have chunks. Requires: a Compare has succeeded.
   EpochSet Occupied(const std::string& bucket);
 
-  // The blocks that overlap `range` and are worth using.
+  // Returns the validated blocks of counts that overlap `range`, except those of which more than
+  // half is outdated. `step`, the resolution in seconds, selects the blocks of hours or of minutes.
   Entries Find(const std::string& bucket, std::uint64_t step, const EpochRange& range);
-  // Erases from `hours` those that need no new block: they have a valid or recent one, or do not
-  // fit in the cache.
+  // Erases from `hours` those whose counts need not be built: the cached block is up to date or was
+  // built recently, or the hour is too old to fit in the cache.
   void EraseCached(const std::string& bucket, Instant now, EpochSet* hours);
   // Caches the newly built blocks `made`. An hour's block inherits the ttl of the block that it
-  // replaces, if that is shorter.
+  // replaces, if that is shorter, because the stored events may still expire by the shorter ttl.
   void Add(const std::string& bucket, std::uint64_t step, const ChangeWatch& watch, Entries* made);
 
-  // The hours of a day for which the feed has reported no change since they were made.
+  // Returns the cached counts of the hours of `day`, except the hours in which the change feed has
+  // reported a change since they were counted.
   Hours CurrentHours(const std::string& bucket, std::uint64_t day);
 
-  // Adds hours that an earlier process has saved. They become valid once their tokens are compared.
+  // Adds the counts that the node saved before its restart. They are not used until Compare has
+  // validated them against the current digests of their hours' manifests.
   void Restore(const std::string& bucket, Hours hours);
-  // The days whose hours have changed since the last call, with the hours that they have now.
+  // Returns the days in which an hour's counts were cached or dropped since the last call, each
+  // with all of its cached hours, so that the caller can save them.
   std::map<std::uint64_t, Hours> TakeChangedDays(const std::string& bucket);
   void Forget(const std::string& bucket);
 

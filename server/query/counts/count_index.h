@@ -9,31 +9,35 @@
 
 namespace carillon {
 
-// Reads a node's blocks of counts for the whole cluster, and makes the missing ones from lists: one
-// for each hour that is over, and one for each recent minute that a query has asked for.
+// Serves the event counts of the whole cluster from blocks in this node's memory, and builds
+// missing blocks by listing manifests. There is one block for each hour that is over, and one for
+// each recent minute that a query has asked for.
 //
 // Threads: any, at once. Design: docs/design/0016-queries.md.
 class CountIndex {
  public:
-  // Is called between the pages of a list. Its error ends the call.
+  // Is called between the pages of a listing of manifests. If it returns an error, such as for a
+  // cancelled query, the Read or AddSome in progress stops.
   using Check = std::function<Status()>;
 
-  // All outlive it.
+  // `store`, `feed`, and `tokens` must outlive this object.
   CountIndex(BucketStore* store, SharedFeed* feed, HourTokenCache* tokens);
   ~CountIndex();
   CountIndex(const CountIndex&) = delete;
   CountIndex& operator=(const CountIndex&) = delete;
 
-  // Gives `reader` the blocks of `range`, as of now, and makes those that are missing. Returns the
-  // seconds that the caller must list: all, if the cluster has no tokens or too few nodes respond.
-  // Errors: those of `reader` and `check`.
+  // Passes the current blocks of counts for `range` to `reader`, and builds those that are missing.
+  // Returns the seconds that the blocks do not answer, whose manifests the caller must list. That
+  // is all of `range` if the blocks cannot be validated, as when the cluster's upgrade is
+  // unfinished or too few nodes respond. Errors: those of `reader` and `check`.
   StatusOr<EpochSet> Read(const std::string& bucket, const EpochRange& range, BlockReader* reader,
                           const Check& check);
 
   // The chunk key that assigns a day to a node: its first live replica builds that day's event
   // counts, and the other nodes fetch them.
   static ChunkKey OwnerKeyOf(std::uint64_t day);
-  // Returns CountCache::CurrentHours of the node that counts a day.
+  // Fetches the up-to-date counts of a day (CountCache::CurrentHours) from the node that builds
+  // that day's counts (OwnerKeyOf).
   using Fetch =
       std::function<StatusOr<CountCache::Hours>(const std::string& bucket, std::uint64_t day)>;
   enum class Progress : std::uint8_t {
@@ -41,10 +45,10 @@ class CountIndex {
     kWaiting,   // for blocks that another node has not made yet
     kAdded,     // blocks were added, and more may be missing
   };
-  // Builds or fetches the missing blocks of counts for one day of a bucket, the newest day
-  // possible, as of the change feed's last Poll. Without `fetch`, this node counts every day.
-  // Between its new blocks, a bucket that no query reads here costs one request for its tokens each
-  // hour.
+  // Builds or fetches the missing blocks of counts for one day of a bucket: the newest day for
+  // which that is possible, as of the change feed's last Poll. Without `fetch`, this node builds
+  // the blocks of every day itself. If no block is missing and no query on this node reads the
+  // bucket, the only cost is one request an hour for the digests of its manifests.
   Progress AddSome(const std::string& bucket, const Fetch& fetch, const Check& check);
 
   CountCache* cache() { return &cache_; }

@@ -14,20 +14,22 @@
 
 namespace carillon {
 
-// Makes or fetches the blocks of a CountIndex before a query needs them, and saves them, one file
-// for each bucket and day. The files are derived: one that is lost or damaged costs the lists of
-// its day. Threads: any, at once. It works at low priority, and pauses between the pages of a list.
+// Builds or fetches the event counts of a CountIndex in the background, before a query needs them,
+// and saves them in one file for each bucket and day. A lost or damaged file is rebuilt by listing
+// the manifests of its day. Threads: any, at once. It works at low priority, and pauses between the
+// pages of a listing.
 class CountKeeper {
  public:
   using SizesDone = std::function<void(const BucketSizes&)>;
 
-  // All outlive it. `directory`: the node's first; empty: nothing is saved.
+  // `parts` and `store` must outlive this object. The counts are saved under `directory`, the
+  // node's first data directory; if it is empty, nothing is saved.
   CountKeeper(const NodeContext& parts, const Store* store, const std::string& directory);
   ~CountKeeper();  // Stop
   CountKeeper(const CountKeeper&) = delete;
   CountKeeper& operator=(const CountKeeper&) = delete;
 
-  // Begins to make blocks. Requires: the node has started.
+  // Starts building event counts in the background. Requires: the node has started.
   void Start();
   // Sums up the committed chunks of each bucket. `done` is called once, and must not block.
   void AskSizes(SizesDone done);

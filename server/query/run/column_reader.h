@@ -9,11 +9,11 @@
 
 namespace carillon {
 
-// Has the members compute whole hours from column files whose stamps match the hours' tokens, and
-// gives the other seconds to a ListReader. It leaves no seconds for a later reader.
+// Has the nodes run the query on their column files, for each hour whose files match the current
+// digest of its manifests. A ListReader reads the other seconds, so Read returns no unread seconds.
 //
-// It works in growing batches of hours, and lists the rest of each batch before the next one. A
-// query for the newest rows gets the newest batch first, and so can stop early.
+// It works in growing batches of hours, and finishes each batch, with the ListReader's part, before
+// the next one. A query for the newest rows gets the newest batch first, and so can stop early.
 class ColumnReader final : public SecondsReader {
  public:
   ColumnReader(QueryState* state, HourTokenCache* tokens, ShareRunner* shares, ListReader* lists)

@@ -9,7 +9,7 @@
 
 namespace carillon {
 
-// The output of EXPLAIN: the seconds and chunks of a query, and the members that read them. Pure.
+// The output of EXPLAIN: the seconds and chunks of a query, and the nodes that read them. Pure.
 struct Explanation {
   struct Share {  // of one member
     std::uint64_t chunks = 0;
@@ -28,7 +28,7 @@ struct Explanation {
   std::uint64_t unlisted = 0;  // hours that come from column files alone
   std::map<std::string, Share> shares;
 
-  // One column with a row for each line, as in PostgreSQL.
+  // Formats the EXPLAIN text as a result with one column and a row for each line, as in PostgreSQL.
   sql::Result ToResult(const sql::Query& source) const;
 };
 

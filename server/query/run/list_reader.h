@@ -8,21 +8,22 @@
 
 namespace carillon {
 
-// Lists the seconds, and has their chunks computed. It leaves no seconds for a later reader.
+// Lists the manifests of a range, and passes the chunks that the query must read to the `compute`
+// callback. It can answer any second, so Read returns no unread seconds.
 class ListReader final : public SecondsReader {
  public:
   using Chunks = std::vector<ChunkInfo>;
   // Adds the events of the chunks, which are sorted by epoch, to the QueryState.
   using Compute = std::function<Status(Chunks)>;
-  // Sees each page first, and may remove chunks from it.
+  // Is called with each page of listed seconds before the page is used, and may remove chunks.
   using PageFilter = std::function<void(SecondsAnswer*)>;
 
   ListReader(QueryState* state, Compute compute, PageFilter filter = {})
       : state_(state), compute_(std::move(compute)), filter_(std::move(filter)) {}
 
   StatusOr<EpochSet> Read(const EpochRange& range) override;
-  // Reads `page` and the pages after it up to `limit`, and computes their chunks from the newest
-  // one on until the query has enough rows.
+  // Takes the listed seconds of `page`, and lists the following ones up to `limit`. Then runs the
+  // query on their chunks, newest first, until it has the rows that LIMIT asks for.
   Status ReadFromEnd(SecondsAnswer page, Epoch limit);
 
  private:
@@ -34,16 +35,18 @@ class ListReader final : public SecondsReader {
   const PageFilter filter_;
 };
 
-// For a query that wants the newest rows: lists windows of time from the end of the range, until
-// the query has enough rows. Requires: the result has no row from before the range.
+// For ORDER BY time DESC with a LIMIT: reads windows of time backwards from the end of the range,
+// until the query has enough rows. Requires: the result so far has no row older than the range,
+// because such rows would count towards the LIMIT.
 class NewestReader final : public SecondsReader {
  public:
-  // Gives up once the query has listed `max_chunks`.
+  // Once the query has listed `max_chunks` chunks, Read stops and returns seconds as unread.
   NewestReader(QueryState* state, ListReader* lists, std::uint64_t max_chunks = UINT64_MAX)
       : state_(state), lists_(lists), max_chunks_(max_chunks) {}
 
-  // If it reaches `max_chunks` in an hour that has ended, it clears the query's result and returns
-  // all of `range` as unread. So a reader with `max_chunks` must run before all other readers.
+  // Returns the unread seconds. If it reaches `max_chunks` in an hour that has ended, starting over
+  // from column files is cheaper: it clears the query's result and returns all of `range`. So a
+  // reader with `max_chunks` must run before all other readers.
   StatusOr<EpochSet> Read(const EpochRange& range) override;
 
  private:

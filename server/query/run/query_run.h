@@ -13,16 +13,17 @@ namespace carillon {
 class StoredGroups;
 struct QueryState;
 
-// The first live replica of a key, which does the work that the key names. nullopt: no such bucket,
-// or no replica is up.
+// Returns the first live replica of `key`. Nodes use it to agree on who does a task that the key
+// stands for, such as counting a day's events. nullopt: no such bucket, or no replica is up.
 std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
                                      const ChunkKey& key);
 
 // Returns the current view definitions for a new query. Blocks while they are listed.
 StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& request);
 
-// One query from its SQL to its answer: plans it, chooses its readers (SecondsReader), and begins
-// again if a deletion interferes. It runs on one thread, which waits for the cluster.
+// Runs one query from its SQL to its answer: plans it, chooses its data sources (SecondsReader),
+// and starts over if a listed chunk is deleted before it is read. It runs on one thread, which
+// waits for the cluster.
 class QueryRun {
  public:
   QueryRun(const NodeContext& parts, QueryRequest request, CancelFlag cancelled,
@@ -31,8 +32,8 @@ class QueryRun {
 
   StatusOr<QueryAnswer> Answer();
 
-  // The result of a run that maintains a view: the groups of the events of `range`
-  // (sql::Partial::Encode), and the seconds that were listed.
+  // What MakePart computes for a view to store: the aggregation state of the events of its `range`
+  // (sql::Partial::Encode), and a summary of the seconds that were listed.
   struct Part {
     Bytes partial;
     ListedSeconds listed;
@@ -58,7 +59,7 @@ class QueryRun {
   bool maintains_view_ = false;  // the SQL is that of a stored view
   sql::Views views_;
   std::shared_ptr<const sql::Query> query_;
-  // The SQL that nodes compute: the query's own, or the SELECT of the view that the query reads.
+  // The SQL that the nodes execute: the query's own, or the SELECT of the view that it reads.
   std::string shared_sql_;
   std::shared_ptr<const sql::Query> shared_query_;
   std::optional<ChunkOwners> owners_;

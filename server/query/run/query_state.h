@@ -36,12 +36,13 @@ struct QueryInput {
   std::uint64_t now = 0;         // seconds since 1970
   bool retries_partial = false;  // fewer than w nodes are down, so a list can be complete
 
-  // The next value of `values`. Reports a noticeable wait when it has ended.
+  // Waits for the next chunk of `values`, and returns it. A wait of 10 ms or more is reported to
+  // QueryRequest::waits afterwards.
   StatusOr<SharedBytes> AwaitValue(ValueStream* values) const;
 };
 
-// The state that the readers of one attempt share: the result so far, and the calls that all of
-// them make. One caller at a time, which waits for the cluster.
+// The state that the SecondsReaders of one attempt to answer a query share: the result so far, and
+// their common helper functions. One caller at a time; calls block while they wait for the cluster.
 struct QueryState : QueryInput {
   explicit QueryState(QueryInput input);
 
@@ -56,19 +57,21 @@ struct QueryState : QueryInput {
   // Whether the result has the rows that LIMIT asks for.
   bool HasEnough() const;
 
-  // Lists one page of the seconds in `range`. `max_chunks`: as ListFilter::max_chunks.
+  // Lists one page of the seconds in `range`. `max_chunks` limits the size of the page
+  // (ListFilter::max_chunks); 0: the default size.
   StatusOr<SecondsAnswer> ListPage(const EpochRange& range, std::uint32_t max_chunks = 0) const;
-  // Notes in the answer whether the page is partial, and the watermark of the first page.
+  // Marks the query's answer as partial if `page` is. Sets the answer's `complete_to` from the
+  // page's watermarks, unless it is set already.
   void NoteCompleteness(const SecondsAnswer& page);
-  // Reads the bucket's watermark. Call it before reading hour tokens or stored counts, so that they
-  // cover every second that the result reports as complete.
+  // Reads the bucket's watermark into the answer. Call it before reading the digests of hours or
+  // stored counts, so that those include every second that the answer reports as complete.
   Status ReadWatermark(const EpochRange& range);
-  // Fetches chunks from any replica, and computes them on the calling thread.
+  // Fetches chunks from any replica, and runs the query on their events on the calling thread.
   Status FetchAndCompute(const std::vector<ChunkInfo>& chunks);
 
-  // As AwaitList, but retries a partial list. While a node is down, a list is partial if a fallback
-  // hands a partition over meanwhile (ManifestReads); a list that begins afterwards is complete.
-  // Handoffs come in bursts.
+  // Calls `list` through AwaitList, and retries while its result is partial. While a node is down,
+  // a list is partial if a fallback hands off a partition during it (ManifestReads); a list that
+  // begins afterwards is complete. Handoffs come in bursts, so it retries several times.
   template <typename List>
   auto RetryPartialList(const List& list) const {
     constexpr auto kLongestPause = std::chrono::milliseconds(160);
@@ -98,13 +101,14 @@ struct QueryState : QueryInput {
 class SecondsReader {
  public:
   virtual ~SecondsReader() = default;
-  // Adds the seconds of `range` that it can answer to its QueryState, and returns the others.
-  // Seconds that cannot change the result count as answered.
+  // Runs the query on the seconds of `range` that this source can answer, and adds the result to
+  // the QueryState. Returns the remaining seconds, for another source to read. Seconds that cannot
+  // change the result count as answered.
   virtual StatusOr<EpochSet> Read(const EpochRange& range) = 0;
 };
 
-// Gives each reader the seconds that the one before it has returned. Requires: the last one
-// answers all seconds.
+// Calls the readers in order: the first reads `range`, and each later one reads the seconds that
+// the one before it left unread. Requires: the last reader leaves no seconds unread.
 Status ReadInTurn(const EpochRange& range, std::initializer_list<SecondsReader*> readers);
 
 }  // namespace carillon

@@ -13,35 +13,35 @@
 
 namespace carillon {
 
-// Has the members compute their shares of a query, and merges the replies into its QueryState.
+// Has each node run a query on its share of the chunks, and merges the replies into the QueryState.
 //
-// The chunks of a member that is unreachable or silent (SilenceWatch) go to their next replicas.
-// The first complete answer counts: either the member's, or those of all its substitutes. Chunks
-// that no replica computes are fetched. One caller at a time, which waits for the members.
+// If a node is unreachable or hangs (SilenceWatch), its chunks go to their next replicas. The first
+// complete answer counts: either that node's, or those of all its substitutes. Chunks that no
+// replica processes are fetched and processed here. One caller at a time; calls wait for the nodes.
 class ShareRunner {
  public:
-  // The SELECT that members compute: the query, or that of its view.
+  // The SELECT that the nodes execute: the query itself, or the SELECT of the view that it reads.
   struct Work {
     std::string sql;
     std::shared_ptr<const sql::Query> query;
     std::int64_t now_us = 0;
   };
 
-  // `node`, whose budget pays for replies, and `state` outlive it.
+  // `node` and `state` must outlive this object. Replies are charged to the node's memory budget.
   ShareRunner(const NodeContext* node, QueryState* state, ChunkOwners owners, Work work);
 
   const ChunkOwners& owners() const { return owners_; }
 
-  // `chunks` are sorted by epoch.
+  // Has the replicas of `chunks` run the query on them. Requires: `chunks` are sorted by epoch.
   Status ComputeChunks(std::vector<ChunkInfo> chunks);
-  // Asks each of `members` to compute hours from its column files, where those are up to date.
-  // Returns for each hour the number of nodes that did so. No other replica has the column files of
-  // a silent member, so it is left out.
+  // Asks each of `members` to run the query on its column files of `hours`, where those are up to
+  // date. Returns for each hour the number of nodes that did so. A node that does not respond is
+  // left out without a substitute, because no other replica has its column files.
   using MembersByHour = std::map<std::uint64_t, std::size_t>;
   StatusOr<MembersByHour> ComputeHours(const std::vector<AskedHour>& hours,
                                        const ChunkOwners::Shares& members);
 
-  // The nodes that have not replied to an overdue probe of this query.
+  // The nodes that seem to hang: their reply to a liveness probe of this query is overdue.
   std::set<std::size_t> SilentMembers() const;
 
  private:

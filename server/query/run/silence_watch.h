@@ -6,12 +6,13 @@
 
 namespace carillon {
 
-// Distinguishes a member that hangs from one that is busy with a long share. While the share runs,
-// the member gets probes, which it answers without computing. It is silent while a probe is
-// overdue.
+// Distinguishes a node that hangs from one that is busy with its share of a query. While the share
+// runs, the node gets probes, which it answers without doing any work. It counts as silent while
+// the reply to a probe is overdue.
 //
-// The longer a share has run, the more work a wrong verdict repeats. So both the pause between
-// probes and the patience with one grow with that time. Pure. One caller at a time.
+// Other replicas redo the share of a silent node, so the longer a share has run, the more a false
+// alarm costs. Both the pause between probes and their timeout therefore grow with that time. Pure.
+// One caller at a time.
 class SilenceWatch {
  public:
   static constexpr Duration kFirstPause = std::chrono::milliseconds(100);

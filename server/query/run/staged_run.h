@@ -4,9 +4,10 @@
 
 namespace carillon {
 
-// Answers a statement with several stages (query/stages/stages.h) on the calling thread. Each
-// source is a QueryRun of its own, with its check of rights. All share now(), the limit of memory,
-// and `cancelled`. The answer is partial if a source is, and complete as far as all are.
+// Answers a statement with joins, UNION, or the like (query/stages/stages.h) on the calling thread.
+// Each source, a SELECT over one bucket or view, is a separate QueryRun with its own permission
+// check. All share now(), the memory limit, and `cancelled`. The answer is partial if that of any
+// source is, and is complete up to the earliest watermark of the sources.
 //
 // Errors: as of QueryService::Ask. FAILED_PRECONDITION: the upgrade of the cluster is not finished,
 // so other nodes may not understand the sources.
@@ -14,8 +15,8 @@ StatusOr<QueryAnswer> AnswerInStages(const NodeContext& parts, const QueryReques
                                      const CancelFlag& cancelled,
                                      const QueryService::Progress& progress);
 
-// The types of the default bucket that `name` stands for in FROM; nullopt: none. `types`: one a
-// row.
+// Resolves the table `name` in FROM to the event types of the default bucket that have this name,
+// exactly or after PlainName; nullopt: none has. `types` has a row for each of the bucket's types.
 std::optional<sql::TypeTable> TypeTableOf(const std::string& name, const sql::Result& types);
 
 }  // namespace carillon

@@ -10,7 +10,8 @@
 // The readers that answer from stored summaries instead of events.
 namespace carillon {
 
-// Answers from blocks of counts. Requires: BlockCounter::CanAnswer.
+// Answers a query from stored event counts, without reading chunks. Requires: the counts have every
+// column that the query reads (BlockCounter::CanAnswer).
 class CountReader final : public SecondsReader {
  public:
   CountReader(QueryState* state, CountIndex* counts) : state_(state), counts_(counts) {}
@@ -22,11 +23,13 @@ class CountReader final : public SecondsReader {
   CountIndex* const counts_;
 };
 
-// Answers from the stored hours and days of the view that the query names. It reads once, as the
-// first reader. It may add earlier seconds to the range, which the query's conditions leave out.
+// Answers a query FROM a view with the view's stored results of hours and days. Call Read once, and
+// before any other SecondsReader. It may round the start of the range down to use a whole stored
+// hour or day; the query's conditions filter out the extra rows.
 class ViewReader final : public SecondsReader {
  public:
-  // `sql`: the view's SELECT. sql::Finish needs `groups->finished()` afterwards.
+  // `sql` is the view's SELECT. Read puts a part of the result into `groups` instead of `state`, so
+  // the caller must pass `groups->finished()` to sql::Finish.
   ViewReader(QueryState* state, ViewChecker* checker, StoredGroups* groups, std::string sql)
       : state_(state), checker_(checker), groups_(groups), sql_(std::move(sql)) {}
 

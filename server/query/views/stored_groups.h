@@ -12,29 +12,33 @@
 
 namespace carillon {
 
-// Reads the stored hours and days of a view for one query. Merging and finishing the groups of
-// months is slow, so the node caches these results for the next query:
+// Reads a view's stored results, one chunk for each hour or day, for one query. Merging and
+// finalizing the aggregates of months is slow, so the node caches these for the next query:
 //
-//   a day               its finished rows, where no group has events of two days
-//   all whole days      the query's groups of those rows
-//   the hours together  their merged groups, with the aggregates that are asked for
+//   a day               the view's final rows, if no group has events of two days
+//   all whole days      those rows, aggregated by the query's own GROUP BY
+//   the hours together  their merged groups, with only the aggregates that the query reads
 //
-// Each is named by the keys that it was made from, and a stored piece never changes under its key.
-// Errors: NOT_FOUND, a piece was rebuilt since it was listed; INVALID_ARGUMENT, too many groups;
-// CANCELLED. Threads: one caller at a time, which waits for the members.
+// A cache key is made from the keys of the chunks, and a chunk never changes under its key. Errors:
+// NOT_FOUND, an hour or day was rebuilt since it was listed; INVALID_ARGUMENT, too many groups;
+// CANCELLED. Threads: one caller at a time; calls wait for other nodes.
 class StoredGroups {
  public:
-  // All pointers outlive it. The source of `query` is the view's SELECT.
+  // All pointers must outlive this object. The innermost SELECT of `query` is that of the view.
   StoredGroups(const QueryInput* input, PartialCache* cache, std::string view,
                const sql::Query* query);
 
-  // Adds all groups of `pieces` to `source`, and caches nothing.
+  // Fetches `pieces`, the chunks with the view's results of hours or days, and merges their groups
+  // into `source`. Caches nothing.
   Status Merge(const std::vector<ChunkInfo>& pieces, sql::Partial* source) const;
 
-  // Once, for a query FROM the view: the groups of `pieces`, which do not overlap, go to
-  // `source`, which is still empty, or to `finished()`.
+  // Reads `pieces`, the chunks with the view's results of hours or days, for a query FROM the view.
+  // If no group of the view spans two days, the days are returned by finished(). Everything else is
+  // merged into `source`. Requires: this is the only call, `source` is empty, and the pieces do not
+  // overlap in time.
   Status Read(const std::vector<ChunkInfo>& pieces, sql::Partial* source);
-  // The result is valid as long as this object lives.
+  // The results of the days that Read did not merge into its `source`, to be passed to sql::Finish.
+  // They are valid as long as this object lives.
   sql::Finished finished() const;
 
  private:

@@ -12,12 +12,14 @@
 
 namespace carillon {
 
-// Decides which stored pieces a query on a view may use: those that are known to match the events,
-// and those whose events have expired. It does not depend on the node that maintains the view.
+// Decides which stored hours and days of a view a query may use: those that are known to match the
+// events, and those whose events have expired. It does not depend on the node that maintains the
+// view.
 //
-// A piece matches if the hour has a token for which it matched before, on this node or by the
-// view's checkpoint. Otherwise the hour is listed. Before the cluster's upgrade is finished there
-// are no tokens, and pieces are used as they are. Threads: any, at once.
+// A stored hour matches if it was verified earlier, by this node or in the view's checkpoint, and
+// the hour's token (a digest of its manifests) is unchanged since. Otherwise the hour's manifests
+// are listed to verify it. Before the cluster's upgrade is finished there are no tokens, and stored
+// results are used unverified. Threads: any, at once.
 class ViewChecker {
  public:
   // `store` and `tokens` outlive it.
@@ -27,9 +29,9 @@ class ViewChecker {
   struct Cover : StoredPieces::Cover {
     bool partial = false;  // too few nodes answer: it may be outdated
   };
-  // Covers `range` without overlaps: with stored pieces, and with ranges whose events must be read.
-  // The start is rounded down to a minute; to an hour if that is stored; or to a day if that is
-  // stored and `may_add_hours` is set.
+  // Splits `range` into the hours and days that have valid stored results of the view, and the
+  // ranges whose events must be read. The start is rounded down to a minute; to an hour if that
+  // hour is stored; or to a day if that day is stored and `may_add_hours` is set.
   // Cost: a list of the view's bucket, and of each hour that has changed in the last seconds.
   StatusOr<Cover> CoverOf(const MaintainedView& view, EpochRange range, bool may_add_hours,
                           bool allow_partial);

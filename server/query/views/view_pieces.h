@@ -13,13 +13,14 @@
 #include "feed/bucket_store.h"
 #include "query/plan/view.h"
 
-// The pieces of time for which a view's groups are kept, as chunks of the view's own bucket.
+// A view's results are stored in pieces of one hour or one day. Each piece is a chunk in the view's
+// own bucket.
 //
-// A chunk is stored under the piece's first second, with the type "hour" or "day". Its number has a
+// The chunk's epoch is the piece's first second, and its type is "hour" or "day". Its number has a
 // version counter and a digest of its input, so a list alone shows whether the piece is current
 // (docs/design/0017-views.md). Its subtype identifies the SELECT, because a view may be removed and
-// its name reused while groups of the old view are still being stored. The cell of an hour has the
-// number of its seconds, so a list also shows whether some have expired.
+// its name reused while groups of the old view are still being stored. The `cell` of an hour's key
+// has the number of seconds that had events, so a list also shows whether some have expired.
 namespace carillon {
 
 struct MaintainedView {
@@ -42,42 +43,46 @@ struct ViewPiece {
   friend auto operator<=>(const ViewPiece&, const ViewPiece&) = default;
 };
 
-// The chunk key under which a piece is stored. `version`: the number of earlier versions. The key
-// includes the lower 40 bits of `digest`. `of_sql`: Hash64 of the SELECT; 0: any SELECT.
+// The key of the chunk with a view's results for the hour or day `piece`. `version`: the number of
+// earlier versions. The key includes the lower 40 bits of `digest`, the digest of the input.
+// `of_sql`: Hash64 of the view's SELECT; 0: the key fits any SELECT.
 ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t digest,
                std::uint64_t of_sql = 0);
 bool IsDay(const ChunkKey& key);
 std::uint64_t VersionOf(const ChunkKey& key);
 bool IsMadeFrom(const ChunkKey& key, std::uint64_t digest);
 
-// The stored pieces of one SELECT, from a list of the view's bucket.
+// The hours and days for which results of one view's SELECT are stored, from a list of the view's
+// bucket.
 class StoredPieces {
  public:
   explicit StoredPieces(std::uint64_t of_sql);
 
   void Add(Second second);
-  // Ignores the piece from now on.
+  // Treats this hour or day as not stored from now on. Its chunks are not deleted.
   void Drop(const ViewPiece& piece) { pieces_.erase({piece.start, piece.seconds}); }
-  // The pieces that have a version, in no order.
+  // The hours and days that have at least one stored chunk, in no order.
   std::vector<ViewPiece> pieces() const;
-  // The chunks that a new version replaces: all versions, also those of another SELECT.
+  // The chunks that a new result for this hour or day replaces: all of its stored versions, also
+  // those of an earlier view with the same name and another SELECT.
   std::vector<ChunkKey> Replaced(const ViewPiece& piece) const;
-  // Whether exactly one chunk is stored for the piece, and was computed from input with `digest`.
+  // Whether this hour or day has exactly one stored chunk, computed from input with `digest`.
   bool IsRight(const ViewPiece& piece, std::uint64_t digest) const;
 
-  // All versions of a piece; the last one is current. Usually there is at most one.
+  // The stored versions of this hour or day; the last one is current. Usually there is at most one.
   const std::vector<ChunkInfo>& Of(const ViewPiece& piece) const;
   // The current version of each stored hour of a day.
   std::vector<ChunkInfo> HoursOf(const ViewPiece& day) const;
-  // The digest of the day's stored hours, which an up-to-date piece of the day has in its key
-  // (IsMadeFrom); nullopt: no hour of the day is stored.
+  // The digest of the keys of the day's stored hours. The day's own stored result is up to date if
+  // its key has this digest (IsMadeFrom). nullopt: no hour of the day is stored.
   std::optional<std::uint64_t> DigestOfHours(const ViewPiece& day) const;
 
   struct Cover {
     std::vector<ChunkInfo> kept;  // the stored days that are up to date, and otherwise their hours
     std::vector<EpochRange> missing;  // by time
   };
-  // Covers `range` without overlaps. The first and the last hour may extend beyond its ends.
+  // Splits `range` into stored days and hours, and the ranges without a stored result. The first
+  // and the last stored hour may extend beyond `range`.
   Cover CoverOf(const EpochRange& range) const;
 
   bool partial = false;  // as of SecondsAnswer
@@ -90,7 +95,8 @@ class StoredPieces {
       pieces_;  // by start and seconds
 };
 
-// A summary of the list of an hour's events. A second whose events are deleted is still listed.
+// A summary (digest and count) of the seconds that a list of one hour's manifests returned. It
+// includes seconds whose events were all deleted.
 struct ListedSeconds {
   std::uint64_t digest = 0;  // of all listed seconds, combined with DigestWith
   std::uint64_t count = 0;
@@ -106,11 +112,12 @@ struct ListedSeconds {
   bool LacksSomeOf(const ChunkKey& hour) const;
 };
 
-// The start of the first hour of which a bucket still has all events, with a margin of seconds.
-// Without a bucket, it returns a time after all epochs.
+// The start of the oldest hour of which no event has expired at `now`, or will within 10 seconds.
+// If `bucket` is nullopt, it returns a time after all epochs.
 std::uint64_t FirstWholeHour(const std::optional<BucketProperties>& bucket, std::uint64_t now);
 
-// The pieces that begin in `range`, and the seconds of an hour's events. Errors: those of the list.
+// ListPieces lists the view's stored hours and days that begin in `range`. ListEventSeconds
+// summarizes the manifests of `hour` in the bucket that the view reads. Errors: those of the list.
 StatusOr<StoredPieces> ListPieces(BucketStore* store, const MaintainedView& view,
                                   const EpochRange& range, bool allow_partial);
 StatusOr<ListedSeconds> ListEventSeconds(BucketStore* store, const MaintainedView& view,

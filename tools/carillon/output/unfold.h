@@ -20,8 +20,9 @@ namespace carillon {
 // dashboard has the same rule (server/web/lib/traces.js). Pure.
 std::string_view HeadlineOf(std::string_view text);
 
-// Returns `value` with only the headline of each string of several lines, and appends those strings
-// to `below`. `value` is such a string itself, or JSON, whose strings may again hold JSON. Pure.
+// Returns `value` with each multi-line string shortened to one line (HeadlineOf), and appends the
+// full strings to `below`, under their field names. `value`, of the field `name`, is such a string
+// itself, or JSON, whose strings may again hold JSON. Pure.
 std::string Unfold(std::string_view name, std::string_view value, std::string* below);
 
 // Prints events, one JSON object a line. Errors: those of Output. Threads: one caller at a time.

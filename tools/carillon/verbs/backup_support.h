@@ -30,7 +30,8 @@ StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& des
 // Adds status, verify, prune, and forget below `backup`.
 void AddBackupUpkeep(Command* backup, const CommandParser* parser, Session* session);
 
-// The name under which a backup reports to the cluster. `bucket`: empty if it saves all.
+// The name under which the cluster records the status of the backup to the destination `place`.
+// `bucket` is empty for a backup of all buckets.
 std::string BackupReportName(const std::string& place, const std::string& bucket);
 
 // Prints the first 20 damaged or missing files on standard error.

@@ -7,7 +7,8 @@
 #include "tools/carillon/outcome.h"
 #include "tools/carillon/session.h"
 
-// What `carillon export` does only for tables. `types`: "web,api"; empty: all.
+// The parts of `carillon export` that apply only to exports as tables. In all functions, `types`
+// has event types separated by commas, such as "web,api"; empty means all types.
 namespace carillon {
 
 // Proposes the columns of an exported table. It samples the newest events of each frequent type in

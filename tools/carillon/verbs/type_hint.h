@@ -23,7 +23,8 @@ class TypeHint {
   std::set<std::string> missing_;
 };
 
-// Gives the hints for the last day of `bucket`, when a group for `types` is created.
+// Prints a hint for each of `types` that occurs in the last day of `bucket` only in a similar
+// spelling (TypeHint). Called when a consumer group for these types is created.
 void GiveTypeHints(Client* client, const std::string& bucket, const std::string& types);
 
 }  // namespace carillon

@@ -12,8 +12,8 @@
 
 namespace carillon::postgres {
 
-// A query for a node: the SQL without the suffix that Pages adds, and the values of $1, $2, ... as
-// JSON.
+// A query for a node: the SQL without the suffix for paging (Pages::Tail), and the values of $1,
+// $2, ... as JSON.
 struct Question {
   std::string sql;
   bool has_conditions = false;

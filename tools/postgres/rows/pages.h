@@ -13,9 +13,9 @@ enum class Reading : std::uint8_t {
   kNewestFirst,  // by time
 };
 
-// Decides which page to request next, and which rows may be returned. Each row has its second. A
-// full page may end in the middle of a second: that second's rows are dropped, and the next page
-// begins with them.
+// Decides which page of a scan to request next, and which rows may go to PostgreSQL. Pages are
+// requested by epoch, and each row carries its epoch. A full page may end in the middle of a
+// second: that second's rows are dropped, and the next page begins with them.
 class Pages {
  public:
   // `wanted`: the number of rows that the scan needs; 0: not known.
