@@ -24,18 +24,21 @@ class BucketStore : public BasicBucketStore {
   virtual std::optional<BucketProperties> FindBucket(const std::string& name) const = 0;
   // Whether the formats of this version may be stored (`carillon ring upgrade --finish`).
   virtual bool IsUpgraded() const = 0;
-  // Whether a chunk that a shortened ttl hides can get a successor, which needs level 5.
+  // Whether a deletion can replace a chunk that is still on disk but hidden because the bucket's
+  // ttl was shortened. True once the cluster has finished its upgrade to version 0.5 (ring level
+  // 5).
   virtual bool ReplacesHiddenChunks() const { return false; }
   // Whether this node is the first live replica of a key, by the ring of this moment. Work that one
   // node does for the cluster is named by a key. Two nodes may both own it for a while.
   using IsOwner = std::function<bool(const std::string& bucket, const ChunkKey& key)>;
   virtual IsOwner Ownership() const = 0;
 
-  // The tokens of all hours that `range` overlaps. A partial list is an error (ListIsPartial),
-  // unless the caller takes the mark.
+  // Returns a token for each hour that `range` overlaps: a digest that changes with every commit to
+  // that hour. A partial result is an error (ListIsPartial) unless `takes_partial` is set; the
+  // caller must then check the result's `partial` flag.
   StatusOr<HoursAnswer> ListTokens(const std::string& bucket, const EpochRange& range,
                                    bool takes_partial = false);
-  // One page, of all buckets.
+  // Returns one page of the seconds whose manifests were written to since `cursor`, in all buckets.
   virtual StatusOr<ChangesAnswer> ListChanges(const ChangeCursor& cursor) = 0;
 
   std::uint64_t NowSeconds() const { return WallSeconds(clock().WallNow()); }
@@ -48,7 +51,8 @@ class BucketStore : public BasicBucketStore {
 // All chunks of `range`, by time. Memory: 200 bytes a chunk.
 StatusOr<std::vector<ChunkInfo>> ListChunks(BucketStore* store, const std::string& bucket,
                                             const EpochRange& range, const ListFilter& filter);
-// One commit for each run of keys with the same second and dc, or several if the run is long.
+// Deletes the chunks `keys`. Consecutive keys with the same second and dc share one commit, or
+// several if they exceed a commit's size limit.
 Status RemoveChunks(BucketStore* store, const std::string& bucket,
                     const std::vector<ChunkKey>& keys);
 

@@ -34,7 +34,8 @@ class Checkpoint {
   static constexpr std::uint64_t DayOf(const ChunkKey& document) {
     return document.epoch.value() - 1;
   }
-  // The seconds of the documents of all days that `range` overlaps.
+  // A checkpoint is stored as one document a day, each under its own second (EpochOfDay). Returns
+  // the seconds under which the days that `range` overlaps are stored.
   static EpochRange DocumentsOf(const EpochRange& range);
 
   // The follower ignores changes before this second, because version 0.2 kept no record of what it

@@ -58,7 +58,8 @@ StatusOr<DictionaryStatuses> ListDictionaryStatuses(BucketStore* store,
 // FAILED_PRECONDITION: there is a dictionary to retire, and the cluster's upgrade is not finished.
 StatusOr<DictionaryStatuses> RetireDictionaries(BucketStore* store, const DictionaryFilter& filter);
 
-// The writers whose unsent chunks a removal waits for.
+// A retired dictionary is not removed while a writer may have unsent chunks that need it. This
+// chooses whether to wait for all writers, or only for those that can reach the cluster.
 enum class AwaitedWriters : std::uint8_t {
   kAll,        // kSpoolGraceSeconds
   kConnected,  // kWriterGraceSeconds, and only if the dc has a live writer

@@ -13,9 +13,9 @@
 // Small documents that are stored as chunks: definitions, and the progress of followers.
 namespace carillon {
 
-// The functions here take partial lists, so that alerts and hooks go on while several nodes are
-// down. A reader may then get an older version of a document, and VersionedDocument refuses to
-// store its successor.
+// The functions here accept a partial list of chunks, so that alerts and hooks keep running while
+// several nodes are down. A reader may then get an outdated version of a document, but
+// VersionedDocument refuses to store a new version on top of an outdated one.
 
 // Where a system bucket has its definitions.
 inline constexpr EpochRange kDefinitionsSecond = EpochsFrom(0, 1);

@@ -40,7 +40,8 @@ class Feed {
 
   const ChangeCursor& cursor() const { return cursor_; }
   Version version() const { return version_; }
-  // Whether the last answer had every acknowledged commit to a bucket that wants `acks` replicas.
+  // Whether the last ListChanges response covered every acknowledged commit to a bucket whose
+  // writes need `acks` replicas. It did if fewer than `acks` nodes failed to respond.
   bool SeesAll(std::uint32_t acks) const { return version_ > 0 && silent_members_ < acks; }
 
   // Applies `answer`, the response to ListChanges for some earlier cursor(). `now`: seconds since

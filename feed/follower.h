@@ -34,8 +34,10 @@ struct FollowerSpec {
   std::string queried_bucket = {};  // for the status of a follower without a `bucket`
 };
 
-// The second before which a follower misses changes of events that `bucket` still has; 0: it misses
-// none. `cell` and `name` are those of its checkpoint's documents.
+// Reads Checkpoint::floor: the second before which a follower ignores changes, because version 0.2
+// kept no record of what it had delivered. Returns 0 if there is no such limit, or if the events of
+// `bucket` before it have expired. `cell` and `name` are the cell and subtype of the checkpoint's
+// chunks in `system_bucket`.
 StatusOr<std::uint64_t> ReadFloor(BucketStore* store, const std::string& system_bucket,
                                   const std::string& cell, const std::string& name,
                                   const std::string& bucket);
@@ -48,7 +50,7 @@ StatusOr<std::uint64_t> ReadFloor(BucketStore* store, const std::string& system_
 // Threads: one caller at a time. Cost of a turn without changes: only that of the sink.
 class Follower {
  public:
-  // Returns what the subscription has collected since the turn began.
+  // Returns the changes of the bucket that have arrived since the current call of RunTurn began.
   using PeekInbox = std::function<Subscription::Inbox()>;
 
   // `store` and `feed` outlive it.
@@ -57,8 +59,9 @@ class Follower {
 
   const FollowerSpec& spec() const { return spec_; }
 
-  // Lets the sink handle the changes in `inbox`, which cover all commits acknowledged before the
-  // second `known_until`. Returns the pause before the next turn, as Sink::Follow does.
+  // Runs one slice of the follower's work (a turn): its Sink handles the changed seconds in
+  // `inbox`, which cover all commits acknowledged before the second `known_until`. Returns the
+  // pause before the next turn if nothing changes, or kNoTurn if none is needed.
   StatusOr<Duration> RunTurn(const Subscription::Inbox& inbox, std::uint64_t known_until,
                              const PeekInbox& peek);
   // Returns the work that the follower has left. nullopt: its state is not loaded on this node.

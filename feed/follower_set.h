@@ -24,8 +24,9 @@ struct FollowerStatus {
 };
 inline constexpr std::uint64_t kFollowerLagSeconds = 15 * 60;
 
-// All followers of a node, each with its Subscription. Passes the feed's changes to them, and
-// schedules their turns on the executor. It owns no thread and no timer.
+// Runs all followers of a node. It passes the changes of buckets from the change feed to each
+// follower's Subscription, and schedules the followers' slices of work (turns) on the executor. It
+// owns no thread and no timer.
 //
 // Threads: any, at once. No call waits for the cluster.
 class FollowerSet {
@@ -39,7 +40,8 @@ class FollowerSet {
 
   // Replaces the follower of that name, if there is one. It has no owner until FindOwners.
   void Add(FollowerSpec spec, std::shared_ptr<Sink> sink);
-  // Removes a follower. Its sink is unloaded with UNAVAILABLE after the running turn.
+  // Removes a follower. Once its running slice of work has ended, its Sink is told to drop its
+  // state, with UNAVAILABLE as the reason.
   void Remove(const std::string& name);
   // Removes all followers, each after it has stored its progress.
   void Close();
@@ -49,7 +51,8 @@ class FollowerSet {
   bool FindOwners();
   // Passes the changes that the feed has read to the followers. See SharedFeed::Listener.
   void HandleNews(const Feed::News& news, std::uint64_t asked_at);
-  // Gives a follower that has a request a turn at once, even if this node does not own it.
+  // Runs the follower at once, because a request is waiting for it. It does so even if the ring
+  // assigns the follower to another node.
   void Wake(const std::string& name);
   // Starts a turn, which is one slice of work, for each follower that is due.
   void Dispatch();

@@ -11,11 +11,12 @@
 
 namespace carillon {
 
-// As the pause before a task's next step: only a Wake starts that step.
+// A task returns this instead of a pause if its next step is to run only after a call of Wake.
 inline constexpr Duration kUntilWoken = Duration::max();
 
-// Decides when the tasks of one lane of the Scheduler run their steps. A task runs one step at a
-// time, and the task that has been due longest goes first. Pure. One caller at a time.
+// The run queue of one of the Scheduler's thread pools (lanes). A task is a function that is called
+// repeatedly, and each call is a step. A task runs one step at a time, and the task that has been
+// due longest goes first. Pure. One caller at a time.
 class LaneQueue {
  public:
   using Id = std::uint64_t;
@@ -31,11 +32,11 @@ class LaneQueue {
   };
   explicit LaneQueue(const Width& limits) : limits_(limits), width_(limits.min) {}
 
-  // Ids are never reused.
+  // Adds a task whose first step is due after `pause`, and returns its id. Ids are never reused.
   Id Add(Duration pause, Instant now);
   // Makes the task due now, or at the end of its running step. Ignores a removed task.
   void Wake(Id id, Instant now);
-  // Also ends the task's running step.
+  // Removes the task. If a step of it is running, the queue counts that step as ended.
   void Remove(Id id, Instant now);
 
   // When Begin will return a task. Instant::max(): not before another call changes the queue.

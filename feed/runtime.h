@@ -6,7 +6,8 @@ class BucketStore;
 class Scheduler;
 class SharedFeed;
 
-// The store, change feed, and scheduler for code above the core. All outlive their users.
+// What a node's background services (followers, jobs) run on: access to the buckets, the change
+// feed, and the scheduler. All three outlive their users.
 struct Runtime {
   BucketStore* store = nullptr;
   SharedFeed* feed = nullptr;

@@ -15,8 +15,9 @@
 
 namespace carillon {
 
-// Lanes share no thread and no lock, so a full or slow lane delays no other. A step may wait for
-// the cluster and for other lanes, but not for a task of its own lane.
+// A lane is a thread pool of the Scheduler for one class of background work. Lanes share no thread
+// and no lock, so a full or slow lane delays no other. A running task may wait for the cluster and
+// for other lanes, but not for a task of its own lane.
 enum class TaskLane {
   kUpkeep,     // the node's permanent tasks; wide enough to run all of them at once
   kCalls,      // requests to the catalog
@@ -28,8 +29,9 @@ enum class TaskLane {
   kBlocks,     // its slow steps and their parallel parts, at the lowest priority
 };
 
-// The threads for all background work above the core. A lane has threads only while it has work or
-// a timer. Tasks are added through a TaskGroup.
+// Runs the background tasks of a node's services, such as followers and jobs, on several thread
+// pools (TaskLane). A pool has threads only while it has work or a timer. Tasks are added through a
+// TaskGroup.
 class Scheduler {
  public:
   Scheduler() : Scheduler(SystemSchedulerEnvironment()) {}
@@ -50,11 +52,12 @@ class Scheduler {
 // As the result of a step: the task has no more steps.
 inline constexpr Duration kTaskDone = Duration::min();
 
-// The tasks of one owner, which stop together. Declare it after the members that they use.
+// The background tasks of one object, which stop together. Declare the group after the data members
+// that the tasks use, so that it is destroyed first.
 //
-// Threads: any, at once. No step runs on the caller's stack. Add, Run, and Wake may start a thread,
-// which inherits the caller's priority, so a thread of low priority calls them only for a lane of
-// that priority.
+// Threads: any, at once. No task runs on the caller's stack. Add, Run, and Wake may start a thread,
+// which inherits the caller's priority. So a thread of low priority must call them only for a
+// thread pool (TaskLane) of that priority.
 class TaskGroup {
  public:
   struct Task {
@@ -78,7 +81,7 @@ class TaskGroup {
   // Runs `work` exactly once, also during Stop. False: the group has stopped, and drops `work`.
   bool Run(TaskLane lane, std::function<void()> work);
 
-  // Waits inside a step. False, at once: Stop was called.
+  // Sleeps for `time`, for use inside a task. Returns false as soon as Stop has been called.
   bool Pause(Duration time);
   // Set by Stop. A long step should check it.
   const std::atomic<bool>& stopping() const { return stopping_; }
@@ -98,9 +101,9 @@ class TaskGroup {
   std::atomic<bool> stopping_{false};
 };
 
-// Calls `task` for 0 to `count` - 1, in parallel on `lane`, and returns when all calls have ended.
-// The caller works too, so the calls advance while the lane is full. `scheduler` may be null if
-// `count` is at most 1.
+// Calls `task` for 0 to `count` - 1, in parallel on the thread pool `lane`, and returns when all
+// calls have ended. The calling thread makes calls too, so they advance even while the pool is
+// full. `scheduler` may be null if `count` is at most 1.
 void RunInParallel(Scheduler* scheduler, TaskLane lane, std::size_t count,
                    const std::function<void(std::size_t)>& task);
 

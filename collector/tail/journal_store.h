@@ -22,9 +22,10 @@ struct JournalPosition {
   std::string cursor;          // of the last stored entry
 };
 
-// The position in the journal, on the disk: the file JOURNAL of a spool (docs/FORMATS.md). As with
-// TailStore, the id of an event holds the position after it. So the file must be saved before
-// anything is read, and before the intake is trimmed. Then each entry is kept exactly once.
+// Stores how far systemd's journal has been read, in the file JOURNAL of a spool (docs/FORMATS.md).
+// The id of each spooled event contains the journal position after that event, so a restart can
+// recover a newer position from the spool. Call Save before the first read of the journal, and
+// before events are removed from the spool's intake log. Then each entry is kept exactly once.
 //
 // Threads: any, at once.
 class JournalStore {

@@ -16,6 +16,8 @@
 // stream, and split long lines into pieces. Pure.
 namespace carillon {
 
+// A line of a container's log, parsed from one of these formats. A runtime splits a long line into
+// several records ("pieces").
 // containerd, CRI-O:  2026-12-18T15:00:00.123456789Z stdout F text   (P: a piece, more follows)
 // Docker's json-file: {"log":"text\n","stream":"stdout","time":"2026-12-18T15:00:00.123456789Z"}
 //                     (without \n: a piece)
@@ -42,7 +44,8 @@ struct ContainerNames {
 // The suffix of a rotation may follow each.
 ContainerNames ContainerNamesOf(std::string_view path);
 
-// Joins the pieces of lines in one file. Threads: one caller at a time.
+// Reassembles the long lines that a container runtime has split into several records of one log
+// file. Threads: one caller at a time.
 class ContainerJoiner {
  public:
   struct Options {
@@ -62,7 +65,9 @@ class ContainerJoiner {
   bool ReadDocker(std::string_view text, ContainerLine* line);
 
   JsonDocument document_;
-  // The streams whose lines Options::last has cut at this offset. Their next lines are the rests.
+  // The file offset at which Join last returned incomplete lines because Options::last was set, and
+  // the streams (stdout, stderr) of those lines. The next line of each such stream is the rest of
+  // the incomplete one, and is marked as cut too.
   std::uint64_t cut_at_ = 0;
   std::set<std::string> cut_streams_;
 };

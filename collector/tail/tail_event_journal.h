@@ -13,8 +13,9 @@
 // Converts entries of systemd's journal to events. Pure.
 namespace carillon {
 
-// Longer values are cut. An entry takes no further fields when it has so many bytes, except those
-// that JournalEntry has members for.
+// A field value longer than kMaxJournalValueBytes is truncated. Once an entry has reached
+// kMaxJournalEntryBytes, its further fields are dropped, except the cursor, time, message, and
+// stream id.
 inline constexpr std::size_t kMaxJournalValueBytes = 64 << 10;
 inline constexpr std::size_t kMaxJournalEntryBytes = 256 << 10;
 
@@ -22,7 +23,8 @@ struct JournalEntry {
   std::string cursor;
   std::optional<std::int64_t> time_us;  // when journald received it
   std::string message;
-  // Of a line that a service printed: its connection to journald. Empty for other entries.
+  // If the entry is a line of a service's standard output or error: the id of that output's
+  // connection to journald. Empty for other entries.
   std::string stream;
   std::map<std::string, std::string, std::less<>> fields;  // repeated values are joined by newlines
   std::size_t bytes = 0;

@@ -35,10 +35,10 @@ class LogJoiner {
  public:
   explicit LogJoiner(const TailLogOptions& options);
 
-  // The events of `lines`, which are UTF-8. A line that continues an entry joins it. The last
-  // entry waits if a stack trace may follow it or go on. A line that continues the last call's
-  // entry becomes an event with the same time, unless that call was long ago. `now` is in seconds
-  // since 1970.
+  // Parses `lines`, which are UTF-8, into events. A continuation line is appended to the log entry
+  // before it. The last entry is held back if a stack trace may follow it or go on. If the previous
+  // call has already returned the entry, its continuation becomes a separate event, with the
+  // entry's time unless that call was over 10 s ago. `now` is in seconds since 1970.
   JoinedLog Join(const std::vector<FileLine>& lines, const JoinOptions& options, std::int64_t now);
 
  private:

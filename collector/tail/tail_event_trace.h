@@ -29,7 +29,9 @@ class TraceMatcher {
   Duration Wait() const;
   // Whether the last lines are an exception of Java or Node whose frames have not begun.
   bool AwaitsFrames() const { return state_ == State::kException; }
-  // Whether `line` is none of the lines of a trace, and does not look like a record of a log.
+  // Whether `line` may be part of an exception's multi-line message: it is not a recognized line of
+  // a stack trace, and does not look like a new log record (JSON, or a time or level near its
+  // start).
   static bool MayBeMessage(std::string_view line);
 
  private:
@@ -71,8 +73,8 @@ struct JoinOptions {
 };
 
 struct JoinedLines {
-  // In the order of their first lines. Together they are all lines up to their largest `end`, so
-  // one position records what was read.
+  // The finished events, in the order of their first lines. They cover every input line up to the
+  // largest `end` among them, so the caller can resume reading from that one position.
   std::vector<StreamLine> events;
   // Zero: all lines are in `events`. Otherwise the caller passes the other lines again: with the
   // lines that follow, or with `flush` if none has followed for so long.

@@ -5,7 +5,8 @@
 
 #include "collector/tail/tail_file.h"
 
-// Whether a file is a copy of another one. Pure.
+// Detects that a newly found log file is a copy of a known one, so that the agent does not read the
+// same lines twice. Pure.
 namespace carillon {
 
 inline constexpr std::uint64_t kLeastCopyBytes = 32;

@@ -24,11 +24,13 @@ inline constexpr std::uint64_t kAlertHistoryTtlSeconds = std::uint64_t{90} * 86'
 
 inline constexpr std::size_t kMaxAlerts = 256;  // of a cluster
 
-// An alert runs by the rules of the version that stored it:
+// The version of new alerts. A stored alert keeps the behaviour of the version that it was stored
+// with:
 //
-//   3  its SQL keeps the rules of version 0.3 (query/plan/versions.h); otherwise as 4
-//   4  every string is a label, and anomalies know only a few spellings of an error
-//   5  a column named `sample` is a value, and an error is what base/ingest/event_level.h says
+//   3  as 4, and its SQL has the semantics of release 0.3 (query/plan/versions.h)
+//   4  every string column is a label that identifies the row, and the search for anomalies
+//      recognizes only a few spellings of an error
+//   5  a column named `sample` is not a label, and base/ingest/event_level.h defines an error
 inline constexpr std::uint64_t kAlertVersion = 5;
 
 // The events in which anomalies are sought. All but `bucket` are SQL expressions.

@@ -15,7 +15,8 @@ struct AlertRecord {
   std::uint64_t second = 0;  // of its key
   AlertState state;
 
-  // The second in the key of the next record.
+  // Returns the epoch in the chunk key under which the alert's next state record must be stored. It
+  // depends only on this record, so two nodes that continue from it use the same key.
   std::uint64_t NextSecond() const;
 };
 

@@ -39,8 +39,9 @@ class AlertSink final : public Sink {
 
   static FollowerSpec SpecOf(const Alert& alert);
 
-  // Resolves the rows of a deleted alert, on any node. Of the services, it needs only `post`. After
-  // an error, a receiver may not have been notified.
+  // Called when the alert has been deleted: ends its pending and firing rows, and sends the last
+  // notification. Any node may call it, and only AlertServices::post needs to be set. After an
+  // error, a receiver may not have been notified.
   Status Finish();
 
   StatusOr<std::uint64_t> Load(const Checkpoint& /*checkpoint*/) override { return 0; }

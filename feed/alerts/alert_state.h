@@ -10,7 +10,7 @@
 #include "base/text/json_writer.h"
 #include "feed/alerts/alert.h"
 
-// What an alert remembers from one round to the next. Times are seconds since 1970. Pure.
+// The state that an alert keeps between evaluations. Times are seconds since 1970. Pure.
 namespace carillon {
 
 inline constexpr std::size_t kMaxAlertRows = 100;
@@ -30,7 +30,7 @@ struct AlertRow {
   double Number(const std::string& name) const;
 };
 
-// The result of one round.
+// The result of one evaluation of an alert.
 struct AlertEvaluation {
   std::vector<AlertRow> rows = {};  // at most kMaxAlertRows, with different labels
   std::string trouble = {};         // why rows may be missing; empty: the result is complete
@@ -53,7 +53,8 @@ struct AlertInstance {
 
   // The time at which the instance entered its current phase.
   std::uint64_t changed_at() const;
-  // Whether it is the alert's own failure, and not a row of the query.
+  // Whether this instance reports that the alert itself cannot be evaluated, instead of standing
+  // for a row of the query's result.
   bool is_failure() const { return row.labels.contains("alertname"); }
 };
 // Writes the instance's members into a JSON object that the caller has opened.
@@ -81,25 +82,28 @@ struct AlertState {
   friend bool operator==(const AlertState&, const AlertState&) = default;
 };
 
-// Applies an evaluation to `state`. An evaluation with an error (`trouble`) ends no instance, since
-// its rows may be incomplete. If the error lasts for 30 s, the alert's own failure fires. Returns
-// the number of changes that were dropped before they were stored and sent.
+// Updates `state` with the result of an evaluation. If the evaluation had an error (`trouble`), its
+// rows may be incomplete, so no pending or firing row ends. If the error lasts for 30 s, an extra
+// row fires to report that the alert itself fails. Returns the number of phase changes that were
+// dropped before they were stored in the history and sent.
 std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_t now,
                     AlertState* state);
 
 // Ends all instances, as when the alert is removed.
 void EndAllInstances(const Alert& alert, std::uint64_t now, AlertState* state);
 
-// The exclusive end of the time range for an evaluation at `now`; nullopt: the alert has no delay.
-// The ends are `every_seconds` apart, even if evaluations are late or fail for a short time.
+// Returns the exclusive end of the time range that an evaluation at `now` queries. nullopt: the
+// alert's `delay_seconds` is 0. The ends of successive evaluations are `every_seconds` apart, even
+// if evaluations are late or fail for a short time.
 std::optional<std::uint64_t> RangeEndOf(const Alert& alert, const AlertState& state,
                                         std::uint64_t now);
 // Whether the state has an unsent change that requires a notification.
 bool HasNews(const Alert& alert, const AlertState& state);
 
-// When the next round is due. After a failed round it comes within 30 s.
+// Returns when the alert's next evaluation is due. After a failure it is due within 30 s.
 std::uint64_t NextRoundAt(const Alert& alert, const AlertState& state);
-// For how long the result of a round holds if no other follows: four rounds, and at least 2 min.
+// Returns for how many seconds the result of an evaluation stays valid if no other follows: four
+// evaluation intervals, and at least 2 min.
 std::uint64_t LifetimeOfRound(const Alert& alert);
 
 // Encode and decode a state as a line of JSON. DATA_LOSS: malformed.

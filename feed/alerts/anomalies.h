@@ -12,7 +12,7 @@
 // docs/design/0025-alerts.md explains the method. Pure.
 namespace carillon {
 
-// The events of one step of time.
+// The counts and sums of a series' events in one step, which is a time interval of fixed length.
 struct StepTally {
   double events = 0;
   double rated = 0;  // the events for which it is known whether they are errors
@@ -78,7 +78,8 @@ struct SeriesVerdict {
   std::optional<double> usual_rate;  // events a second
 };
 
-// Cost: linear in the steps of all days, for all but contrived series.
+// Finds the lasting changes in the event rate, error share, and duration of one series.
+// Cost: linear in the time steps of all days in `history`, for all but contrived series.
 SeriesVerdict JudgeSeries(const SeriesHistory& history);
 
 }  // namespace carillon

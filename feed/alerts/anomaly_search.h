@@ -59,8 +59,10 @@ struct AnomalyReport {
   std::uint64_t SecondOf(std::size_t step) const { return window.first + step * window.step; }
 };
 
-// Errors: those of WindowOf and `run`. If an earlier day cannot be read, the report is partial.
-// Cost: four queries over the window, and two more if the source has very many series.
+// Queries the bucket with `run`, and reports the lasting changes in each series of `request`.
+// Errors: those of WindowOf and `run`. If an earlier day, which is read for comparison, cannot be
+// read, the report is partial.
+// Cost: four queries over the time range, and two more if the source has very many series.
 StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64_t now,
                                       const RunQuery& run, const QueryCaller& caller);
 

@@ -8,9 +8,10 @@
 // Makes the rows of one evaluation of an alert. Pure but for `run_query`.
 namespace carillon {
 
-// Strings and booleans become labels; numbers, times, intervals, and samples become values. Names
-// are made fit for Alertmanager, and long strings are cut. A result with too many rows, or with two
-// rows that have the same labels, has `trouble` and keeps the first. `version`: of the alert.
+// Converts a query's result to the rows of an alert. Strings and booleans become labels, which
+// identify a row; numbers, times, intervals, and `sample` columns become values. Column names are
+// changed to valid Alertmanager names, and long strings are cut. If there are too many rows, or two
+// with the same labels, the earlier rows are kept and `trouble` is set. `version`: Alert::version.
 AlertEvaluation EvaluationOf(const QueryRows& rows, std::uint64_t version = kAlertVersion);
 
 // Runs the alert's query, or its search for anomalies. An anomaly that is active in `state` is

@@ -30,11 +30,13 @@ struct LevelSample {
   }
 };
 
-// Counts and errors are taken to be Poisson variables, and the logarithms of durations normal ones.
-// All evidence is a log-likelihood ratio, and is to be divided by Noise.
+// Statistical tests for a change in one measure of a time series. Counts and errors are modelled as
+// Poisson variables, and the logarithms of durations as normal ones. The tests return
+// log-likelihood ratios, which the caller divides by Noise() to allow for the series' own variance.
 class LevelSignal {
  public:
-  // `shape`, if not empty, has the weight of each step's count.
+  // `shape`, if not empty, has the expected relative event count of each step (see DailyShape).
+  // Counts are then measured against it, so that the daily rhythm does not look like a change.
   LevelSignal(Measure measure, std::span<const StepTally> steps,
               std::span<const double> shape = {});
 
@@ -45,7 +47,7 @@ class LevelSignal {
   double Ratio(const LevelSample& a, const LevelSample& b) const;
   // `level` multiplied by `ratio`.
   double Scaled(double level, double ratio) const;
-  // The evidence that `a` and `b` have different levels.
+  // Returns the log-likelihood ratio that `a` and `b` have different levels instead of the same.
   double Difference(const LevelSample& a, const LevelSample& b) const;
 
   // The log-likelihood ratio of one level against another, as a linear function of a sample's sum
@@ -55,14 +57,16 @@ class LevelSignal {
     double per_weight = 0;
     double Of(const LevelSample& one) const { return one.sum * per_sum + one.weight * per_weight; }
   };
-  // Requires: `usual` is a result of TypicalLevel.
+  // Returns the log-likelihood ratio of `level` against the baseline `usual`, as a function to
+  // apply to samples. Requires: `usual` is a result of TypicalLevel.
   Contrast ContrastOf(double level, double usual) const;
 
   // A robust estimate of the level in `range`, which ignores outliers. For counts and errors it is
   // above 0.
   double TypicalLevel(StepRange range) const;
-  // How much more neighbouring blocks of `block` steps differ than the model expects: at least 1
-  // for counts and errors, and the variance of one event for durations. nullopt: too few events.
+  // Estimates the series' noise in `range` from the differences between neighbouring blocks of
+  // `block` steps. For counts and errors it is the variance relative to a Poisson variable's, and
+  // at least 1; for durations, the variance of one event's logarithm. nullopt: too few events.
   std::optional<double> Noise(StepRange range, std::size_t block) const;
 
  private:
@@ -74,8 +78,9 @@ class LevelSignal {
   std::vector<LevelSample> before_;  // prefix sums of the steps
 };
 
-// The weights of counts that follow the daily rhythm: for each step, the median of the earlier
-// days' smoothed counts, each relative to its mean. Empty: no day has enough events.
+// Returns the expected relative event count of each step, from the daily rhythm: the median of the
+// earlier days' smoothed counts at that time of day, each divided by its day's mean. Empty: no day
+// has enough events.
 std::vector<double> DailyShape(const SeriesHistory& history);
 
 }  // namespace carillon

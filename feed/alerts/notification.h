@@ -8,8 +8,9 @@
 // The JSON that an alert sends and stores (docs/using/ALERTS.md). Pure.
 namespace carillon {
 
-// The body of the request that is due after a round; nullopt: none is. It has all changes that are
-// not sent yet. Alertmanager also gets each firing instance again, with a new end.
+// Returns the body of the notification to send after an evaluation; nullopt: none is due. It has
+// all phase changes that are not sent yet. For Alertmanager it also repeats each firing row with a
+// later end time, so that the row does not expire there.
 std::optional<std::string> NotificationOf(const Alert& alert, const AlertState& state);
 
 // The event in kAlertHistoryBucket, as a line. Equal changes have equal bytes.

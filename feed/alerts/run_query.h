@@ -27,7 +27,8 @@ struct QueryCaller {
   std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};
   std::function<bool()> is_cancelled = {};  // may be null
   bool allows_partial = false;              // accept a partial result if replicas are down
-  // Only these fields are reported if no event has them; nullopt: all.
+  // Limits the query's warning about fields that no event has to these fields. nullopt: it warns
+  // about any such field.
   std::optional<std::vector<sql::FieldPath>> checked_fields = {};
   // No earlier second is read, so the SQL needs no lower time bound.
   std::optional<std::uint64_t> since = {};

@@ -9,7 +9,8 @@
 // people only of a row with new labels, so the worse level is a further row. Pure.
 namespace carillon {
 
-// The label of such a row: "4x" or "16x", or "total" if the events have stopped or all fail.
+// The name of the label that marks an alert's extra row for an anomaly that has become worse. Its
+// value is "4x" or "16x", or "total" if the events have stopped or all fail.
 inline constexpr char kWorseLabel[] = "worse";
 
 // `row` is the row of `finding`, an ongoing change in `report`. If `row` fires in `state`, this

@@ -8,7 +8,7 @@
 #include "base/model/system_buckets.h"
 #include "base/status.h"
 
-// A consumer group gets each chunk of a bucket once. Its members share the chunks as batches.
+// A consumer group gets each chunk of a bucket once. Its consumers share the chunks as batches.
 namespace carillon {
 
 // kGroupsBucket has the definitions, in second 0, and the groups' progress, window by window.
@@ -29,8 +29,10 @@ struct Group {
   std::uint64_t since = 0;              // the first second; kNever: only ranges that are asked for
   std::uint64_t window = 60;            // the seconds that one progress record covers
   std::uint64_t batch_bytes = 4 << 20;  // of chunks; a larger one comes alone
-  // The members write files. A window's batches are delivered when the window is over and complete,
-  // and again if their chunks are removed. A report follows when all of them are done.
+  // Whether the group is an export, whose consumers write each batch as a file. The batches of a
+  // time window are delivered when the window is over and complete, and again if their chunks are
+  // removed. When all batches of the window are done, one consumer is asked to write its manifest
+  // file.
   bool files = false;
   std::string purpose;  // for display: the destination of its files
   friend bool operator==(const Group&, const Group&) = default;
@@ -47,7 +49,8 @@ Status Validate(const Group& group);
 std::string EncodeGroup(const Group& group);
 StatusOr<Group> DecodeGroup(std::string_view line);
 
-// A requested range: the group gets its seconds, or compares them again with the bucket.
+// Encodes and decodes a time range that a user has requested for a group. The group delivers the
+// range's seconds or, if it has done so already, checks them again for changes in the bucket.
 std::string EncodeGroupRange(const EpochRange& range);
 StatusOr<EpochRange> DecodeGroupRange(std::string_view line);
 

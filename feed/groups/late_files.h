@@ -9,11 +9,12 @@
 
 namespace carillon {
 
-// Collects the late events of an export, so that they make few files. After a late file, a window
-// pauses for 4 s, and after each further one four times as long, up to the window's length.
-// Deletions never wait, and no pause lasts until the events are about to expire.
+// Delays the late events of an export, so that they end up in few files. After a time window gets a
+// file of late events, its next such file waits for 4 s. Each further pause is four times as long,
+// up to the window's length. Deletions never wait, and a pause ends before the events expire.
 //
-// Nothing is stored: a new leader compares the waiting windows at once. Pure. One caller at a time.
+// The pauses are only in memory: a node that takes over the export handles the waiting windows at
+// once. Pure. One caller at a time.
 class LateFiles {
  public:
   struct Change {
@@ -22,7 +23,8 @@ class LateFiles {
     const GroupWindow* after = nullptr;
     std::uint64_t ttl_seconds = 0;  // of the bucket
   };
-  // Whether the change must wait. If not, the caller applies it. `second`: `now` on the wall clock.
+  // Whether `change`, which may add files of late events to a time window, must wait for the
+  // window's pause to end. If not, the caller applies it. `second` is `now` as Unix time.
   bool Postpone(const Change& change, Instant now, std::uint64_t second);
   // Adds to `pending` the waiting windows whose pause is over.
   void Resume(Instant now, EpochSet* pending);

@@ -11,30 +11,31 @@
 
 namespace carillon {
 
-// Tracks which member holds which batch. A member that is silent for kLease loses its batches. All
-// revisions of a batch share one lease, so the output of an old revision cannot overwrite that of a
-// new one. Pure. One caller at a time.
+// Tracks which consumer of a group (`member`) holds which batch. A consumer that is silent for
+// kLease loses its batches. A batch gets a new revision when chunks are removed from it. All its
+// revisions share one lease, so the output of an old revision cannot overwrite that of a new one.
+// Pure. One caller at a time.
 class BatchLeases {
  public:
   static constexpr Duration kLease = std::chrono::seconds(30);
 
-  // Leases a free batch to the member for kLease. False: the batch is not free.
+  // Leases a free batch to the consumer `member` for kLease. False: the batch is not free.
   bool Take(const BatchId& id, const std::string& member, Instant now);
-  // Extends the member's lease, even an expired one. False: another member holds the batch.
+  // Extends the consumer's lease, even an expired one. False: another consumer holds the batch.
   bool Renew(const BatchId& id, const std::string& member, Instant now);
-  // Whether another member holds the batch.
+  // Whether a consumer other than `member` holds the batch.
   bool IsOthers(const BatchId& id, const std::string& member, Instant now) const;
-  // Frees the batch, unless another member holds it.
+  // Frees the batch, unless a consumer other than `member` holds it.
   void GiveBack(const BatchId& id, const std::string& member);
 
-  // The error that a member reports, and the second in which it began.
+  // The error that a consumer reports, and the second in which it began.
   struct Trouble {
     std::string text;  // empty: nothing is wrong
     std::uint64_t since = 0;
   };
-  // Records a member's call. Forgets the members that were silent for kLease.
+  // Records a call from the consumer `member`. Forgets the consumers that were silent for kLease.
   void Hear(const std::string& member, Instant now, Trouble trouble);
-  // Removes the member, and frees its batches.
+  // Removes the consumer `member`, and frees its batches.
   void Leave(const std::string& member);
 
   struct MemberWork {
@@ -42,7 +43,7 @@ class BatchLeases {
     std::size_t batches = 0;
     Trouble trouble;
   };
-  // The members that have called within kLease, by name.
+  // The consumers that have called within kLease, by name.
   std::vector<MemberWork> Members(Instant now) const;
 
  private:

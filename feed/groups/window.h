@@ -14,9 +14,10 @@
 
 namespace carillon {
 
-// The id of a batch. "7-1428415040-3" is the third batch of the window that begins at that second,
-// in generation 7 of the group. It becomes "7-1428415040-3.1" when chunks are removed from the
-// batch, so an id is never reused for other events. Number 0 is the report of a window's files.
+// The id of a batch. "7-1428415040-3" is the third batch of the time window that begins at that
+// second, in generation 7 of the group. It becomes "7-1428415040-3.1" when chunks are removed from
+// the batch, so an id is never reused for other events. In an export, number 0 stands for the task
+// of writing the window's manifest file (its "report").
 struct BatchId {
   std::uint64_t generation = 0;
   std::uint64_t window = 0;
@@ -28,7 +29,7 @@ std::string ToString(const BatchId& id);
 // INVALID_ARGUMENT: not what ToString writes.
 StatusOr<BatchId> ParseBatchId(std::string_view text);
 
-// The chunks that one member gets at once. A batch is stored before its first delivery, so every
+// The chunks that one consumer gets at once. A batch is stored before its first delivery, so every
 // delivery has the same chunks.
 struct GroupBatch {
   std::uint32_t number = 0;         // in its window, from 1
@@ -52,14 +53,15 @@ class GroupWindow {
   // The window's batches have been compared with the bucket for all seconds before this one.
   std::uint64_t end() const { return end_; }
 
-  // Compares the chunks that are listed in the window up to `limit`, sorted by time, with the
-  // chunks of the existing batches. Makes batches for new chunks, and for known chunks that are in
-  // `removed`. A known chunk that is merely not listed has expired, and stays. Chunks before
-  // `on_time` are late. False: nothing differs.
+  // Brings the window's batches up to date with the bucket. `listed`: the bucket's chunks in the
+  // window up to `limit`, sorted by time. Makes batches for new chunks, and for the deletion of
+  // batched chunks that are in `removed`. A batched chunk that is in neither list has expired, and
+  // stays in its batch. New chunks before `on_time` are marked as late. False: nothing differs.
   bool Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
                const std::vector<ChunkKey>& removed, Epoch on_time);
 
-  // Whether a batch has one of the chunks in `removed`, and no later batch retracts that chunk.
+  // Whether a batch contains one of the deleted chunks in `removed`, and no later batch tells the
+  // consumers of that deletion yet.
   bool HasAnyOf(const std::vector<ChunkKey>& removed) const;
 
   BatchId IdOf(const Group& group, const GroupBatch& batch) const {
@@ -69,15 +71,19 @@ class GroupWindow {
             .revision = batch.revision};
   }
 
-  // Whether the batch may be delivered now. A batch that retracts chunks waits until the batches
-  // that delivered them are done, so that nobody stores their events afterwards.
+  // Whether the batch may be delivered now. A batch that announces the deletion of chunks waits
+  // until the batches that delivered those chunks are done, so that no consumer stores their events
+  // after it has seen the deletion.
   bool IsReady(const GroupBatch& batch) const;
-  // The chunks that hold the batch's events now: a removed chunk is replaced by its remainder.
+  // Returns the keys of the chunks that hold the batch's events now. Where a deletion has replaced
+  // a chunk, that is the new chunk with the events that were not deleted.
   std::vector<std::string> RemainingChunks(const GroupBatch& batch) const;
-  // Makes a new batch of the remainders of the batch's removed chunks, for a member that may have
-  // skipped those. Both functions require that the batch exists, or that `id` is that of a report.
+  // A consumer may have skipped chunks of the batch that a deletion replaced after the delivery.
+  // This adds a new batch of the replacement chunks, so that their events are not lost. This and
+  // SecondsOf require that the batch exists, or that id.number is 0 (an export's manifest file).
   void RepeatRemainders(const BatchId& id);
-  // The seconds of the batch's chunks. nullopt: it has none, or it retracts others.
+  // The time range of the batch's chunks. nullopt: it has no chunks, or it announces the deletion
+  // of earlier ones.
   std::optional<EpochRange> SecondsOf(const BatchId& id) const;
 
   // Marks a batch as done. False: there is no such batch, or it has changed.
@@ -86,9 +92,11 @@ class GroupWindow {
   // Whether an export must write the window's report (its manifest file): all files are done, and
   // the last report does not cover their current results.
   bool IsReportDue(const Group& group) const;
-  // The digest of the results in a report. Finish expects it as the report's result.
+  // Returns a digest of the results that consumers have returned for the window's batches. When an
+  // export has written the window's manifest file, pass this digest to Finish as the result.
   std::string ResultsDigest() const;
-  // Whether any batch or report is open, and whether the one with `id` is.
+  // Whether any batch, or an export's manifest file, is still to be done; and whether the one with
+  // `id` is.
   bool HasOpen(const Group& group) const;
   bool IsOpen(const Group& group, const BatchId& id) const;
 

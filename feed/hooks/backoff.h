@@ -23,7 +23,8 @@ class HookBackoff {
 
   // The program failed for `epoch`. True: the second is postponed.
   bool HandleFailure(std::uint64_t epoch, Failure failure);
-  // True: the program was broken, so the postponed seconds should be retried.
+  // Records a successful request. True: several different seconds had failed in a row, so the fault
+  // was the program's and not theirs, and the postponed seconds should be retried.
   bool HandleSuccess();
 
   // The pause before the next request, for any second; 0 after a success.

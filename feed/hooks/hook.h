@@ -40,7 +40,8 @@ struct Hook {
   bool Wants(std::string_view type) const;
   // False for the hook's own stored responses, which would cause an endless loop.
   bool Wants(const ChunkKey& key) const;
-  // The parts of `store`.
+  // The bucket and the type under which the hook's responses are stored: the two parts of `store`,
+  // which is "BUCKET:TYPE".
   std::string StoreBucket() const;
   std::string StoreType() const;
   // The cell of this hook's delivery records.

@@ -36,8 +36,9 @@ StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& 
 // The dictionaries that may contain values of the events that `request` deletes.
 DictionaryFilter DictionariesOfDeletion(const DeletionRequest& request);
 
-// Whether the deletion removes events that a shortened ttl hides. A condition needs level 5 for
-// that: below it, a remainder gets the present ttl, and would be lost at once.
+// Whether the deletion also removes events that are still on disk but hidden because the bucket's
+// ttl was shortened. A deletion with `where` does so only after the upgrade to version 0.5. Until
+// then, the chunk with the events that stay would get the present ttl, and be lost at once.
 inline bool ReachesHiddenEvents(const BucketStore& store, const DeletionRequest& request) {
   return !request.where || store.ReplacesHiddenChunks();
 }
@@ -59,8 +60,8 @@ class Deletion {
   Deletion(const Deletion&) = delete;
   Deletion& operator=(const Deletion&) = delete;
 
-  // Lists one page, or works on some hundred chunks. True: the deletion is complete.
-  // After any error, call it again: see IsFinalJobError.
+  // Lists one page of chunks, or works on a few hundred of them. True: the deletion is complete.
+  // After an error, call it again unless IsFinalJobError says that a retry cannot help.
   StatusOr<bool> Step();
 
   const DeletedCounts& progress() const { return counts_; }

@@ -11,7 +11,7 @@
 // Finds events that meet the condition of a deletion, but lie outside its dc or its range. Pure.
 namespace carillon {
 
-// One row of a search.
+// The events in one dc that match a deletion's condition, but that the deletion does not cover.
 struct EventsOfDc {
   std::string dc;
   std::int64_t events = 0;

@@ -50,7 +50,8 @@ std::string EncodeJob(const Job& job);
 // DATA_LOSS: malformed, or of a later version.
 StatusOr<Job> DecodeJob(std::string_view line);
 
-// Whether kJobsBucket exists and has been marked as the system's. Cost: a list.
+// Whether kJobsBucket exists as a system bucket, and has the marker chunk that MarkJobsBucket
+// stores. Always false until the cluster's upgrade is finished. Cost: one list request.
 StatusOr<bool> HasJobsBucket(BucketStore* store);
 Status MarkJobsBucket(BucketStore* store);
 

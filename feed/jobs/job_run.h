@@ -18,23 +18,25 @@ class JobHost {
   virtual BucketStore* store() = 0;
   // The version of the newest cluster state that the node knows.
   virtual std::uint64_t StateVersion() const = 0;
-  // Takes a closed bucket out of the cluster state. Errors: as of WithoutBucket.
+  // Removes a bucket from the cluster state. NOT_FOUND: no such bucket. FAILED_PRECONDITION: it has
+  // not been closed for removal, or cannot be removed yet (see WithoutBucket).
   virtual Status ForgetBucket(const std::string& name) = 0;
   // Calls `task` with each number below `count`, perhaps on several threads.
   virtual void RunAll(std::size_t count, const std::function<void(std::size_t)>& task) = 0;
-  // Sleeps for `time`, or less.
+  // Sleeps for `time`. Returns early if the node is stopping its jobs.
   virtual void Pause(Duration time) = 0;
 };
 
 // Stores a new job, so that it survives this node.
 Status StoreNewJob(BucketStore* store, Job* job);
 
-// One node's work on a job. It cuts each page of the bucket's list into slices, and runs a Deletion
-// for each. It saves the job's position every few seconds. Another node that continues the job
-// writes the same version, so one of the two stops.
+// Runs a job on one node. It splits each page of the bucket's chunk list into slices, and runs a
+// Deletion for each. Every few seconds it saves the job's position as the next version of the job's
+// record. If another node also runs the job, both write the same version, so one fails and stops.
 //
-// A bucket's removal repeats this until a pass finds nothing, and then forgets the bucket. It never
-// touches an open bucket: that is a new one with the same name.
+// A job that removes a bucket repeats this until a pass finds no chunks, and then takes the bucket
+// out of the cluster state. The bucket was closed for the removal, so an open bucket of that name
+// is a new one, and the job never touches it.
 //
 // Threads: one caller at a time.
 class JobRun {

@@ -13,9 +13,10 @@ struct Recompressed {
 };
 
 // Replaces each chunk from `from` on that needs one of `dictionaries` by a chunk with the same
-// events and no dictionary. To followers, that is a deletion of no events. Returns at the end of
-// the first second after `budget`. It may be repeated, and may run beside deletions. Requires: the
-// dictionaries are of one bucket. Cost: reads all small chunks of their types.
+// events and no dictionary. Followers see that as a deletion that removes no events. Once it has
+// run for `budget`, it finishes the epoch that it is working on, and returns where to continue. It
+// may be repeated, and may run beside deletions. Requires: the dictionaries are of one bucket.
+// Cost: reads all small chunks of their types.
 StatusOr<Recompressed> Recompress(BucketStore* store, const DictionaryStatuses& dictionaries,
                                   Epoch from, Duration budget);
 

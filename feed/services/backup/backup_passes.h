@@ -33,8 +33,9 @@ struct BackupPassResult {
 };
 
 // Backs up a cluster in passes. Each pass saves the new chunks, and the removals: the manifest
-// entries that mark chunks as deleted. Between passes it remembers which hours are done. Threads:
-// one caller at a time. Memory: two packs, and the lines of one hour of each bucket.
+// entries that mark chunks as deleted. Between passes it remembers which hours are done.
+// Threads: one caller at a time. Memory: two pack files (of chunk data, up to 64 MiB each), and the
+// catalog entries of one hour of each bucket.
 class BackupPasses {
  public:
   struct Options {

@@ -14,17 +14,17 @@
 
 namespace carillon::backup {
 
-// One bucket of a backup as a side of a Copier, which must work on one hour at a time, as RunPass
-// does. The bytes of chunks (values) go into pack files. They become part of the backup only when a
-// catalog names them. A catalog is written when the hour is finished, and in between after a
-// bounded amount of work.
+// Lets a Copier use one bucket of a backup as its source or target. The Copier must work on one
+// hour at a time, as RunPass does. The bytes of chunks go into pack files, and become part of the
+// backup only when a catalog file lists them. A catalog file is written when the hour is finished,
+// and in between after a bounded amount of work.
 //
-// A damaged or missing catalog does not stop it: the copier brings that catalog's chunks again.
-// Threads: one caller at a time. Memory: the lines of one hour.
+// A damaged or missing catalog file is not an error: the Copier copies its chunks again.
+// Threads: one caller at a time. Memory: the catalog entries of one hour.
 class BackupSide : public CopySide {
  public:
-  // Both pointers outlive it. Sides may share `packs` if each calls Flush before the next one runs.
-  // A source needs no `packs`.
+  // Both pointers outlive this object. Several BackupSides may share `packs` if each calls Flush
+  // before the next one runs. `packs` may be null if the backup is only read.
   BackupSide(Repository* repository, PackWriter* packs, BucketLife bucket)
       : repository_(repository), packs_(packs), bucket_(std::move(bucket)) {}
 

@@ -16,13 +16,15 @@ namespace carillon::backup {
 struct RestoreRequest {
   BucketLife bucket;
   EpochRange range = kEveryEpoch;
-  // With an `as_of` other than kLatest, chunks that the target has deleted return.
+  // Selects the saved chunks to restore. If its `as_of` is a point in time instead of kLatest, the
+  // restore also brings back chunks that have been deleted in the target bucket.
   LineFilter filter = {};
   // Saved events from here on must fit the target's ttl. Older ones are left out.
   Epoch must_fit_from = {};
   // In the cluster that was backed up, the seconds before this one have expired.
   Epoch expired_before = {};
-  // Prepare reads the values that are needed, and not only the sizes of their packs.
+  // Whether Prepare verifies the needed chunks by reading them from the backup. Otherwise it only
+  // checks the sizes of the pack files that hold them.
   bool reads_first = true;
 };
 
@@ -37,7 +39,8 @@ struct RestorePreview {
   std::uint64_t events = 0;
   std::uint64_t value_bytes = 0;
   std::map<std::uint64_t, Returning> returning;  // of `events`, as EventsByDeletion
-  // The part of `events` that is before `expired_before`. A deletion may have missed these events.
+  // How many of `events` have already expired in the cluster that was backed up. A deletion there
+  // after their expiry could not reach them, so they may include events that should be deleted.
   std::uint64_t events_expired = 0;
   std::uint64_t events_staying_deleted = 0;  // without an `as_of`
   std::uint64_t events_removed = 0;          // of the target's chunks whose removal the backup has
@@ -51,7 +54,8 @@ struct RestorePreview {
   bool has_deleted_values = false;    // that an earlier `as_of` would bring back
 
   std::vector<Damage> damage;
-  // Events that a prune has removed, and the first `as_of` that needs none of them.
+  // The number of needed events that pruning has removed from the backup, and the earliest restore
+  // time (`as_of`) that needs none of them.
   std::uint64_t pruned_events = 0;
   std::uint64_t first_whole_time = 0;
 };
@@ -76,11 +80,13 @@ class BucketRestore {
   // `repository` outlives it.
   BucketRestore(Repository* repository, RestoreRequest request, Progress progress);
 
-  // Changes nothing. `target`: null if the bucket is still to be created. `limits`: its properties
-  // during Run. FAILED_PRECONDITION: a chunk is too large or too old for them.
+  // Works out what Run would do, and changes nothing. `target` is the bucket `name` to restore
+  // into; null if it is still to be created. `limits`: the properties that it will have during Run.
+  // FAILED_PRECONDITION: a chunk is too large or too old for those properties.
   StatusOr<RestorePreview> Prepare(CopySide* target, const std::string& name,
                                    const BucketProperties& limits);
-  // Requires: Prepare was OK. `opener`: of the target's cluster.
+  // Restores the bucket into `target`. `opener` decompresses chunks of the target's cluster, where
+  // an existing chunk must be compared or rewritten. Requires: Prepare was OK.
   Status Run(CopySide* target, ChunkOpener* opener);
   // The result so far, also after an error.
   const RestoreResult& result() const { return result_; }
@@ -98,7 +104,8 @@ class BucketRestore {
     SideSecond target;
     std::vector<Fate> fates;  // of saved.chunks
 
-    // Whether the target may list lines of an earlier restore, whose commits must be repeated.
+    // Whether the restore may skip manifest entries of this second because the target has them. An
+    // earlier restore may have left such entries on too few replicas, so they are committed again.
     bool MaySkipLines() const { return !target.chunks.empty() || !saved.removed.empty(); }
   };
   struct Compared {

@@ -39,7 +39,8 @@ struct Pack {
   friend bool operator==(const Pack&, const Pack&) = default;
 };
 
-// One chunk, in 64 bytes: an hour can have a million. Times are seconds since 1970, rounded up.
+// A catalog's entry for one chunk. It takes only 64 bytes, because an hour can have a million.
+// Times are seconds since 1970, rounded up.
 struct Line {
   static constexpr std::uint32_t kNoPack = std::numeric_limits<std::uint32_t>::max();
 
@@ -56,7 +57,8 @@ struct Line {
   std::uint32_t saved_at = 0;    // 0: only its removal was seen
   std::uint32_t removed_at = 0;  // 0: it is not removed
 
-  // A removed chunk has no value if it was pruned, or never saved.
+  // Whether the backup has the chunk's bytes. Those of a removed chunk may have been pruned, or
+  // never saved.
   bool has_value() const { return pack != kNoPack; }
   bool IsRemovedAt(std::uint64_t time) const { return removed_at != 0 && removed_at <= time; }
   bool IsListedAt(std::uint64_t time) const {
@@ -90,13 +92,13 @@ struct Catalog {
   friend bool operator==(const Catalog&, const Catalog&) = default;
 };
 
-// Collects lines in any order. The result does not depend on that order.
+// Builds a Catalog from entries (lines) in any order. The result does not depend on that order.
 //
-// Of several lines with one key, the result has the first time of saving, the first time of
-// removal, and the value in the newest pack. So all readers choose the same copy of a value, and a
-// prune never removes the copy that another prune relies on. A pruned value stays pruned, and
-// a value with fewer events, which an erasure has made, wins over newer packs.
-// Threads: one caller at a time. Memory: 64 bytes a line.
+// Entries with the same chunk key are merged: the result has the first time of saving, the first
+// time of removal, and the copy of the chunk's bytes in the newest pack file. So all readers choose
+// the same copy, and a prune never removes the copy that another prune relies on. Two exceptions:
+// pruned bytes stay pruned, and a copy from which events were erased wins over newer pack files.
+// Threads: one caller at a time. Memory: 64 bytes an entry.
 class CatalogBuilder {
  public:
   explicit CatalogBuilder(BucketHour hour) { catalog_.hour = std::move(hour); }

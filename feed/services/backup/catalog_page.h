@@ -20,7 +20,8 @@ struct LineFilter {
   bool Matches(const Stream& stream) const;
 };
 
-// The page ends with the second in which it reaches `max_lines`. It has no watermarks.
+// Lists the catalog's chunks in `range` that match `filter`, as one page of a cluster's list would.
+// The page ends with the second in which it reaches `max_lines` entries. It has no watermarks.
 SidePage PageOf(const Catalog& catalog, const EpochRange& range, const LineFilter& filter,
                 std::size_t max_lines);
 

@@ -19,8 +19,9 @@ struct CheckedLines {
   std::vector<const Line*> lost;  // their values cannot be read or decoded
 };
 
-// Compares the sizes of the packs of `lines`, and looks for their dictionaries. With `reads`, it
-// also reads the values. Requires: each line is of `catalog`, and has a value.
+// Checks that the backup can supply the chunks of the catalog entries `lines`: their pack files
+// have the expected sizes, and their dictionaries exist. With `reads`, it also reads the chunks.
+// Requires: each entry is of `catalog`, and has_value().
 StatusOr<CheckedLines> CheckLines(Repository* repository, const Catalog& catalog,
                                   std::span<const Line* const> lines, bool reads,
                                   const Progress& progress);
@@ -36,8 +37,9 @@ struct Verified {
   std::vector<Damage> damage;
 };
 
-// Checks every state, and every catalog and pack of `only_bucket`, or of all buckets if that is
-// empty. Memory: the lines of one hour.
+// Checks every state file (a snapshot of buckets and accounts), and every catalog and pack file
+// of `only_bucket`, or of all buckets if that is empty. With `reads`, it also reads the chunks.
+// Memory: the catalog entries of one hour.
 StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket, bool reads,
                           const Progress& progress);
 
@@ -47,7 +49,8 @@ Status NoteWholePass(Repository* repository, const BucketLife& bucket);
 StatusOr<std::string> DescribeUnfinishedPass(Repository* repository, const BucketLife& bucket,
                                              std::uint64_t time = kLatest);
 
-// The states of `files` that are damaged or missing, and the newest of the others.
+// The result of checking a backup's state files, which are snapshots of buckets and accounts: the
+// files that are damaged or missing, and the content of the newest intact one.
 struct CheckedStates {
   std::map<FileId, Damage> damage;
   SavedState newest;  // empty if there is none

@@ -51,7 +51,9 @@ std::string DirectoryOf(std::string_view root, const BucketHour& hour);
 std::string StateName(const FileId& id);
 std::string PackName(const BucketHour& hour, const FileId& id);
 std::string CatalogName(const BucketHour& hour, const FileId& id);
-// `token`: the cluster's token of the hour, if the catalogs so far have the whole hour; or empty.
+// Returns the name of the receipt, an empty file which records that `file` was written. If the
+// catalog files so far cover all of their hour, `token` is the cluster's digest of that hour's
+// commits, and becomes part of the name. Otherwise it is empty.
 std::string ReceiptName(std::string_view file, ByteSpan token);
 
 struct ParsedName {

@@ -28,7 +28,8 @@ class PackWriter {
 
   // Begins the packs of an hour, and forgets any that were not finished. Their ids follow `after`.
   void Start(const BucketHour& hour, const FileId& after);
-  // An error is that of an earlier pack. It lasts until Start.
+  // Appends a chunk's bytes to the current pack file, and returns their position. Packs are written
+  // in the background, so an error means that an earlier pack failed. It is returned until Start.
   StatusOr<Position> Append(ByteSpan value);
   // Returns the packs since Start, once all are durable.
   StatusOr<std::vector<Pack>> Finish();
@@ -53,12 +54,13 @@ class PackWriter {
   std::unique_ptr<Environment::Thread> writing_;  // last, so that it is waited for first
 };
 
-// Gets the index of a line, and its value or the reason (DATA_LOSS) why its pack lacks it. An
-// error ends the read.
+// Receives each chunk that ReadPacked reads: its index in `lines`, and its bytes or the reason
+// (DATA_LOSS) why its pack file lacks them. Returning an error ends the read.
 using TakePacked = std::function<Status(std::size_t, StatusOr<SharedBytes>)>;
 
-// Reads the values of `lines` in their order, and checks their CRCs. Neighbours in a pack cost one
-// request together. Requires: each line is of `catalog`, and has a value. Memory: 36 MiB.
+// Reads the chunks of the catalog entries `lines` from their pack files, in order, checks their
+// CRCs, and passes them to `take`. Neighbouring chunks in a pack file share one request. Requires:
+// each entry is of `catalog`, and has_value(). Memory: 36 MiB.
 Status ReadPacked(Repository* repository, const Catalog& catalog,
                   std::span<const Line* const> lines, const TakePacked& take);
 

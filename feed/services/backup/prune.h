@@ -12,8 +12,8 @@ namespace carillon::backup {
 struct PruneOptions {
   PruneRules rules;
   std::string only_bucket = {};  // empty: all, and the states
-  // Reads all values, and gives up what is damaged or missing. Otherwise such an hour stays as it
-  // is.
+  // Whether the prune reads all chunks, and drops the damaged or missing ones from the backup.
+  // Otherwise it leaves an hour with damage unchanged.
   bool drops_damage = false;
   bool is_dry_run = false;  // changes nothing, and counts the packs that it would move as removed
   Progress progress = [](std::uint64_t) { return OkStatus(); };

@@ -34,20 +34,24 @@ struct DroppedValues {
   std::uint64_t lost_events = 0;
   bool has_changed = false;
 };
-// Takes the values out of lines that were removed `keep_deleted` ago or are in `lost`, and then the
-// dictionaries that no value names. A lost line that is not removed goes entirely, so that a pass
-// saves it again. Requires: `lost` points into `catalog`.
+// Drops from `catalog` the references to the bytes of chunks that were deleted `keep_deleted` ago
+// or are in `lost` (unreadable), and then the dictionaries that no chunk needs. A lost chunk that
+// was not deleted loses its whole entry, so that the next backup pass saves it again. Requires:
+// `lost` points into `catalog`.
 DroppedValues DropValues(const PruneRules& rules, const std::vector<const Line*>& lost,
                          Catalog* catalog);
 
-// The indexes of the packs that have bytes which no line names. Their values must move.
+// Returns the indexes of the pack files with bytes that no catalog entry refers to. To free that
+// space, a prune must copy their other chunks to new pack files.
 std::set<std::uint32_t> PacksWithWaste(const Catalog& catalog);
 
 // Whether the catalogs of an hour are merged even if nothing else changes.
 bool IsWorthMerging(std::uint64_t hour, const std::set<FileId>& catalogs, const PruneRules& rules);
 
-// The packs of `stored` to remove once `catalog` is the hour's only one. `named`: by the catalogs
-// that it has replaced. Any other pack may be that of a pass which is still running.
+// Returns the pack files in `stored` that can be removed once `catalog` is the hour's only catalog
+// file. A pack that `catalog` does not use is removed at once if it is in `named`, the packs of the
+// replaced catalog files. Otherwise a running backup pass may have written it, so it stays until it
+// is `keep_unfinished` old.
 std::vector<FileId> UnneededPacks(const Catalog& catalog, const std::set<FileId>& named,
                                   const std::map<FileId, std::uint64_t>& stored,
                                   const PruneRules& rules);

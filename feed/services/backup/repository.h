@@ -25,14 +25,17 @@ struct Damage {
 // Describes the damage, as in "packs/events~1/...: missing".
 std::string ToString(const Damage& damage);
 
-// The catalogs of an hour, or the states, with their receipts. A receipt is written after its file
-// and removed before it, so a receipt without a file shows a loss.
+// The ids of an hour's catalog files, or of the backup's state files, with their receipts. A
+// receipt is an empty file that is written after its file and removed before it, so a receipt
+// without a file shows a loss.
 struct FileSet {
   std::set<FileId> files;
   std::set<std::pair<FileId, Bytes>> receipts;  // with their tokens
 
   std::vector<FileId> Missing() const;
-  // The token of the newest receipt that has one. Empty: there is none, or a file is missing.
+  // Returns the cluster's digest of the hour's commits (its token) from when the hour was last
+  // saved in full, as the newest receipt with a token records it. Empty: none has one, or a file is
+  // missing.
   Bytes Token() const;
   friend bool operator==(const FileSet&, const FileSet&) = default;
 };
@@ -44,7 +47,8 @@ struct LoadedHour {
   std::vector<Damage> damage;
 };
 
-// A backup that has reported to its cluster.
+// A backup that the cluster has a record of. Repository::Claim uses it to tell a destination that
+// has lost its backup from a new one.
 struct KnownBackup {
   std::string place;   // Destination::place
   std::string bucket;  // empty: all
@@ -81,7 +85,8 @@ class Repository {
   StatusOr<FileSet> ListStates();
   // Reads a state file. DATA_LOSS: it is damaged or missing.
   StatusOr<SavedState> ReadState(const FileId& id);
-  // The newest state that was saved until `time`, with its id. nullopt: there is none.
+  // Returns the newest snapshot of buckets and accounts that was saved at or before `time`, with
+  // its file's id. nullopt: there is none.
   StatusOr<std::optional<std::pair<FileId, SavedState>>> FindState(std::uint64_t time = kLatest);
   Status WriteState(const FileId& id, const SavedState& state);
 
@@ -94,7 +99,8 @@ class Repository {
   StatusOr<LoadedHour> LoadHour(const BucketHour& hour, LoadedHour known = {});
   // Writes the catalog, and then its receipt.
   Status WriteCatalog(const FileId& id, const Catalog& catalog, ByteSpan token);
-  // Leaves no receipt if a prune has merged the catalog meanwhile, because it would indicate a
+  // Writes the receipt, an empty file which records that the file `catalog` was written. Leaves
+  // none if a prune has merged that file away meanwhile, because a receipt without its file means a
   // loss.
   Status WriteReceipt(const std::string& catalog, ByteSpan token);
   // The packs of an hour, with their sizes.

@@ -28,11 +28,12 @@ struct Fate {
   friend bool operator==(const Fate&, const Fate&) = default;
 };
 
-// Returns the Fate of each of saved.chunks. `target`: the same second and dc, or empty.
-// `has_documents`: the bucket holds definitions.
+// Returns, for each of saved.chunks, whether the bucket being restored has it, lacks it, or has
+// deleted it. `target`: that bucket's list of the same second and dc, or empty. `has_documents`:
+// the bucket holds definitions.
 //
-// A definition or a stored piece of a view is a version of a document. It counts as present if the
-// target has a version of which the backup knows nothing.
+// A chunk with a definition or with the stored rows of a view is one version of a document. It
+// counts as present if the target has a version that the backup does not know.
 // Cost: O(n log n), and kMaxNextNumbers steps for each removed chunk.
 std::vector<Fate> FatesOf(const SideSecond& saved, const SideSecond& target, bool has_documents);
 
@@ -42,7 +43,8 @@ std::vector<ChunkInfo> ListedAndRemoved(const SideSecond& saved, const SideSecon
 
 // Events by the time at which the backup saw their deletion; under kLatest if it has not seen it.
 using EventsByDeletion = std::map<std::uint64_t, std::uint64_t>;
-// The deleted events that return with `line`, whose fate is kMissing, kDeleted, or kPartlyDeleted.
+// Counts the deleted events that restoring the chunk `line` would bring back, by the time of their
+// deletion. Requires: `fate` is kMissing, kDeleted, or kPartlyDeleted.
 EventsByDeletion DeletionsUndone(const Catalog& catalog, const Line& line, const Fate& fate);
 
 // The first second that a bucket with this ttl will still accept when the restore reaches it.

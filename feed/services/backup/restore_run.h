@@ -54,7 +54,8 @@ class RestoreRun {
   // The buckets to restore, in the order in which they are restored.
   const std::vector<Bucket>& buckets() const { return buckets_; }
   const Uuid& saved_cluster() const { return saved_cluster_; }
-  // The saved definitions that a restore of all buckets leaves out, as words of `with`.
+  // The types of saved definitions that a restore of all buckets leaves out, named as in
+  // RestoreChoice::with: "hooks", "groups", or "alerts".
   const std::vector<std::string>& left_out() const { return left_out_; }
   // Whether the choice includes users and tenants, and whether the backup has saved them.
   bool WantsAccounts() const;
