@@ -99,9 +99,11 @@ bool TenantFollower::IsNews(const RingTenants& tenants, Instant now) {
 
 void TenantFollower::Take(RingTenants tenants) {
   options_.hear(tenants);
-  LogInfo("besides the configuration file, the cluster defines {} and {} (version {})",
-          Counted(tenants.section.tenants.size(), "tenant"),
-          Counted(tenants.section.keys.size(), "write key"), tenants.section.changed);
+  if (tenants.section.changed != StateVersion()) {  // else the cluster has never had a tenant
+    LogInfo("the cluster defines {} and {} (version {})",
+            Counted(tenants.section.tenants.size(), "tenant"),
+            Counted(tenants.section.keys.size(), "write key"), tenants.section.changed);
+  }
   kept_ = false;
   const std::lock_guard lock(mutex_);
   known_ = std::move(tenants);

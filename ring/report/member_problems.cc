@@ -21,9 +21,9 @@ double FreeShareOf(const DirectorySpace& directory) {
 }
 
 std::string SpaceText(const DirectorySpace& directory, double min_free) {
-  return fmt::format("{} has {} free ({:.1f} %), and min_free_percent is {:.0f}", directory.path,
-                     FormatBytes(directory.free_bytes), 100 * FreeShareOf(directory),
-                     100 * min_free);
+  return fmt::format("{} has {} free ({:.1f} %), and writes stop at {:.0f} % (min_free_percent)",
+                     directory.path, FormatBytes(directory.free_bytes),
+                     100 * FreeShareOf(directory), 100 * min_free);
 }
 
 // How many replicas certainly have an acknowledged write of a bucket.
