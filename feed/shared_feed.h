@@ -29,7 +29,7 @@ class SharedFeed {
   void SetListener(const void* owner, Listener listener);
 
   // Reads the change logs of all nodes, and passes the changes to the listeners. If the ttl of a
-  // bucket that Tokens or List has read was raised, it reports a gap in the logs: expired seconds
+  // bucket that Tokens or List has read was raised, it reports a gap in the logs: hidden seconds
   // are visible again, and no log mentions them.
   // Cost: one small request to each node.
   Status Poll();

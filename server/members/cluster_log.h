@@ -14,7 +14,8 @@ namespace carillon {
 
 // Decides what a node logs about its cluster: members that come and go, changes of their health,
 // each commit of a plan and its end, and the start and end of each problem. It compares each view
-// with the views before, so a lasting condition is logged once.
+// with the views before, so a lasting condition is logged once. Too few replicas are not logged
+// while the change that adds them is staged or running.
 //
 // Pure. One owner at a time. Memory: one entry for each member and for each open problem.
 class ClusterLog {
