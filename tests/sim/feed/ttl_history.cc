@@ -24,8 +24,11 @@ bool TtlHistory::NeverHides(Epoch epoch, const Period& period) const {
 // A run is shorter than kTtlUndoSeconds, so no later change takes an extension back.
 std::uint64_t TtlHistory::EarliestExpiry(Epoch epoch, const Period& written) const {
   std::uint64_t expiry = epoch.value() + Shortest(written);
-  for (const Change& change : changes_) {
+  for (std::size_t i = 0; i < changes_.size(); ++i) {
+    const Change& change = changes_[i];
     if (change.requested_at < written.first || expiry <= change.known_at) continue;
+    // A ttl promises nothing for the seconds that begin after it was replaced.
+    if (i + 1 < changes_.size() && changes_[i + 1].requested_at < epoch.value()) continue;
     expiry = std::max(expiry, epoch.value() + change.ttl);
   }
   return expiry;
