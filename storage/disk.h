@@ -48,7 +48,9 @@ class Disk {
   void Maintain();
   bool Expire();
   bool TallyHours();
-  StatusOr<StoredChunk> ReadChunk(const ChunkRef& ref) const;
+  enum class IfExpired : std::uint8_t { kRefuse, kRead };
+  StatusOr<StoredChunk> ReadChunk(const ChunkRef& ref,
+                                  IfExpired if_expired = IfExpired::kRefuse) const;
   std::optional<StoredChunk> ReadChunkAtOnce(const ChunkRef& ref) const;
   StatusOr<std::vector<std::optional<ChunkStat>>> StatChunks(
       const std::vector<ChunkRef>& refs) const;

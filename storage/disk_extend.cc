@@ -1,6 +1,7 @@
 // Saves the records that a longer ttl has extended, before their segment is removed. They are
 // written again like new records, into the segments of their new ttl class. A crash in between is
 // harmless: the next round saves those whose entries still point into the old segment.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -20,8 +21,9 @@ constexpr std::size_t kBytesPerWrite = std::size_t{4} << 20;
 // The extended records of one segment, as writes.
 class ExtendedRecords {
  public:
-  ExtendedRecords(const TtlChanges* changes, SegmentId segment, std::uint64_t now_seconds)
-      : changes_(changes), segment_(segment), now_seconds_(now_seconds) {}
+  // Leaves out the records whose extended expiry is at or before `dropped_to`.
+  ExtendedRecords(const TtlChanges* changes, SegmentId segment, std::uint64_t dropped_to)
+      : changes_(changes), segment_(segment), dropped_to_(dropped_to) {}
 
   // Chunks get no value yet. Consecutive lines of a second become one commit.
   StatusOr<std::vector<WriteRequest>> Find(const Index& index, const SegmentKeys& keys) const {
@@ -59,7 +61,7 @@ class ExtendedRecords {
   std::optional<std::uint64_t> NewTtl(const SegmentKey& key, Epoch epoch,
                                       std::uint64_t expire_at) const {
     const std::uint64_t extended = ExtendedExpiry(*changes_, key.bucket, epoch, expire_at);
-    if (extended == expire_at || IsExpired(extended, now_seconds_)) return std::nullopt;
+    if (extended == expire_at || IsExpired(extended, dropped_to_)) return std::nullopt;
     return extended == 0 ? 0 : extended - epoch.value();
   }
 
@@ -96,7 +98,7 @@ class ExtendedRecords {
 
   const TtlChanges* changes_;
   SegmentId segment_;
-  std::uint64_t now_seconds_;
+  std::uint64_t dropped_to_;
 };
 
 }  // namespace
@@ -119,7 +121,10 @@ bool Disk::HasChunkExpired(const ChunkRef& ref, const ChunkEntry& entry) const {
 
 Status Disk::SaveExtended(const SegmentKeys& keys, SegmentId segment) {
   const std::shared_ptr<const TtlChanges> changes = ttl_changes();
-  const ExtendedRecords records(changes.get(), segment, NowSeconds());
+  // An extended record gets the same grace as any other: a further raise may be on its way here.
+  const std::uint64_t now = NowSeconds();
+  const ExtendedRecords records(changes.get(), segment,
+                                now - std::min(now, options_.expiry_grace_seconds));
   ASSIGN_OR_RETURN(std::vector<WriteRequest> found,
                    WithIndex([&](const Index& index) { return records.Find(index, keys); }));
   std::vector<WriteRequest> batch;
@@ -130,7 +135,7 @@ Status Disk::SaveExtended(const SegmentKeys& keys, SegmentId segment) {
       const ChunkRef ref{
           .partition = write->place.partition, .bucket = write->bucket, .key = write->key};
       ASSIGN_OR_RETURN(const auto whole, StatChunks({ref}));
-      StatusOr<StoredChunk> chunk = ReadChunk(ref);
+      StatusOr<StoredChunk> chunk = ReadChunk(ref, IfExpired::kRead);
       const StatusCode code = chunk.status().code();
       // A read error may pass, so the next round tries once more. If the chunk stays damaged,
       // anti-entropy fetches it from another replica once its entry is gone.

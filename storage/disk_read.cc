@@ -55,7 +55,7 @@ StatusOr<StoredRecord> ReadNamed(const SegmentReader& reader, const ChunkEntry& 
 
 }  // namespace
 
-StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref) const {
+StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref, IfExpired if_expired) const {
   const std::uint16_t position = ChunkPosition(ref.bucket, ref.key);
   const auto find = [&] {
     return WithIndex(
@@ -70,7 +70,9 @@ StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref) const {
     }
     return NotFound("no chunk {} in bucket {}", name, ref.bucket);
   }
-  if (HasChunkExpired(ref, *entry)) return ChunkHasExpired(ref.key);
+  if (if_expired == IfExpired::kRefuse && HasChunkExpired(ref, *entry)) {
+    return ChunkHasExpired(ref.key);
+  }
   const auto opened = segments_.Open(entry->location.segment);
   if (opened.status().code() == StatusCode::kNotFound) {
     return NotFound("no chunk {} in bucket {}", name, ref.bucket);
@@ -89,7 +91,7 @@ StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref) const {
   // A hole where its partition was dropped meanwhile is no damage.
   ASSIGN_OR_RETURN(const std::optional<ChunkEntry> now, find());
   if (!now) return NotFound("no chunk {} in bucket {}", name, ref.bucket);
-  if (now->location != entry->location) return ReadChunk(ref);  // written anew
+  if (now->location != entry->location) return ReadChunk(ref, if_expired);  // written anew
   const std::string reason(Message(record.status()));
   NoteDamage({.segment = entry->location.segment,
               .offset = entry->location.offset,

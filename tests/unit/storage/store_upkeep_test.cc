@@ -161,6 +161,19 @@ TEST_P(LongerTtlTest, KeepsItsRecordsAndFreesTheOthers) {
   EXPECT_EQ(Counted(), 0U);
 }
 
+// Other replicas may have learned of the second raise in time, and list these chunks.
+TEST_P(LongerTtlTest, AnExtendedRecordWaitsForARaiseThatArrivesLate) {
+  Open();
+  PutAndRaise();
+  TtlChanges changes = {{"events", {{.at = kTestNow + 10, .ttl_seconds = 3900}}}};
+  store_->SetTtlChanges(changes);
+  ExpireAll();
+  ASSERT_GE(store_->stats().segments_expired, 5U);
+  changes["events"].push_back({.at = kTestNow + 3899, .ttl_seconds = 86'400});
+  store_->SetTtlChanges(changes);
+  ExpectKept();
+}
+
 TEST_P(LongerTtlTest, AnExpiredChunkCanBeWrittenAgain) {
   Open();
   ASSERT_TRUE(Put(Brief(1)).status.ok());
