@@ -22,7 +22,35 @@ auto StreamOf(const ChunkKey& key) {
 struct StreamLines {
   std::vector<ChunkInfo> added;
   std::vector<ChunkKey> removed;
+  std::vector<const ChunkInfo*> unknown;  // the target lists them, and the source has no entry
 };
+
+// Finds `number` in `by_number`, or else the nearest number that a successor of that chunk can
+// have.
+template <typename Value>
+auto FindOnChain(const std::map<std::uint64_t, Value>& by_number, std::uint64_t number) {
+  auto found = by_number.find(number);
+  for (int i = 0; i < kMaxNextNumbers && found == by_number.end(); ++i) {
+    number = NextChunkNumber(number);
+    found = by_number.find(number);
+  }
+  return found;
+}
+
+// Removes the unknown chunks whose successors are added: the source's removals of them have
+// expired. A successor keeps the raw_bytes, which tells it from a chunk that has its number by
+// chance.
+void RemoveReplaced(StreamLines* stream) {
+  if (stream->unknown.empty() || stream->added.empty()) return;
+  std::map<std::uint64_t, std::uint64_t> raw_bytes;
+  for (const ChunkInfo& chunk : stream->added) raw_bytes[chunk.key.number] = chunk.raw_bytes;
+  for (const ChunkInfo* chunk : stream->unknown) {
+    const auto successor = FindOnChain(raw_bytes, chunk->key.number);
+    if (successor != raw_bytes.end() && successor->second == chunk->raw_bytes) {
+      stream->removed.push_back(chunk->key);
+    }
+  }
+}
 
 // Each addition with its restore mark and the removals of its predecessors. Every other removal is
 // alone.
@@ -35,12 +63,7 @@ std::vector<LineGroup> GroupByRemainders(const StreamLines& stream) {
     groups.push_back({chunk});
   }
   for (const ChunkKey& removed : stream.removed) {
-    std::uint64_t number = removed.number;
-    auto remainder = group_of_number.find(number);
-    for (int i = 0; i < kMaxNextNumbers && remainder == group_of_number.end(); ++i) {
-      number = NextChunkNumber(number);
-      remainder = group_of_number.find(number);
-    }
+    const auto remainder = FindOnChain(group_of_number, removed.number);
     LineGroup& group =
         remainder == group_of_number.end() ? groups.emplace_back() : groups[remainder->second];
     group.push_back(RemovalLine(removed));
@@ -72,14 +95,20 @@ SecondDifference Difference(const SideSecond& source, const SideSecond& target,
     const auto there = listed.find(chunk.key);
     if (there == listed.end()) {
       streams[StreamOf(chunk.key)].added.push_back(chunk);
-    } else if (there->second->value_crc != chunk.value_crc ||
-               there->second->value_bytes != chunk.value_bytes) {
+      continue;
+    }
+    if (there->second->value_crc != chunk.value_crc ||
+        there->second->value_bytes != chunk.value_bytes) {
       difference.conflicts.push_back(chunk.key);
     }
+    listed.erase(there);
   }
   for (const ChunkKey& key : source.removed) {
     if (!removed.contains(key)) streams[StreamOf(key)].removed.push_back(key);
+    listed.erase(key);
   }
+  for (const auto& [key, chunk] : listed) streams[StreamOf(key)].unknown.push_back(chunk);
+  for (auto& [name, stream] : streams) RemoveReplaced(&stream);
 
   std::vector<Commit>& commits = difference.commits;
   std::uint64_t bytes = 0;  // of the last commit

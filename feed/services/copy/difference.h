@@ -22,7 +22,8 @@ struct SecondDifference {
 
 // Returns the commits that add to `target` what it lacks of `source`:
 // * A chunk is added if the target neither lists nor has removed its key.
-// * A chunk is removed only if the source lists its removal. A missing chunk may have expired.
+// * A chunk is removed only if the source lists its removal, or if its successor is added and
+//   the source has no entry for the chunk itself. A chunk that is just missing may have expired.
 // * The removals and additions of one stream (cell, type, and subtype) are in one commit, so that
 //   readers never see both a chunk and its replacement, or neither. If they exceed
 //   kMaxChunksPerCommit, each replacement stays with the removals of the chunks that it replaces.

@@ -32,6 +32,21 @@ TEST(DifferenceTest, OnlyARemovalRemovesAndNothingRemovedReturns) {
   EXPECT_TRUE(difference.conflicts.empty());
 }
 
+TEST(DifferenceTest, ASuccessorReplacesAChunkWhoseRemovalHasExpired) {
+  const ChunkInfo first = ChunkOfStream("web", 1);
+  const ChunkInfo second = ChunkOfStream("web", NextChunkNumber(1));
+  ChunkInfo third = ChunkOfStream("web", NextChunkNumber(second.key.number));
+  const auto lines = [&](const SideSecond& source) {
+    const SecondDifference difference = Difference(source, SecondWith({first}), "copy");
+    return difference.commits.at(0).chunks;
+  };
+  EXPECT_THAT(lines(SecondWith({third}, {second.key})),
+              testing::ElementsAre(third, RemovalLine(second.key), RemovalLine(first.key)));
+  EXPECT_THAT(lines(SecondWith({first, third})), testing::ElementsAre(third));
+  ++third.raw_bytes;  // an unrelated chunk
+  EXPECT_THAT(lines(SecondWith({third})), testing::ElementsAre(third));
+}
+
 TEST(DifferenceTest, TheTargetKeepsOtherBytes) {
   ChunkInfo other = ChunkOfStream("web", 1);
   ++other.value_crc;
