@@ -204,13 +204,33 @@ class ExpiryTest(support.NodeTest):
         self.wait_until(lambda: consume(2), "the events that have not expired come")
         keys = {one["event"]["n"]: one["key"] for one in lines}
         self.load(4, self.first + 5)
-        self.cli("bucket", "set", "events", "--ttl", "10m", "--yes")
-        self.cli("delete", "--from", self.first + 600, "--to", self.first + 601, "--yes")
+        self.hide_all_and_delete_one()
         lines.extend(self.lines("consume", "all", "--with-key", "--for", 8))
         self.cli("bucket", "set", "events", "--ttl", "8d")
         self.wait_until(lambda: consume(4), "the late event and the deletion are told")
         self.assertCountEqual([one.get("removed") or one["event"]["n"] for one in lines[2:]],
                               [4, keys[IS_DELETED]])
+
+    def hide_all_and_delete_one(self):
+        self.cli("bucket", "set", "events", "--ttl", "10m", "--yes")
+        self.cli("delete", "--from", self.first + 600, "--to", self.first + 601, "--type", "WEB",
+                 "--yes")
+
+    def test_a_longer_ttl_shows_an_export_the_deletion_of_hidden_events(self):
+        self.cli("ring", "upgrade", "--finish")
+        self.assertEqual(self.export(), [EXPIRES, IS_DELETED, STAYS])
+        self.hide_all_and_delete_one()
+        self.assertIn(STAYS, self.export())
+        self.cli("bucket", "set", "events", "--ttl", "8d")
+        self.assertEqual(self.export(), [EXPIRES, STAYS])
+
+    def test_a_longer_ttl_shows_a_hook_the_deletion_of_hidden_events(self):
+        self.cli("ring", "upgrade", "--finish")
+        self.store_answers_of_a_hook()
+        self.hide_all_and_delete_one()
+        self.cli("bucket", "set", "events", "--ttl", "8d")
+        self.wait_until(lambda: IS_DELETED not in self.stored("SEEN"), "the deletion is followed")
+        self.assertEqual(self.stored("SEEN"), [EXPIRES, STAYS])
 
     def test_a_group_gets_a_late_event_in_the_last_minute_of_its_ttl(self):
         def numbers():
@@ -224,13 +244,16 @@ class ExpiryTest(support.NodeTest):
         self.restart()
         self.wait_until(lambda: 4 in numbers(), "it comes")
 
-    def test_a_hook_keeps_its_answers_to_them(self):
+    def store_answers_of_a_hook(self):
         program = Program(lambda epoch, events: (200, json.dumps(events[0]).encode() if events
                                                  else b""))
         self.addCleanup(program.stop)
         self.cli("hook", "create", "seen", program.url, "--events", "--since", self.first,
                  "--type", "WEB", "--store", "events:SEEN")
         self.wait_until(lambda: len(self.stored("SEEN")) == 3, "all are answered")
+
+    def test_a_hook_keeps_its_answers_to_them(self):
+        self.store_answers_of_a_hook()
         # A removal in its second, of something else.
         self.cli("load", "-", stdin=json.dumps({"timestamp": self.first, "type": "API"}).encode())
         self.cli("delete", "--from", self.first, "--to", self.first + 1, "--type", "API", "--yes")
