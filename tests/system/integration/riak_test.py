@@ -309,8 +309,10 @@ class RulesTest(RiakTest):
     def test_a_list_with_a_wrong_key_commits_nothing(self):
         key, second = chunk(self.now), f"{self.now}-1"
         self.client.put("data", key, numbered(1))
-        for wrong in (f"{self.now}:4:cell0:EMK::chunk3", chunk(self.now + 1), chunk(self.now, 1)):
-            with self.refused(f"(names|lists the key) {wrong}"):
+        for wrong, refusal in ((f"{self.now}:4:cell0:EMK::chunk3", "wrong second or dc: .* {};"),
+                               (chunk(self.now + 1), "wrong second or dc: .* {};"),
+                               (chunk(self.now, 1), "{}, which is not stored")):
+            with self.refused(refusal.format(wrong)):
                 self.client.put("metadata", second, f"{key}|{wrong}")
         self.assertIsNone(self.client.get("metadata", second))
 
