@@ -183,7 +183,8 @@ void RegisterProposer::HandleCommitted(const SharedState& committed) {
   if (chosen) return End({.kind = ProposalOutcome::Kind::kDecided, .state = own_});
   End({.kind = ProposalOutcome::Kind::kConflict,
        .state = committed,
-       .status = Aborted("the cluster state is of version {} already", committed->version),
+       .status = Aborted("the cluster state was changed meanwhile, and now has version {}",
+                         committed->version),
        .unknown = !known && own_sent_});
 }
 

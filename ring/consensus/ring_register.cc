@@ -351,8 +351,8 @@ Status RingRegister::CheckMayPropose(const Proposal& proposal) const {
     return FailedPrecondition("this node is not in version {} of the ring", committed()->version);
   }
   if (proposal.expected && *proposal.expected != committed()->version) {
-    return Aborted("the cluster state is of version {}, not {}", committed()->version,
-                   *proposal.expected);
+    return Aborted("the cluster state has version {}, but the change was made for version {}",
+                   committed()->version, *proposal.expected);
   }
   return OkStatus();
 }

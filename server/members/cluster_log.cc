@@ -105,8 +105,10 @@ void ClusterLog::ObserveMembers(const ClusterView& view, Instant now, Lines* lin
 void ClusterLog::ObserveCommits(const ClusterView& view, Instant now, Lines* lines) {
   const auto end_change = [&] {
     if (!change_began_) return;
-    lines->push_back(
-        {.text = "ring: all moves have ended, after " + ElapsedText(now - *change_began_)});
+    std::string text = "ring: all moves have ended";
+    // The time of a change that began and ended between two observations is unknown.
+    if (now > *change_began_) text += ", after " + ElapsedText(now - *change_began_);
+    lines->push_back({.text = std::move(text)});
     change_began_.reset();
   };
   for (const StateRecord& record : view.history) {

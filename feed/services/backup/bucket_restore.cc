@@ -243,8 +243,9 @@ Status BucketRestore::RunStep(const Step& step, CopySide* target, ChunkOpener* o
       }
       const bool is_compared = fate.kind == Fate::Kind::kOtherBytes;
       if (fate.kind == Fate::Kind::kBlocked) {
-        LeaveOut(chunk.key, Aborted("the chunk cannot be restored: other events were deleted from "
-                                    "it in the cluster, or it was deleted and restored too often"));
+        LeaveOut(chunk.key,
+                 Aborted("the cluster has several replacements of this chunk, or has replaced it "
+                         "too often: restore into another bucket with --into"));
       } else if ((is_compared || Stores(fate)) && !catalog.Find(chunk.key)->has_value()) {
         LeaveOut(chunk.key,
                  NotFound("carillon backup prune has removed the chunk from the backup"));

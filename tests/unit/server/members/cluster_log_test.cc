@@ -11,7 +11,6 @@ namespace {
 using std::chrono::seconds;
 using testing::ElementsAre;
 using testing::IsEmpty;
-using testing::StartsWith;
 
 class ClusterLogTest : public testing::Test {
  protected:
@@ -100,7 +99,7 @@ TEST_F(ClusterLogTest, LogsACommitItsPauseAndItsEnd) {
 TEST_F(ClusterLogTest, LogsCommitsThatEndBetweenTwoObservations) {
   AddVersion("plan a committed");
   AddVersion("plan b committed");
-  const auto ended = StartsWith("I ring: all moves have ended");
+  const std::string ended = "I ring: all moves have ended";
   EXPECT_THAT(Observe(), ElementsAre("I ring: plan a committed (version 2)", ended,
                                      "I ring: plan b committed (version 3)", ended));
 }
