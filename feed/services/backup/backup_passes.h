@@ -51,8 +51,9 @@ class BackupPasses {
                Repository* repository, Options options);
   ~BackupPasses();
 
-  // Checks the cluster and the rights, and only then makes the destination a backup of it.
-  // True: the backup is new. Errors: as Repository::Claim.
+  // Reads the cluster state, which also tests the user's permissions, and only then marks the
+  // destination as this cluster's backup. True: the destination held no backup yet. Errors: as
+  // Repository::Claim.
   StatusOr<bool> Begin();
   // Requires: Begin was OK.
   BackupPassResult RunPass();

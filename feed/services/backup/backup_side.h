@@ -28,9 +28,10 @@ class BackupSide : public CopySide {
   BackupSide(Repository* repository, PackWriter* packs, BucketLife bucket)
       : repository_(repository), packs_(packs), bucket_(std::move(bucket)) {}
 
-  // Reads the catalogs of an hour, unless it is open. The result is valid until another is opened.
+  // Loads the catalog files of `hour` and makes it the open hour, the one that reads and writes
+  // work on. Does nothing if it is open already. The result is valid until another hour is opened.
   StatusOr<const LoadedHour*> Open(std::uint64_t hour);
-  // Frees the memory of the open hour. Requires: nothing is left to Flush.
+  // Frees the catalog of the hour that Open has loaded. Requires: no commit is waiting for Flush.
   void Close() {
     is_open_ = false;
     hour_ = {};
@@ -38,10 +39,12 @@ class BackupSide : public CopySide {
   // Makes the commits so far durable. After an error they are forgotten, and lists do not show
   // them.
   Status Flush();
-  // Notes that the source's ttl hides the seconds before `first`. Raising the ttl can reveal them
-  // without changing their hour's token, so the backup does not record that hour as fully saved.
+  // Records that the source does not list the seconds before `first`, because they are past its
+  // ttl. Raising the ttl can make them reappear without changing the digest of their hour's
+  // commits, so the backup does not record an hour with such seconds as fully saved.
   void SetFirstKept(Epoch first) { first_kept_ = first; }
-  // The events of all commits, not counting the rows of views.
+  // The number of events that were committed to the backup through this object. Chunks with the
+  // stored rows of views are not counted.
   std::uint64_t events() const { return events_; }
   // The damage found in the hours that were opened.
   std::vector<Damage> damage() const;
@@ -54,7 +57,8 @@ class BackupSide : public CopySide {
   StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
                                  Detail detail) override;
 
-  // These four work on the open hour. Each hour has its own copies of dictionaries.
+  // These four methods work on the hour that Open has loaded last. A backup stores a separate copy
+  // of a compression dictionary with each hour that needs it.
   Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) override;
   StatusOr<Bytes> ReadDictionary(const ChunkKey& key) override;
   StatusOr<std::set<ChunkKey>> ListDictionaries() override;

@@ -19,7 +19,8 @@ struct RestoreRequest {
   // Selects the saved chunks to restore. If its `as_of` is a point in time instead of kLatest, the
   // restore also brings back chunks that have been deleted in the target bucket.
   LineFilter filter = {};
-  // Saved events from here on must fit the target's ttl. Older ones are left out.
+  // If the restore would include events of this second or later that are too old for the target's
+  // ttl, Prepare fails. Events before this second that are too old are just left out.
   Epoch must_fit_from = {};
   // In the cluster that was backed up, the seconds before this one have expired.
   Epoch expired_before = {};
@@ -64,17 +65,19 @@ struct RestoreResult {
   std::uint64_t chunks = 0;
   std::uint64_t events = 0;
   std::uint64_t value_bytes = 0;
-  // Events that stay deleted because a removed bucket of the same name had them. Prepare cannot see
-  // these.
+  // Events that were not restored because the target, which the restore has created, lists their
+  // chunks as deleted: a removed bucket of the same name had them. Prepare cannot count them,
+  // because the target does not exist yet when it runs.
   std::uint64_t events_staying_deleted = 0;
   bool has_stored_dictionaries = false;
   std::uint64_t left_out = 0;  // chunks
   Status last_left_out = {};   // names one of them, and the reason
 };
 
-// Brings a bucket of a backup into a bucket of a running cluster, newest hour first. It can be
-// killed and repeated, and stores no event twice. It undoes only the deletions that Prepare has
-// reported. Threads: one caller at a time. Memory: the lines of one hour, and 70 MiB.
+// Restores a bucket of a backup into a bucket of a running cluster, newest hour first. It can be
+// killed and repeated, and stores no event twice. It brings back deleted events only if Prepare has
+// reported them.
+// Threads: one caller at a time. Memory: the catalog entries of one hour, and 70 MiB.
 class BucketRestore {
  public:
   // `repository` outlives it.
@@ -92,11 +95,12 @@ class BucketRestore {
   const RestoreResult& result() const { return result_; }
 
  private:
-  // Seconds of one hour that need work.
+  // A range of seconds, within one hour, in which Prepare has found something for Run to do.
   struct Step {
     EpochRange range;
-    // Identifies the deletions that this step undoes or copies, as the preview showed them to the
-    // user. nullopt: the target could not be listed.
+    // A hash of the deletions that this step undoes in the target or copies to it, as Prepare found
+    // them for the user's preview. Run skips the step if it finds other deletions. nullopt: the
+    // target bucket did not exist yet.
     std::optional<std::uint64_t> shown;
   };
   struct ComparedSecond {
@@ -116,9 +120,11 @@ class BucketRestore {
   struct Rewrite;
 
   bool undoes() const { return request_.filter.as_of != kLatest; }
-  // Whether the restore stores the chunk.
+  // Whether the restore writes a saved chunk whose state in the target is `fate`: always if the
+  // chunk is missing, and if it is deleted in whole or in part, only in a point-in-time restore.
   bool Stores(const Fate& fate) const;
-  // Compares the backup with the target in `range`; with `is_one_page`, only in its first page.
+  // Compares the backup with the target in `range`. With `is_one_page`, it stops where the first
+  // page of either one's listing ends; the result's `range` says where.
   StatusOr<Compared> Compare(const Catalog& catalog, CopySide* target, const EpochRange& range,
                              bool is_one_page) const;
   bool Count(const Catalog& catalog, const ComparedSecond& second, RestorePreview* preview,

@@ -14,9 +14,10 @@
 #include "base/status.h"
 #include "feed/services/backup/names.h"
 
-// A backup's index of one hour of one bucket: its chunks, where their values are, and when each was
-// saved and removed. A file holds what one pass has added, and the hour is the union of its files.
-// Pure. Format: docs/FORMATS.md, "Backups".
+// A catalog is a backup's index of one hour of one bucket: its chunks, where in the pack files
+// their bytes are, and when each was saved and removed. A catalog file holds what one backup pass
+// has added, so an hour's catalog is the union of its files. Pure. Format: docs/FORMATS.md,
+// "Backups".
 namespace carillon::backup {
 
 inline constexpr std::string_view kPackMagic = "CRLNPAK1";
@@ -85,9 +86,10 @@ struct Catalog {
   const Bytes* DictionaryOf(const Line& line) const;
   // Returns the entry of the chunk `key`; nullptr: there is none. Cost: two binary searches.
   const Line* Find(const ChunkKey& key) const;
-  // The lines of the seconds that are in `range`.
+  // The catalog's entries for the chunks whose second is in `range`.
   std::span<const Line> LinesIn(const EpochRange& range) const;
-  // The latest time of saving or removal in any line. Cost: one pass.
+  // The latest time at which the backup saved a chunk of this catalog or recorded its removal.
+  // Cost: reads every entry once.
   std::uint64_t LastChange() const;
   friend bool operator==(const Catalog&, const Catalog&) = default;
 };
@@ -103,15 +105,18 @@ class CatalogBuilder {
  public:
   explicit CatalogBuilder(BucketHour hour) { catalog_.hour = std::move(hour); }
 
-  // `key` and `pack` supply the line's key and pack. Requires: `key` is in the hour.
+  // Adds the entry `line` for the chunk `key`, whose bytes are in the pack file `pack`, if any. The
+  // fields of `line` for the key and the pack file are set here. Requires: `key` is in the
+  // catalog's hour.
   void Add(const ChunkKey& key, Line line, const std::optional<FileId>& pack);
   void AddPack(const Pack& pack);
   void AddDictionary(const ChunkKey& key, ByteSpan bytes);
   void AddAll(Catalog other);
 
   std::size_t lines() const { return catalog_.lines.size(); }
-  // The result has only the streams and packs that its lines name.
-  // Requires: AddPack was called for each pack of Add.
+  // Returns the catalog. Its `streams` (dc, cell, type, and subtype) and `packs` (files of chunk
+  // data) are only those that its entries refer to.
+  // Requires: AddPack was called for each pack file that was passed to Add.
   Catalog Finish() &&;
 
  private:

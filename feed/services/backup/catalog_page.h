@@ -8,7 +8,7 @@
 #include "feed/services/backup/catalog.h"
 #include "feed/services/copy/side.h"
 
-// A catalog's lines as a cluster would list them. Pure.
+// Presents the entries of a backup's catalog in the form in which a cluster lists chunks. Pure.
 namespace carillon::backup {
 
 struct LineFilter {

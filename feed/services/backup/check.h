@@ -11,7 +11,8 @@
 // Damage is returned as a result, not as an error.
 namespace carillon::backup {
 
-// Is called with the bytes of each value that was read. An error ends the work.
+// Is called as a check, prune, or restore reads chunks, with their compressed size, which may be 0.
+// Returning an error ends the work.
 using Progress = std::function<Status(std::uint64_t bytes)>;
 
 struct CheckedLines {
@@ -43,7 +44,8 @@ struct Verified {
 StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket, bool reads,
                           const Progress& progress);
 
-// Records that a pass has gone through all hours of the bucket, unless an earlier one has.
+// Writes a file to the backup which records that a backup pass has now gone through all hours of
+// the bucket. Does nothing if an earlier pass has written that file.
 Status NoteWholePass(Repository* repository, const BucketLife& bucket);
 // A warning if no pass had gone through all hours of the bucket at `time`. Otherwise empty.
 StatusOr<std::string> DescribeUnfinishedPass(Repository* repository, const BucketLife& bucket,

@@ -11,8 +11,9 @@ namespace carillon::backup {
 
 Bytes Wrap(std::string_view magic, ByteSpan content);
 
-// The content, inside `file`. DATA_LOSS: the file is damaged. FAILED_PRECONDITION: it is intact,
-// but has another version.
+// Checks the `magic` at the start of `file` and the CRC at its end, and returns a view of the bytes
+// between them. DATA_LOSS: the file is damaged. FAILED_PRECONDITION: it is intact, but has another
+// format version.
 StatusOr<ByteSpan> Unwrap(std::string_view magic, ByteSpan file);
 
 }  // namespace carillon::backup

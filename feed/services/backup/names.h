@@ -63,7 +63,8 @@ struct ParsedName {
 };
 // nullopt: no file of a backup has this name.
 std::optional<ParsedName> ParseName(std::string_view name);
-// The hour of a directory that DirectoryOf has named. nullopt: it is another one.
+// Parses the hour from a directory name of DirectoryOf, such as "packs/events~1/2026-12-26T04/".
+// nullopt: `name` is not the directory of an hour.
 std::optional<std::uint64_t> ParseHourDirectory(std::string_view name);
 
 }  // namespace carillon::backup

@@ -22,16 +22,18 @@ class PackWriter {
     std::uint32_t offset = 0;
   };
 
-  // `repository` outlives it. `max_bytes`: of a pack; only one value alone may exceed it.
+  // `repository` outlives this object. `max_bytes`: the size limit of a pack file. A pack file
+  // exceeds it only if it holds a single chunk that does not fit.
   explicit PackWriter(Repository* repository, std::uint32_t max_bytes = kMaxPackBytes)
       : repository_(repository), max_bytes_(max_bytes) {}
 
-  // Begins the packs of an hour, and forgets any that were not finished. Their ids follow `after`.
+  // Begins a new series of pack files for `hour`, and forgets those that Finish has not returned.
+  // The new files get ids greater than `after`.
   void Start(const BucketHour& hour, const FileId& after);
   // Appends a chunk's bytes to the current pack file, and returns their position. Packs are written
   // in the background, so an error means that an earlier pack failed. It is returned until Start.
   StatusOr<Position> Append(ByteSpan value);
-  // Returns the packs since Start, once all are durable.
+  // Waits until all pack files begun since Start are durable, and returns their ids and sizes.
   StatusOr<std::vector<Pack>> Finish();
 
   std::size_t packs() const { return packs_.size(); }  // since Start
@@ -48,7 +50,8 @@ class PackWriter {
   std::vector<Pack> packs_;  // the last one is open unless `open_` is empty
   Status failure_;
   Bytes open_;
-  // Both belong to `writing_` while that exists.
+  // The pack that the thread `writing_` is storing, and the result of that write. Only that thread
+  // may use them while it exists.
   Bytes written_;
   Status write_status_;
   std::unique_ptr<Environment::Thread> writing_;  // last, so that it is waited for first

@@ -31,9 +31,10 @@ struct Pruned {
   Status refusal;                   // the destination allows no removal, so the prune ended there
 };
 
-// The only code that removes data of a backup. It may run beside passes and other prunes, and may
-// be killed at any moment: an hour's new catalog is durable before an old file goes.
-// Cost: reads every catalog. Memory: the lines of one hour, and two packs.
+// Removes expired and deleted data from a backup; no other code removes any. It may run while
+// backups and other prunes do, and may be killed at any moment: an hour's new catalog file is
+// durable before an old file is removed.
+// Cost: reads every catalog file. Memory: the catalog entries of one hour, and two pack files.
 StatusOr<Pruned> Prune(Repository* repository, const PruneOptions& options);
 // Prunes one hour that has not expired. If the destination refuses to remove files, returns that as
 // an error.

@@ -9,10 +9,10 @@
 #include "feed/services/backup/catalog.h"
 #include "feed/services/backup/state.h"
 
-// Decides which files and values a prune removes. Pure.
+// Decides which files and which chunks' data `carillon backup prune` removes from a backup. Pure.
 namespace carillon::backup {
 
-// All in seconds.
+// The current time, and how long a prune keeps each kind of data in a backup; all in seconds.
 struct PruneRules {
   std::uint64_t now = 0;
   std::uint64_t keep = 0;  // of events; 0: forever
@@ -20,11 +20,12 @@ struct PruneRules {
   std::uint64_t keep_unfinished = kDaySeconds;  // of packs that no catalog names
 };
 
-// Whether all files of the hour go. An hour stays while the bucket's ttl keeps it, because the next
-// pass would save it again.
+// Whether a prune removes all backup files of this hour. It keeps them while the hour is within the
+// ttl of a bucket that still exists, because the next backup pass would save the hour again.
 bool IsHourExpired(const SavedBucket& bucket, std::uint64_t hour, const PruneRules& rules);
 
-// Returns the state files that no restore to a time within `keep` needs. Never the newest.
+// Returns those of the state files (snapshots of buckets and accounts) that no restore to a time
+// within the last `rules.keep` seconds needs. The newest file is never among them.
 std::vector<FileId> ExpiredStates(const std::set<FileId>& states, const PruneRules& rules);
 
 struct DroppedValues {
@@ -45,7 +46,8 @@ DroppedValues DropValues(const PruneRules& rules, const std::vector<const Line*>
 // space, a prune must copy their other chunks to new pack files.
 std::set<std::uint32_t> PacksWithWaste(const Catalog& catalog);
 
-// Whether the catalogs of an hour are merged even if nothing else changes.
+// Whether a prune merges the catalog files of an hour into one even if it has nothing to remove
+// from them: there are several, and the hour ended at least an hour ago.
 bool IsWorthMerging(std::uint64_t hour, const std::set<FileId>& catalogs, const PruneRules& rules);
 
 // Returns the pack files in `stored` that can be removed once `catalog` is the hour's only catalog

@@ -79,7 +79,8 @@ class Repository {
   // backup, although one of `known` was written there. Read `known` before the call, so that a
   // backup that another process begins is not taken for lost.
   Status Claim(const Uuid& cluster, const std::vector<KnownBackup>& known = {});
-  // DATA_LOSS: the claimed backup has gone, as when its disk is unmounted.
+  // Checks that the destination still holds the backup of `cluster`, as it did after Claim.
+  // DATA_LOSS: that backup has disappeared, as when its disk is unmounted.
   Status CheckClaim(const Uuid& cluster);
 
   StatusOr<FileSet> ListStates();
@@ -90,14 +91,18 @@ class Repository {
   StatusOr<std::optional<std::pair<FileId, SavedState>>> FindState(std::uint64_t time = kLatest);
   Status WriteState(const FileId& id, const SavedState& state);
 
-  // The hours with a catalog or a receipt. Cost: a request for 1,000 files.
+  // Returns the hours of `bucket` that have a catalog file or a receipt (an empty file which
+  // records that a catalog file was written), with the ids of those files. Cost: one request per
+  // 1,000 files.
   StatusOr<std::map<std::uint64_t, FileSet>> ListHours(const BucketLife& bucket);
-  // The hours of ListHours, and the hours that have only packs.
+  // Returns the hours for which the backup has any file of `bucket`. Unlike ListHours, it includes
+  // hours that have pack files (chunk data) but no catalog file or receipt.
   StatusOr<std::set<std::uint64_t>> ListHoursWithFiles(const BucketLife& bucket);
   // Reads and merges the hour's catalog files. `known`: an earlier result for the hour, whose files
   // are not read again.
   StatusOr<LoadedHour> LoadHour(const BucketHour& hour, LoadedHour known = {});
-  // Writes the catalog, and then its receipt.
+  // Writes a catalog file, and then its receipt: an empty file which records that the catalog file
+  // was written. `token` becomes part of the receipt's name (see ReceiptName).
   Status WriteCatalog(const FileId& id, const Catalog& catalog, ByteSpan token);
   // Writes the receipt, an empty file which records that the file `catalog` was written. Leaves
   // none if a prune has merged that file away meanwhile, because a receipt without its file means a
@@ -118,7 +123,8 @@ class Repository {
  private:
   template <typename Request>
   auto Repeat(const Request& request) -> decltype(request());
-  // Lists the files below `prefix` with their receipts, by hour. State files are under hour 0.
+  // Lists the catalog files or state files below `prefix`, and their receipts (empty files that
+  // record that a file was written), by hour. State files have no hour, and are under the key 0.
   StatusOr<std::map<std::uint64_t, FileSet>> ListSets(const std::string& prefix);
   // Reads the catalog files into `hour`. False: one of them was removed after it was listed.
   StatusOr<bool> ReadCatalogs(const FileSet& files, LoadedHour* hour);

@@ -41,13 +41,16 @@ std::vector<Fate> FatesOf(const SideSecond& saved, const SideSecond& target, boo
 // them too.
 std::vector<ChunkInfo> ListedAndRemoved(const SideSecond& saved, const SideSecond& target);
 
-// Events by the time at which the backup saw their deletion; under kLatest if it has not seen it.
+// Numbers of deleted events, by the time at which the backup recorded their deletion. Events whose
+// deletion the backup has not recorded are under the key kLatest.
 using EventsByDeletion = std::map<std::uint64_t, std::uint64_t>;
-// Counts the deleted events that restoring the chunk `line` would bring back, by the time of their
-// deletion. Requires: `fate` is kMissing, kDeleted, or kPartlyDeleted.
+// Counts the deleted events that restoring the chunk of the catalog entry `line` would bring back,
+// by the time of their deletion. `fate`: the chunk's state in the bucket being restored. Requires:
+// it is kMissing, kDeleted, or kPartlyDeleted.
 EventsByDeletion DeletionsUndone(const Catalog& catalog, const Line& line, const Fate& fate);
 
-// The first second that a bucket with this ttl will still accept when the restore reaches it.
+// The oldest second that a restore writes to a bucket with this ttl. It is up to 60 s later than
+// the oldest second that has not expired at `now`, so that it does not expire before it is written.
 Epoch FirstTaken(std::uint64_t ttl_seconds, std::uint64_t now);
 
 }  // namespace carillon::backup

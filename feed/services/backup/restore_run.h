@@ -45,9 +45,9 @@ class RestoreRun {
   RestoreRun(Client* client, carillon::Catalog* catalog, Repository* repository,
              RestoreChoice choice, Progress progress);
 
-  // Works out what the restore would do, and changes nothing. NOT_FOUND: the backup has no such
-  // bucket or time. DATA_LOSS: its state is damaged. FAILED_PRECONDITION: the limits of a bucket
-  // are too small.
+  // Works out what the restore would do, and changes nothing. NOT_FOUND: the backup does not have
+  // the chosen bucket or point in time. DATA_LOSS: its snapshot of buckets and accounts is damaged.
+  // FAILED_PRECONDITION: a chunk is too large or too old for the bucket that it would go into.
   Status Prepare();
   // The warnings that Prepare has found, even if it failed.
   const std::vector<std::string>& warnings() const { return warnings_; }

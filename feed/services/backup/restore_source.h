@@ -18,9 +18,11 @@ class RestoreSource final : public BackupSide {
   RestoreSource(Repository* repository, BucketLife bucket)
       : BackupSide(repository, nullptr, std::move(bucket)) {}
 
-  // Makes ReadValues return the value of `saved` for `key`. Returns the chunk's new manifest line.
+  // Presents the saved chunk `saved` under the new key `key`: ReadValues then returns its bytes for
+  // that key. Returns the chunk's manifest entry with the new key.
   ChunkInfo Offer(const ChunkInfo& saved, const ChunkKey& key);
-  // As Offer, but the value is `events`, compressed without a dictionary.
+  // Presents the saved chunk `saved` under the key `key`, with new bytes: ReadValues then returns
+  // `events`, compressed without a dictionary. Returns the chunk's new manifest entry.
   ChunkInfo OfferEvents(const ChunkInfo& saved, const ChunkKey& key, ByteSpan events);
   void ForgetOffers();
 

@@ -64,7 +64,8 @@ class ClusterSide final : public CopySide {
   // Waits until another request fits, and returns the callback for its result. Empty: the cluster
   // is unreachable, so the request has failed without being sent.
   std::function<void(Status)> Admit(std::size_t bytes, std::size_t max_requests);
-  // Waits for all admitted requests, and returns their results.
+  // Waits for all requests that Admit has counted since the last call, and returns their results in
+  // the order of those Admit calls.
   std::vector<Status> Drain();
 
   Environment* const environment_;

@@ -23,15 +23,15 @@ struct CopyOptions {
   // When the source's bucket was last removed (GetRemovalTime), as of the setup of the copy. If it
   // is removed again later, the copier copies no more deletions. nullopt: this is not checked.
   std::optional<std::uint64_t> source_removed_at = {};
-  // Set if the target is a cluster, whose lists may show a failed commit that too few replicas
-  // have. For seconds from this one on, the copier makes such commits durable: it repeats each
-  // commit that the target lists, unless it has seen the acknowledgement (repeat_commits.h).
+  // Set if the target is a cluster. A cluster can list the chunks of a commit that failed and that
+  // too few replicas have. For seconds from this one on, the copier therefore commits again what
+  // the target lists, unless the target has acknowledged that commit to it (repeat_commits.h).
   std::optional<Epoch> repeats_from = {};
-  // Is called before each batch, with the bytes of its values. It may wait, print progress, or end
-  // the work with an error.
+  // Is called before each batch of chunks is copied, with their compressed size. It may wait, print
+  // progress, or end the copy with an error.
   std::function<Status(std::uint64_t bytes)> before_batch = {};
-  // The limit for the values of one batch, which is committed before the next one is read. It is
-  // not a buffer size: the sides bound the memory.
+  // The most compressed bytes of chunks to copy in one batch. A batch is committed in the target
+  // before the next one is read. It is not a buffer size: each CopySide bounds its own memory.
   std::uint64_t batch_bytes = std::uint64_t{256} << 20;
 };
 
@@ -44,38 +44,41 @@ struct CopyTotals {
   std::uint64_t events = 0;
   std::uint64_t value_bytes = 0;
   std::uint64_t removals = 0;
-  // The target has these keys with other bytes. Beyond kMaxConflicts, they are not counted.
+  // The keys of chunks whose content differs between the source and the target. At most
+  // kMaxConflicts keys are recorded.
   std::set<ChunkKey> conflicts;
-  // How often a chunk could not be read, or was refused. A later pass tries it again.
+  // How often a chunk was skipped because the source could not read it or the target refused it. A
+  // later pass tries the chunk again.
   std::uint64_t left_out = 0;
   Status last_left_out;  // names the chunk and the reason
 };
 
-// The commits that the target lacks in a range.
+// The result of Copier::Compare: the commits that the source has in `range` and the target lacks.
 struct PendingCopy {
   EpochRange range = {};
   std::deque<Commit> commits = {};  // not made yet
   bool is_whole = true;             // no chunk was left out so far
   bool has_repeated = false;        // the comparison has repeated commits of the target
-  // The source's watermarks by dc, read before its seconds were listed. So this plan misses no
-  // commit of a second up to the watermark.
+  // The source's watermark for each dc, read before the source's seconds were listed. So the
+  // comparison has seen every commit of the seconds up to the watermark.
   std::map<std::string, Epoch> watermarks = {};
   std::vector<std::string> idle_dcs = {};
 };
 
-// The bytes of the values that Apply copies with this `max_bytes`.
+// The compressed size of the chunks that the next Copier::Apply(plan, max_bytes) would copy.
 std::uint64_t BytesOfBatch(const PendingCopy& plan, std::uint64_t max_bytes);
 
 // Whether an error of the copier means that the source's bucket is being removed, or was removed.
 bool IsSourceRemoved(const Status& status);
 
 // Copies the chunks and removals (manifest entries that mark a chunk as deleted) that a target
-// lacks from a source. It compares hours by their tokens, seconds by their digests, and then single
-// manifest entries (lines). It decodes only the remainders of divergence.h. It keeps no position,
-// so any call may be interrupted and repeated, and two copiers may work on one target.
+// lacks from a source. It compares the digests of hours (tokens), then the digests of seconds, and
+// then single manifest entries. It decompresses a chunk only if both clusters may have deleted
+// events from it independently (divergence.h). It keeps no position, so any call may be interrupted
+// and repeated, and two copiers may work on one target.
 //
-// It reaches the outside only through its sides and its clock, so the simulator runs it.
-// Threads: one caller at a time. Memory: a page of lines of each side.
+// All its I/O and time come from `source`, `target`, and `clock`, so the simulator can run it.
+// Threads: one caller at a time. Memory: one page of the source's listing, and one of the target's.
 class Copier {
  public:
   // All three outlive it.
@@ -86,29 +89,33 @@ class Copier {
   // is refused is skipped without an error: see totals(), and HourSchedule::CountIncomplete.
   Status RunPass(HourSchedule* schedule);
 
-  // The steps of a pass, for callers with an order of their own.
+  // RunPass is made of the methods below. They are public for callers that decide for themselves
+  // which seconds to copy when.
 
-  // Reads the properties of both buckets, and gives `schedule` their tokens: a digest for each
-  // hour, which changes with every commit to that hour.
-  // FAILED_PRECONDITION: the target's chunks are smaller than the source's, or a bucket is being
-  // removed.
+  // Reads the properties of the source's and the target's bucket, and gives `schedule` a digest for
+  // each hour of both, which changes with every commit to that hour.
+  // FAILED_PRECONDITION: the target's max_chunk_bytes is less than the source's, or a bucket is
+  // being removed.
   Status Refresh(HourSchedule* schedule);
   // The seconds that are to be copied and that both sides keep, as of the last Refresh.
   EpochRange KeptRange() const;
-  // Returns the commits that the target lacks at the beginning of `range`, as far as one page of
-  // the source's list reaches; the result's `range` says how far. Seconds outside KeptRange are
-  // taken as equal. With CopyOptions::repeats_from, it also makes sure that the manifest entries
-  // which the target already lists are durable there.
+  // Returns the commits that the target lacks at the beginning of `range`. It compares only the
+  // seconds in the first page of the source's listing; the result's `range` says where they end. It
+  // skips seconds outside KeptRange. With CopyOptions::repeats_from, it also commits again the
+  // manifest entries that the target already lists, so that they are durable there.
   StatusOr<PendingCopy> Compare(const EpochRange& range);
-  // Makes the first commits of `plan` in the target: those whose values add up to `max_bytes`, and
-  // at least one. It copies dictionaries first, then the chunks' values, and then commits their
-  // manifest entries. After an error, the plan still has the commits.
+  // Makes the first commits of `plan` in the target, and removes them from `plan`: as many as have
+  // at most `max_bytes` of chunks together, but at least one. It copies dictionaries first, then
+  // the chunks, and then commits their manifest entries. After an error, `plan` still has the
+  // commits.
   Status Apply(PendingCopy* plan, std::uint64_t max_bytes);
-  // Compares and applies until the end of `range`. False: a chunk was left out.
+  // Copies everything that the target lacks in `range`, by calling Compare and Apply repeatedly.
+  // False: a chunk could not be copied, and was skipped.
   StatusOr<bool> CopyRange(const EpochRange& range);
 
-  // Sets CopyOptions::repeats_from to `first`, and forgets which commits the target has
-  // acknowledged.
+  // Makes the copier assume that any commit which the target lists, of the second `first` or later,
+  // may be on too few replicas, even one that the target has acknowledged. Compare then commits
+  // those again. Replaces the second given in CopyOptions::repeats_from.
   void RepeatFrom(Epoch first);
 
   const CopyTotals& totals() const { return totals_; }

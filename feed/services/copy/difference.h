@@ -13,8 +13,8 @@ namespace carillon {
 inline constexpr std::uint64_t kCopyCommitBytes = std::uint64_t{4} << 20;
 
 struct SecondDifference {
-  // The commits that the target lacks, to be made in any order. The values of their chunks must be
-  // put first.
+  // The commits that the target lacks, to be made in any order. The chunks that they add must be
+  // stored in the target first.
   std::vector<Commit> commits;
   // The target lists these keys with other bytes, and keeps its own.
   std::vector<ChunkKey> conflicts;
@@ -38,7 +38,7 @@ SecondDifference Difference(const SideSecond& source, const SideSecond& target,
 // type, and subtype are taken out.
 void Withhold(const ChunkKey& chunk, Commit* commit);
 
-// The bytes of the values that `commit` adds.
+// The total compressed size of the chunks that `commit` adds.
 std::uint64_t ValueBytesOf(const Commit& commit);
 
 }  // namespace carillon

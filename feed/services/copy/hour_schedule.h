@@ -20,15 +20,17 @@ class HourSchedule {
  public:
   // How long a changed hour waits before it is compared again. By default it is due at once.
   struct Options {
-    // The wait for an hour that is still getting commits, such as the current one.
+    // How long to wait before an hour is compared again if it is still getting commits, as the
+    // current hour is.
     Duration busy_rest = {};
-    // The wait for an hour in which a chunk could not be copied.
+    // How long to wait before an hour is compared again if one of its chunks could not be copied.
     Duration retry_rest = {};
     // The wait for an hour that ended more than `old_after_seconds` ago.
     Duration old_rest = {};
     std::uint64_t old_after_seconds = 86'400;
   };
-  // An hour to compare, with its tokens from before the comparison.
+  // An hour to compare, with the digests (tokens) of its commits in the source and in the target,
+  // as they were before the comparison.
   struct Task {
     std::uint64_t hour = 0;
     Bytes source_token = {};
@@ -46,9 +48,10 @@ class HourSchedule {
 
   // The hours that must be compared and whose wait (Options) is over, newest first.
   std::vector<Task> DueTasks(Instant now, std::uint64_t now_seconds) const;
-  // The hours that must still be compared as of the last HandleTokens, due or not, oldest first.
+  // The hours that must still be compared, according to the digests last given to HandleTokens,
+  // oldest first. Unlike DueTasks, it includes hours whose wait (Options) is not over.
   std::vector<std::uint64_t> UnfinishedHours() const;
-  // The hours whose last comparison left out a chunk.
+  // Counts the hours in which a chunk could not be copied the last time that they were compared.
   std::size_t CountIncomplete() const;
 
  private:

@@ -50,8 +50,9 @@ using SideTokens = std::map<std::uint64_t, Bytes>;
 
 struct SideHours {
   SideTokens tokens = {};
-  // Of a target that stores them: the source's token that FinishHour last got for each hour. The
-  // copier skips an hour for which the source still has this token, also after a restart.
+  // For each hour, the source's digest of its commits (token) that was last passed to FinishHour.
+  // Set only by a target that stores these digests, as a backup does. The copier skips an hour for
+  // which the source still has this digest, also after a restart.
   SideTokens copied_from = {};
 };
 
@@ -63,29 +64,31 @@ class CopySide {
     kDigests,  // `chunks` and `removed` may be left out
     kLines,
   };
-  // Gets the index of a chunk, and its value or why there is none. An error ends the read.
+  // Receives each chunk that ReadValues reads: its index in `chunks`, and its compressed bytes or
+  // the error of reading them. Returning an error ends the read.
   using TakeValue = std::function<Status(std::size_t, StatusOr<SharedBytes>)>;
 
   virtual ~CopySide() = default;
 
-  // Calls on both the source and the target.
+  // The methods below are called on both the source and the target of a copy.
 
   // The bucket's name, which may differ between the source and the target.
   virtual const std::string& bucket() const = 0;
   // The copier reads the ttl and max_chunk_bytes, which is 0 while the bucket is being removed.
   // NOT_FOUND: no such bucket.
   virtual StatusOr<BucketProperties> GetProperties() = 0;
-  // Returns the tokens of all hours that overlap `range`.
+  // Returns a digest of the commits of each hour that overlaps `range` (see SideTokens).
   virtual StatusOr<SideHours> ListHours(const EpochRange& range) = 0;
   // Lists one page of the seconds of `range`. The page should end with the second in which it
   // reaches about 10,000 manifest entries.
   virtual StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
                                          Detail detail) = 0;
 
-  // Calls on the source.
+  // The methods below are called only on the source of a copy.
 
-  // Calls `take` for each chunk in order, and reads ahead in bounded memory. A value has the CRC of
-  // its line. The error of a single chunk, such as NOT_FOUND or DATA_LOSS, goes to `take`.
+  // Reads the compressed bytes of `chunks`, and calls `take` for each chunk in order. It reads
+  // ahead in bounded memory. The bytes match the CRC in the chunk's manifest entry. The error of a
+  // single chunk, such as NOT_FOUND or DATA_LOSS, goes to `take`.
   virtual Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) = 0;
   // Reads a compression dictionary. `key`: DictionaryKeyOf(chunk, bucket(), id).
   virtual StatusOr<Bytes> ReadDictionary(const ChunkKey& key) = 0;
@@ -99,13 +102,14 @@ class CopySide {
     return Unimplemented("this source lists no changes");
   }
 
-  // Calls on the target. Its lists must show a commit once CommitAll has returned. It may postpone
-  // making the commit durable until FinishHour.
+  // The methods below are called only on the target of a copy. The target's listings must show a
+  // commit once CommitAll has returned. It may postpone making the commit durable until FinishHour.
 
-  // The keys of the dictionaries that it has for bucket().
+  // Returns the keys of the compression dictionaries that the target has for bucket().
   virtual StatusOr<std::set<ChunkKey>> ListDictionaries() = 0;
   virtual Status StoreDictionary(const ChunkKey& key, const Bytes& bytes) = 0;
-  // Begins to store a value. It waits while too many bytes are under way, which bounds the memory.
+  // Begins to store `value`, a chunk's compressed bytes, in the target; FinishPuts returns the
+  // result. It blocks while unfinished puts hold too many bytes, which bounds the memory.
   virtual void StartPut(const ChunkInfo& chunk, SharedBytes value) = 0;
   // Waits for the puts since the last call, and returns their results in order, with the errors of
   // Client::PutChunk.

@@ -12,7 +12,7 @@ namespace carillon {
 struct AwsSection {
   std::map<std::string, std::string> keys;
 
-  // Empty: not set.
+  // Returns the value of `key`; empty if this section of the AWS config file does not set it.
   std::string operator[](const std::string& key) const;
 };
 
@@ -26,7 +26,8 @@ class AwsProfiles {
   const std::string& config_file() const { return config_file_; }
   const std::string& current() const { return current_; }  // AWS_PROFILE, or "default"
 
-  // From both files; the credentials file wins. No keys: there is no such profile.
+  // Returns the keys of the profile `name` from AWS's config file and credentials file. If both
+  // have a key, the credentials file wins. The result has no keys if there is no such profile.
   AwsSection Profile(const std::string& name) const;
 
   // The first of `variables` that is set, or else `key` of the current profile.

@@ -24,7 +24,7 @@ class FileContent {
   explicit FileContent(SharedBytes bytes) : bytes_(std::move(bytes)) {}
 
   ByteSpan bytes() const { return bytes_.view(); }
-  // 32 bytes. Cost of the first call: one pass.
+  // The SHA-256 of the content, as 32 raw bytes. The first call computes it.
   const std::string& sha256() const;
 
  private:
@@ -113,7 +113,7 @@ class Destination {
   // One page of the files whose names have a prefix. Files that are still being written are not
   // listed. The order depends on the server. Errors as Get.
   virtual StatusOr<FilePage> List(const FileQuery& query) = 0;
-  // All pages as one, sorted by name.
+  // Calls List until its last page, and returns all results in one FilePage, sorted by name.
   StatusOr<FilePage> ListAll(FileQuery query);
 
   // Also OK if the file does not exist.

@@ -14,7 +14,8 @@
 
 namespace carillon {
 
-// The export that writes the files of one bucket and its types to a destination.
+// Identifies the one export that may write the files of a given bucket and list of event types to a
+// destination. It is stored there in the owner file.
 struct ExportOwner {
   std::string cluster;      // its id
   std::string group;        // the export's consumer group, which stands for its settings
@@ -44,7 +45,8 @@ class ExportFiles {
     std::string owner_file;  // WindowFiles::OwnerName
     bool is_new = false;     // the group was created a moment ago, and so has written nothing
     bool overwrite = false;  // the second rule is off
-    // Whether the cluster has a group of this name.
+    // Returns whether the cluster has a consumer group of this name. Each export has one, so this
+    // shows whether the export that an owner file names still exists.
     std::function<StatusOr<bool>(const std::string&)> has_group;
     // Prints a line for the user.
     std::function<void(const std::string&)> warn;
@@ -115,7 +117,8 @@ class ExportFiles {
   bool has_claimed_blindly_ = false;  // under claiming_
   std::mutex mutex_;
   std::set<std::string> attempted_;  // writes whose outcome is not known
-  // The newest files and manifests that this object wrote, which it need not look for.
+  // The paths of event files and manifest files that this object has recently written. A check for
+  // missing files skips them once, which saves requests to the destination.
   std::set<std::string> written_;
 };
 

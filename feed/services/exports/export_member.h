@@ -16,8 +16,9 @@ class Catalog;
 // Threads: any, at once.
 class ExportMember {
  public:
-  // Calls `each` with the events of every chunk of a file, by time, until it fails. Counts the
-  // chunks that are left out as damaged.
+  // A Reader reads the chunks of a batch, which make one exported file. It calls `each` with the
+  // events of every chunk, in time order, until `each` fails. It counts the chunks that it skips as
+  // damaged in `*damaged`.
   using Visitor = std::function<Status(const ChunkKey&, Bytes)>;
   using Reader =
       std::function<Status(const TakenBatch&, const Visitor& each, std::uint64_t* damaged)>;
@@ -25,15 +26,16 @@ class ExportMember {
   // `client` and `catalog` outlive it. `name`: as for GroupMember.
   ExportMember(Client* client, Catalog* catalog, Group group, std::string name, Reader reader);
 
-  // Takes batches, and finishes or returns each of them.
+  // This process's membership in the export's consumer group. Through it the caller takes batches,
+  // and reports each one as finished or gives it back to the group.
   GroupMember& batches() { return member_; }
   const Reader& reader() const { return reader_; }
 
   // Asks the export's consumer group to hand out batches for the files of `range` that are not
   // written yet, or are out of date.
   Status RequestRange(const EpochRange& range);
-  // Whether the files and manifests of all requested ranges are done. NOT_FOUND: the group was
-  // removed.
+  // Whether the event files and manifest files of all time ranges given to RequestRange are
+  // written. NOT_FOUND: the export's consumer group was removed.
   StatusOr<bool> AreRangesDone();
   // The second before which a continuous export has written the files of every time window.
   StatusOr<Epoch> WrittenUntil();

@@ -36,8 +36,9 @@ class ExportService {
   ExportService(const ExportSettings& settings, Options options, ExportMember* source,
                 Destination* destination);
 
-  // Call once. DATA_LOSS: the range is done, but files of it are missing in the destination; the
-  // message says what to do. ABORTED: the group was removed. Other errors: as Exporter.
+  // Runs the export; call it once. DATA_LOSS: the requested time range is exported, but some of its
+  // files are missing in the destination; the message says what to do. ABORTED: the export's
+  // consumer group was removed. Other errors: as Exporter.
   Status Run();
 
   const ExportCounts& counts() const { return exporter_.counts(); }
@@ -48,7 +49,8 @@ class ExportService {
  private:
   Status RunRange(const EpochRange& range);
   Status RunService();
-  // Runs the threads until `is_done`, which is called once a second.
+  // Runs the threads that write the export's files, until `is_done` returns true, the user stops
+  // the export, or an error ends it. It calls `is_done` once a second.
   Status RunThreads(const std::function<bool()>& is_done);
   Status Retry(const std::function<Status()>& attempt);
   void Work();

@@ -24,7 +24,8 @@ struct ExportSettings {
   Group group;
   std::string cluster;  // its id
   EventFile::Compression packing = EventFile::Compression::kZstd;
-  // The files are Parquet with these further columns; `packing` and `with_key` do not count then.
+  // If set, the files are Parquet, with these columns after the standard ones. `packing` and
+  // `with_key`, which describe NDJSON files, are then ignored.
   std::optional<std::vector<ExportColumn>> parquet = {};
   // Whether the files form a table: Parquet in Hive's layout, with its list of columns stored in
   // the destination. The table gets those of the `parquet` columns that it lacks. If the table is
@@ -46,12 +47,12 @@ struct ExportCounts {
   std::atomic<std::uint64_t> damaged{0};  // chunks that are left out
 };
 
-// Makes files of the batches of a group (Group::files), and compares the destination with what the
-// group has written. A batch always yields the same one file, whichever process writes it and
-// however often.
+// Writes a file for each batch of the export's consumer group (a group with Group::files set), and
+// checks that the destination still has the files that were written. A batch always yields the same
+// one file, whichever process writes it and however often.
 //
-// UNAVAILABLE: try again. FAILED_PRECONDITION: the destination refuses, or ExportFiles does.
-// Threads: any, at once.
+// UNAVAILABLE: try again. FAILED_PRECONDITION: the destination refuses a write, or ExportFiles
+// does, to protect another export's files. Threads: any, at once.
 class Exporter {
  public:
   using Warn = std::function<void(const std::string&)>;
@@ -66,14 +67,15 @@ class Exporter {
   // Checks the destination's owner file, and warns if it has disappeared. Writes nothing.
   // FAILED_PRECONDITION: the destination belongs to another export.
   Status CheckOwner();
-  // Waits a moment for a batch, and makes its file. False: there was none.
+  // Waits up to 500 ms for a batch from the export's consumer group, and writes the file of events
+  // or the manifest file that the batch asks for. False: no batch came.
   StatusOr<bool> ExportOne();
 
   // The first seconds of the windows of `range` that have events now.
   StatusOr<std::set<std::uint64_t>> WindowsOf(const EpochRange& range);
-  // Checks that the destination has the files of `windows`, and notes missing ones for
-  // MissingFiles. `windows`: the result of WindowsOf(range) from before the export; each is taken
-  // out once checked.
+  // Checks that the destination has the files of the time windows that begin at the seconds
+  // `windows`, and records missing files for MissingFiles. `windows` is what WindowsOf(range)
+  // returned before the export ran. Each window is erased from the set once it is checked.
   Status CheckWindows(std::set<std::uint64_t>* windows, const EpochRange& range);
   // Checks that the destination has the files of the last time window that a continuous export has
   // written, and notes missing ones for MissingFiles.

@@ -23,14 +23,16 @@ class KeptEventSet {
   };
   explicit KeptEventSet(Format format) : format_(format) {}
 
-  // `event`: as it was read from the file.
+  // Adds one of the events that the exported file still has, exactly as it was read from the file.
   void Add(const KeyedEvent& event) { ++counts_[DigestOf(event.key, event.event)]; }
-  // Returns the lines of a chunk that are in the set, and takes them out of it.
+  // Returns those of a chunk's events (`lines`) that are in the set, and removes them from the set.
+  // An event that was added once is thus returned at most once.
   Bytes Take(const ChunkKey& key, ByteSpan lines);
 
  private:
   std::uint64_t DigestOf(const ChunkKey& key, std::string_view stored) const;
-  // An event as the file would have it.
+  // Returns `event` as an exported file of this format stores it. Parquet repairs invalid UTF-8,
+  // and NDJSON with chunk keys turns an event that is not in braces into a JSON string.
   Bytes AsStored(std::string_view event) const;
 
   const Format format_;

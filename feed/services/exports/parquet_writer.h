@@ -17,7 +17,8 @@ enum class ParquetType : std::uint8_t { kBoolean, kInteger, kDouble, kTimestamp,
 struct ParquetColumn {
   std::string name;
   ParquetType type = ParquetType::kString;
-  // Only of strings: each row group has a dictionary, of up to 65,536 values and about a page.
+  // Whether a string column uses Parquet's dictionary encoding. Each row group has its own
+  // dictionary, of up to 65,536 values and about kPageBytes. Other types must leave it false.
   bool has_dictionary = false;
 };
 

@@ -52,16 +52,19 @@ std::string SchemaFileOf(const std::string& table, std::uint64_t version);
 // Threads: any, at once.
 class TableColumns {
  public:
-  // `destination` outlives it. `table`: WindowFiles::Subject.
+  // `destination` outlives this object. `table`: the name of the table's directory, such as
+  // "events" or "events~WEB~API" (WindowFiles::Subject).
   TableColumns(Destination* destination, std::string table)
       : destination_(destination), table_(std::move(table)) {}
 
-  // The newest version. Cost: a request, and one for each version since the last call.
+  // Returns the newest version of the table's list of columns. Cost: one request to the
+  // destination, and one more for each version that was added since the last call.
   StatusOr<TableVersion> Read();
-  // Creates the table, or adds the columns that it lacks from the first day that begins at least an
-  // hour after `now`. No writer can have reached that day. An integer becomes a double on that day
-  // too. FAILED_PRECONDITION: a column would change otherwise, or the table has files and has lost
-  // its columns.
+  // Creates the table with `columns`, or adds those that it lacks. An added column begins with the
+  // first day (UTC) that starts at least an hour after `now`, for which no export can have written
+  // files yet. An integer column that is given as a double changes its type on that day too.
+  // FAILED_PRECONDITION: a column would change in another way, or the table has files of events but
+  // the file that lists its columns is missing.
   StatusOr<TableVersion> Add(const std::vector<ExportColumn>& columns, std::uint64_t now);
   // If the files that list the table's columns have disappeared from the destination, writes every
   // version that Read has seen again. Cost: one request if they are there.

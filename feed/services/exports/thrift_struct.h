@@ -31,7 +31,8 @@ class ThriftStruct {
   ThriftStruct& Struct(int id, const ThriftStruct& value) {
     return Field(id, kStruct, value.End());
   }
-  // `elements`: what Number, Sized, or End return.
+  // Adds a list as the field `id`. Each of `elements` is already encoded: an integer by Number, a
+  // string by Sized, or a struct by End.
   ThriftStruct& List(int id, Type type, const std::vector<Bytes>& elements) {
     constexpr std::size_t kLong = 15;
     Bytes list(1, static_cast<char>(std::min(elements.size(), kLong) << 4 | type));

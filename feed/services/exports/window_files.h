@@ -24,19 +24,23 @@ struct WindowFiles {
   // Files are in "events/date=2026-12-24/hour=10/", and manifests in "_events/date=...".
   bool is_table = false;
 
-  // "2026/12/24/10/events-20261224T101000Z-10m-3.ndjson.zst"; with types "events~WEB~API-...", with
-  // a source "...-10m-web1.1f2e3d4c-3.ndjson.zst"; of Parquet "...-10m-3.parquet".
+  // The path of the window's file `number`:
+  // "2026/12/24/10/events-20261224T101000Z-10m-3.ndjson.zst". With `types` it has
+  // "events~WEB~API-...". With `source` (a collector) it ends in "-10m-web1.1f2e3d4c-3.ndjson.zst",
+  // and for Parquet in "-10m-3.parquet".
   std::string FileName(std::uint32_t number) const;
   // For Parquet files the name begins with '_', so that Spark and pyarrow do not take it for data.
   std::string ManifestName() const;
-  // The path of a file that the manifest lists.
+  // Returns the path in the destination of the file that this window's manifest file lists as
+  // `name`. Manifest files list names without their directory.
   std::string PathOf(const std::string& name) const;
   // The name of the file that says which export owns the destination (ExportOwner), such as
   // "_events.manifest"; the same for all windows. Hadoop and similar tools skip names that begin
   // with '_', and scripts that skip manifests skip this file too.
   std::string OwnerName() const;
 
-  // The bucket with the types: "events", "events~WEB~API".
+  // The start of the file names: the bucket, followed by the event types if the export has only
+  // some, as in "events" or "events~WEB~API".
   std::string Subject() const;
 
  private:
@@ -50,7 +54,8 @@ struct ExportedPath {
   std::string stem;      // the paths of all files of the window begin with it
   std::string manifest;  // its path; empty: it is outside the directory in which the path begins
 };
-// nullopt: no WindowFiles::FileName ends like `path`.
+// Parses the path of an exported file of events. nullopt: its last part does not have the form of
+// the names that WindowFiles::FileName makes.
 std::optional<ExportedPath> ParseExportedPath(const std::string& path);
 
 // A file, as its manifest has it.
@@ -70,8 +75,9 @@ std::string EncodeExportedFile(const ExportedFile& file);
 // DATA_LOSS: not what EncodeExportedFile wrote.
 StatusOr<ExportedFile> DecodeExportedFile(std::string_view text);
 
-// One line of JSON: the window, its totals, and its files, except those that were removed. Missing
-// files are in a separate list, and do not count in the totals.
+// Returns the manifest file of a time window as one line of JSON: the window, its totals, and its
+// files, except those that were removed. Files that are missing in the destination are in a
+// separate list, and do not count in the totals.
 std::string EncodeManifest(const WindowFiles& window, const std::vector<ExportedFile>& files);
 // The files of a manifest, the missing ones last. DATA_LOSS: the manifest is malformed.
 StatusOr<std::vector<ExportedFile>> DecodeManifest(std::string_view text);

@@ -16,7 +16,7 @@ class Carbon {
   static std::unique_ptr<Carbon> Open(std::string address, bool pickle);
   virtual ~Carbon() = default;
 
-  // UNAVAILABLE: some of the points may not have arrived.
+  // Sends `points` to the carbon daemon. UNAVAILABLE: some of them may not have arrived.
   virtual Status Send(const std::vector<GraphitePoint>& points) = 0;
   // Whether a connection has broken since the last call. Carbon may then have lost the last points.
   virtual bool TakeBreak() = 0;

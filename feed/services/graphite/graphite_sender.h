@@ -20,11 +20,13 @@ namespace carillon {
 // Sends the recent values of a view to carbon, and from then on each value that changes, of any
 // age.
 //
-// It queries only the bins of the seconds that the change log names. After a gap in the log it
-// queries the hours whose tokens differ. Without the log of the whole cluster, or without the right
-// to read it, it queries the recent bins at each step, and says so.
+// It queries only the time bins with seconds that the cluster's log of changed seconds
+// (Client::ListChanges) names. After a gap in that log it queries the hours whose digest of commits
+// has changed. If the log does not cover the whole cluster, or the user may not read it, each Step
+// queries the recent bins instead, and a warning is printed.
 //
-// Carbon cannot delete a value. When a deletion empties a group, its counts and sums are set to 0.
+// Carbon cannot delete a value. When a deletion removes all events of a GROUP BY group, the group's
+// counts and sums are set to 0.
 //
 // It takes the time as an argument, and waits only in its client and in carbon. One caller at a
 // time. Memory: kMaxRemembered points, or those of the recent bins if they are more.
@@ -43,15 +45,17 @@ class GraphiteSender {
   // `client` and `carbon` outlive it.
   GraphiteSender(Options options, Client* client, Carbon* carbon);
 
-  // Sends the values from the second `recent` on, and follows nothing. Returns how many.
+  // Sends the view's values from the second `recent` on to carbon once, without watching for later
+  // changes. Returns the number of points sent.
   StatusOr<std::size_t> SendRecent(Epoch recent);
   // Sends the values that have changed since the last step; the first step sends the recent values.
   // After an error the next step catches up. INVALID_ARGUMENT: the error is permanent.
   Status Step(Epoch recent, Epoch now);
 
-  // The last step left work for the next one.
+  // Whether changed seconds remain that the last Step did not get to query and send.
   bool is_behind() const { return !pending_.empty(); }
-  // Several numbers had one path and second, and carbon got only one of them.
+  // Whether several of the view's values have had the same Graphite metric path and the same
+  // second, so that carbon got only one of them.
   bool has_shared_path() const { return has_shared_path_; }
 
  private:
