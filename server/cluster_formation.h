@@ -24,7 +24,8 @@ StatusOr<std::vector<std::string>> FindSeeds(const ServerConfig& config,
                                              const std::function<bool()>& is_stopped);
 
 // Sends a join request for the node `self` to each address in `seeds`, until one admits or refuses
-// it. Errors: as of AskToJoin and FindSeeds.
+// it. UNAVAILABLE, DEADLINE_EXCEEDED: no seed has answered. CANCELLED: `is_stopped` has returned
+// true. A seed's refusal is returned with the seed's error code.
 StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const Member& self,
                                   const TlsDoor& door, const std::function<bool()>& is_stopped);
 
@@ -35,8 +36,8 @@ class FormationKeeper {
   // Requires: the node's APIs have not started. `core` and `scheduler` outlive the keeper.
   FormationKeeper(ServerCore* core, Scheduler* scheduler, std::size_t expected_nodes);
 
-  // The function returns UNAVAILABLE until the cluster is formed. Any thread may call it, for as
-  // long as the core lives.
+  // Returns a function that returns UNAVAILABLE until the cluster is formed. Any thread may call
+  // that function, for as long as the ServerCore given to the constructor lives.
   const std::function<Status()>& check_formed() const { return check_formed_; }
 
   // Requires: the node has started.

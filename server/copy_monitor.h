@@ -14,7 +14,8 @@ class ServerCore;
 // metrics. Threads: one caller at a time.
 class CopyMonitor {
  public:
-  // The store outlives the calls of `core`. Requires: `core` takes no requests yet.
+  // `runtime.store` must stay valid for as long as `core` serves requests. Requires: `core` takes
+  // no requests yet.
   CopyMonitor(ServerCore* core, const Runtime& runtime, std::shared_ptr<CopyReports> reports);
 
   // Requires: the node has started.

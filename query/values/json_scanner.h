@@ -15,7 +15,9 @@ namespace carillon::sql {
 // not validated. Reads 16 bytes at a time where possible. One caller at a time.
 class JsonScanner {
  public:
-  // `readable`: bytes from the begin of `text` that may be looked at, at least all of it.
+  // `readable` is the number of bytes from the start of `text` that are safe to read, at least
+  // text.size(). Readable bytes after the text let the scanner load 16 bytes at a time near its
+  // end.
   JsonScanner(std::string_view text, std::size_t readable)
       : at_(text.data()),
         end_(text.data() + text.size()),
@@ -72,7 +74,7 @@ class JsonScanner {
     return false;
   }
 
-  // A number, true, false, or null.
+  // Consumes and returns an unquoted JSON value: a number, true, false, or null.
   std::string_view TakeWord() {
     const char* const begin = at_;
     while (at_ < end_ && *at_ != ',' && *at_ != '}' && *at_ != ']' && *at_ > ' ') ++at_;
@@ -103,7 +105,7 @@ class JsonScanner {
     int depth = 0;
     while (at_ < end_) {
       if (at_ < fast_end_) {
-        // With this bit set [ is { and ] is }.
+        // Setting bit 0x20 turns [ into { and ] into }, so the first Find matches all four.
         const unsigned found = Find<'{', '}'>(0x20) | Find<'"', '\\'>(0x00);
         if (found == 0) {
           at_ += 16;

@@ -17,11 +17,12 @@ struct JsonStyle {
   bool has_spaces = false;  // behind colons and commas
 };
 
-// Returns `json` itself, or a text in `buffer`. A line that is no object or array stays as it is.
+// Rewrites the spaces and string escapes of a JSON object or array as `style` says. The result
+// points into `json` or `buffer`. Text that is not an object or array is returned unchanged.
 std::string_view Restyle(std::string_view json, JsonStyle style, std::string* buffer);
 
-// Returns an object or array in the normal style, perhaps stored in `scratch`. Returns any other
-// value unchanged.
+// Returns a JSON object or array without spaces and needless escapes; the text may be stored in
+// `scratch`. Returns any other value unchanged.
 Value NormalJson(const Value& value, Scratch* scratch);
 
 // Parses `json` into the value that a field with this JSON has. Its string points into `json` or

@@ -19,9 +19,11 @@ namespace carillon::sql {
 // Requires: fewer than 2^31 keys, each shorter than 4 GiB.
 class KeyTable {
  public:
-  // The number of `key`. A new key gets the old size().
+  // Returns the number assigned to `key`, and inserts the key if it is new. A new key gets the next
+  // unused number, which is size() before the call.
   std::uint32_t Add(std::string_view key);
-  // Add of each key. Faster in a large table, because the cache misses overlap.
+  // Calls Add for each key, and writes the number of keys[i] to numbers[i]. It is faster than
+  // single calls in a large table, because the cache misses overlap.
   void AddAll(std::span<const std::string_view> keys, std::uint32_t* numbers);
 
   // Valid as long as the table, also if it grows or is moved.
@@ -52,7 +54,7 @@ class KeyTable {
   LargeVector<Slot> slots_;  // a power of two of them
   int shift_ = 0;            // turns a hash into the index of its first slot
   LargeVector<const char*> keys_;
-  // For each key a u32 with its size, then its bytes.
+  // The memory pages with the copies of the keys. Each key is a 32-bit size followed by its bytes.
   std::vector<std::unique_ptr<char, FreePage>> arena_;
   std::span<char> unused_;  // of the arena's last page
   std::size_t arena_bytes_ = 0;

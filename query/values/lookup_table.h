@@ -15,19 +15,22 @@
 // Finds rows by their keys, for joins and subqueries. Pure.
 namespace carillon::sql {
 
-// Equal for keys that are equal, and also for those that a cast would make equal, such as 7 and
-// '7'. The comparison that follows a hit then warns about the types.
+// Hashes the key columns of a row. Equal keys have equal hashes, and so have keys that a cast would
+// make equal, such as 7 and '7'. A lookup thus finds such a row, and can warn that the types differ
+// when it compares the keys.
 std::uint64_t HashOfKeys(std::span<const Value> keys);
 
-// From hashes to the numbers of rows. Threads: any may read it at once.
+// A hash index: maps the hash of a row's keys to the numbers of the rows with that hash.
+// Threads: any may read it at once.
 class KeyIndex {
  public:
   static constexpr std::uint32_t kEnd = UINT32_MAX;
   static constexpr std::size_t kBytesPerRow = 40;  // at most
 
-  // A row is added at most once.
+  // Records that the keys of row number `row` have `hash`. Requires: the row was not added before.
   void Add(std::uint64_t hash, std::uint32_t row);
-  // First and Next iterate over the rows with a hash, newest first, and then return kEnd.
+  // First and Next iterate over the numbers of the rows whose keys have `hash`, from the last added
+  // to the first, and then return kEnd.
   std::uint32_t First(std::uint64_t hash) const;
   std::uint32_t Next(std::uint32_t row) const { return next_[row]; }
   bool is_unique() const { return is_unique_; }  // no hash has two rows
@@ -38,14 +41,16 @@ class KeyIndex {
   bool is_unique_ = true;
 };
 
-// A small result that travels to the nodes within a query (Op::kLookup). The first use of a row
-// builds the index, so that the constructor only hashes the bytes. Threads: any, at once.
+// A small table, such as the result of a subquery, that is sent to the nodes as a part of a query,
+// which looks up its rows by key (Op::kLookup). The index is built on first use, so the constructor
+// only hashes the bytes. Threads: any, at once.
 class LookupTable {
  public:
   static constexpr std::size_t kMaxBytes = std::size_t{5} << 20;
 
-  // `rows`: `width` encoded values each, of which the first `keys` are the keys. Malformed bytes
-  // end the table. Requires: 0 < width, keys <= width.
+  // `rows` holds the rows one after another. Each has `width` values in the form of Encode
+  // (value.h), of which the first `keys` are its key columns. The table ends at the first malformed
+  // bytes. Requires: 0 < width, keys <= width.
   LookupTable(std::size_t keys, std::size_t width, Bytes rows);
 
   std::size_t keys() const { return keys_; }

@@ -36,7 +36,8 @@ class JsonBlocks {
     return Next(bytes, valid);
   }
 
-  // Requires: kBytes can be read at `block`; `valid` has a bit for each that counts.
+  // Classifies the next block of JSON. Bit i of `valid` is set if byte i belongs to the JSON text;
+  // colons and brackets in other bytes are ignored. Requires: kBytes can be read at `block`.
   Masks Next(const char* block, std::uint64_t valid) {
     std::uint64_t quotes = 0;
     std::uint64_t colons = 0;
@@ -52,7 +53,8 @@ class JsonBlocks {
       any_backslash |= bytes == '\\';
     }
     if (MatchBits(any_backslash) != 0 || escapes_next_) quotes &= ~Escaped(block);
-    // Each bit becomes the parity of the quotes up to it.
+    // A prefix XOR: bit i becomes 1 if bytes 0 to i have an odd number of unescaped quotes. That
+    // marks the bytes inside JSON strings.
     std::uint64_t in_string = quotes;
 #pragma GCC unroll 6
     for (std::size_t shift = 1; shift < kBytes; shift *= 2) in_string ^= in_string << shift;
@@ -70,7 +72,8 @@ class JsonBlocks {
   }  // in any block so far
 
  private:
-  // The bytes that follow a backslash which is not escaped itself.
+  // Returns a mask of the bytes in `block` that a backslash escapes. Bit i stands for byte i. A
+  // backslash that is itself escaped escapes nothing.
   std::uint64_t Escaped(const char* block) {
     has_backslash_ = true;
     std::uint64_t backslashes = 0;
@@ -101,9 +104,11 @@ class ColonSieve {
   explicit ColonSieve(std::uint64_t sizes) : sizes_(sizes) {}
 
   std::uint64_t Next(const JsonBlocks::Masks& masks) {
-    // The colon stands 2 + size bytes behind the opening quote, unless a space comes before it.
+    // The colon of a JSON key of n bytes is n + 2 bytes after the key's opening quote, unless there
+    // is a space before the colon.
     const std::uint64_t starts = masks.string_starts;
-    // Where the colon would stand after an empty name.
+    // Marks the byte two after each opening quote, where the colon of an empty JSON key ("":) would
+    // be. Shifted by n more bits, it marks the colon of a key of n bytes.
     const std::uint64_t ends = starts << 2 | last_starts_ >> 62;
     std::uint64_t wanted = ~(masks.quotes << 1);
     for (std::uint64_t sizes = sizes_; sizes != 0; sizes &= sizes - 1) {
@@ -138,11 +143,12 @@ inline const char* EndOfNested(std::string_view json, const char* readable_end) 
   return nullptr;
 }
 
-// Calls `visit(name, has_escapes, value)` for the members of the object that `json` begins with,
-// until that returns false. `name` is as it stands between its quotes; `value` points behind the
-// colon. `sizes` has a bit for the size of each wanted name, and is 0 if one has 64 bytes or more;
-// names of other sizes may be passed over. Bytes up to `readable_end` may be looked at.
-// False: the object does not end, or a colon follows no name; other mistakes are not noticed.
+// Calls `visit(name, has_escapes, value)` for each key of the JSON object that `json` begins with,
+// until `visit` returns false. `name` is the key without its quotes, still escaped; `value` points
+// just after the colon. Bit n of `sizes` is set if a key of n bytes is wanted, and keys of other
+// lengths may be skipped; pass 0, which skips none, if a wanted key has 64 bytes or more. Bytes up
+// to `readable_end` may be read. False: the object does not end, or a colon follows no key; other
+// syntax errors are not detected.
 template <typename Visit>
 bool ForEachMember(std::string_view json, const char* readable_end, std::uint64_t sizes,
                    const Visit& visit) {

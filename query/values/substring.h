@@ -3,18 +3,21 @@
 #include <cstddef>
 #include <string_view>
 
-// Searches in strings, 16 bytes at a time. `ignores_case` concerns A to Z only. Pure.
+// Searches in strings, 16 bytes at a time. With `ignores_case`, A to Z match a to z; the case of
+// other letters still counts. Pure.
 namespace carillon::sql {
 
-// As text.find(part). Cost: linear, unless many places have the first and the last byte of `part`.
+// Returns the position of the first `part` in `text`, or npos. Cost: linear, unless both the first
+// and the last byte of `part` match at many positions.
 std::size_t FindSubstring(std::string_view text, std::string_view part, bool ignores_case);
 
 bool AreEqual(std::string_view a, std::string_view b, bool ignores_case);
 
 bool IsAscii(std::string_view text);
 
-// Whether `text` has one of the four letters beyond ASCII whose other case is in ASCII, such as the
-// Kelvin sign. Without them, a search for ASCII that ignores the case of A to Z misses nothing.
+// Whether `text` has one of the four non-ASCII letters whose upper or lower case is an ASCII
+// letter, such as the Kelvin sign (k). If it has none, a case-insensitive search for an ASCII
+// string needs to ignore only the case of A to Z.
 bool HasLetterWithAsciiCase(std::string_view text);
 
 }  // namespace carillon::sql

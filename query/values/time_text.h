@@ -16,12 +16,15 @@ struct TimeUnitName {
   std::int64_t micros = 0;     // the unit's length is either `micros` or `months`
   std::int32_t months = 0;
 };
-// "hours", "HR", "h". nullptr: no unit is called so.
+// Finds a time unit by any of its spellings, such as "hours", "HR", or "h". nullptr: no unit has
+// this spelling.
 const TimeUnitName* FindUnit(std::string_view spelling);
 
-// "1 hour", "-2 days 03:30", "1 12:00:00", "5m", "1.5 months". nullopt: none of these.
+// Parses an interval such as "1 hour", "-2 days 03:30", "1 12:00:00", "5m", or "1.5 months".
+// nullopt: the text is not an interval.
 std::optional<Value> ParseInterval(std::string_view text);
-// So many months and microseconds; a fraction of a month has 30 days. Null: too long.
+// Returns the interval of `months` plus `micros` microseconds. A fraction of a month is converted
+// at 30 days a month. Null: the interval is too long to represent.
 Value IntervalOf(double months, double micros);
 
 // Parses "2026-12-24 10:00", "20261224", "1766544000", or "epoch". nullopt: another form, a Unix
@@ -31,17 +34,20 @@ std::optional<Value> ParseTime(std::string_view text);
 // Only names with a slash count, because PostgreSQL reads an abbreviation such as CET as a fixed
 // offset, and the time zone database does not.
 std::string_view ZoneNameOf(std::string_view time);
-// "2026-12-24 10:00+02" without its zone, which a local time and a date ignore.
+// Strips the zone from a time: "2026-12-24 10:00+02" gives "2026-12-24 10:00". It is used for casts
+// to a date or to a timestamp without time zone, which ignore the zone.
 std::string_view WithoutZone(std::string_view time);
 
-// As Order, but two strings that spell times are compared as times.
+// Compares two values for sorting, like Order (value.h), except that two strings that both parse as
+// times are compared as times.
 int OrderAsTimes(const Value& a, const Value& b);
 
 // Reads a time by a template of PostgreSQL's to_date. Null: the text does not fit, or the template
 // has other patterns than YYYY, YY, MM, Mon, Month, DD, HH24, MI, and SS.
 Value ParseByTemplate(std::string_view text, std::string_view pattern);
 
-// A field of extract, such as "year" or "isodow", with units in the singular. Null: no such field.
+// These compute SQL's EXTRACT(field FROM ...), for a field such as "year" or "isodow". A unit must
+// be in the singular ("hour", not "hours"). Null: no such field.
 Value FieldOfTime(std::string_view field, std::int64_t time);
 Value FieldOfInterval(std::string_view field, const Value& interval);
 

@@ -14,7 +14,7 @@
 // The values that queries compute with. Pure.
 namespace carillon::sql {
 
-// GCC and Clang both have this extension.
+// A 128-bit integer. It is not standard C++, but GCC and Clang both have it.
 __extension__ typedef __int128 Int128;
 
 enum class Kind : std::uint8_t { kNull, kBool, kInteger, kDouble, kInterval, kTime, kText, kJson };
@@ -80,13 +80,14 @@ class Scratch {
   static constexpr std::size_t kMaxBytes = std::size_t{16} << 20;
 
   Scratch() = default;
-  // Values that the computation cannot use are counted in `warnings`, which outlives it.
+  // `warnings` collects the query's warnings, such as those about values that a function cannot
+  // use. It must outlive this object.
   explicit Scratch(Warnings* warnings, std::size_t max_bytes = kMaxBytes)
       : warnings_(warnings), max_bytes_(max_bytes) {}
   Scratch(const Scratch&) = delete;
   Scratch& operator=(const Scratch&) = delete;
 
-  // An empty text that stays until Clear.
+  // Returns a new empty string, which this object owns. It is valid until Clear.
   std::string* New() {
     if (used_ == texts_.size()) texts_.emplace_back();
     std::string* text = &texts_[used_++];
@@ -99,7 +100,7 @@ class Scratch {
     bytes_ = 0;
   }
 
-  // The number of texts since Clear.
+  // The number of strings that New has returned since the last Clear.
   std::size_t size() const { return used_; }
   // Charges the strings that New has made, from index `first` on, to the size limit for one row. If
   // they exceed room(), drops them, adds a warning, and returns false.
@@ -111,7 +112,7 @@ class Scratch {
 
   Warnings* warnings() const { return warnings_; }  // null: warnings are not counted
   // Adds a warning to the query's result, if this object collects warnings. `values` is the number
-  // of values that it concerns; 0 for a warning about the query itself.
+  // of data values that caused the warning; 0 for a warning about how the query is written.
   void Warn(std::string_view text, std::uint64_t values = 0) const;
 
  private:
@@ -148,7 +149,8 @@ bool HasLeadingZero(std::string_view digits);
 // Appends the value as text: "2026-12-24T02:42:31.5Z", "1 mon 2 days 03:00:00", "true". Appends
 // nothing for null.
 void AppendText(const Value& value, std::string* out);
-// As JSON: times and intervals as texts. Bytes that are no UTF-8 become U+FFFD.
+// Appends the value as JSON. Times and intervals become JSON strings. Bytes that are not valid
+// UTF-8 become U+FFFD.
 void AppendJson(const Value& value, std::string* out);
 
 // `text` with every byte that is no UTF-8 replaced by U+FFFD.

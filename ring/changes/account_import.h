@@ -2,7 +2,7 @@
 
 #include "ring/state/cluster_state.h"
 
-// Users and tenants from a backup: from one version of the cluster state to the next. Pure.
+// Computes the cluster state that results from importing the users and tenants of a backup. Pure.
 namespace carillon {
 
 // Returns the next cluster state with the users and tenants of a backup whose names are free, and

@@ -35,7 +35,8 @@ void FollowRacks(const ClusterState& state, ClusterState* next, RackMutations mu
 StatusOr<ClusterState> WithHandedOff(const ClusterState& state, const NodeId& node,
                                      StateVersion since);
 
-// Whether the two states differ only by calls of WithHandedOff.
+// Whether the only changes from `state` to `later` are reports of nodes that they have handed off
+// the data that they held as fallbacks (WithHandedOff).
 bool DiffersOnlyInHandoffs(const ClusterState& state, ClusterState later);
 
 }  // namespace carillon

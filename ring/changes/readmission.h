@@ -36,8 +36,8 @@ const Member* FindVacant(const ClusterState& state, const std::string& name);
 // Requires: `successor` has just been staged to join.
 void SeatSuccessor(ClusterState* state, const NodeId& vacant, const NodeId& successor);
 
-// Whether a new node has joined in a readmitted member's place, and that replacement is not
-// committed yet.
+// Whether a new node has joined under the name of a dead node that an admin has readmitted, and the
+// ring change that replaces the dead node with the new one is not committed yet.
 bool AwaitsSuccessor(const ClusterState& state);
 // Step 3 of a readmission: commits the replacement once the new node is among `running`. The new
 // node gets exactly the old member's partitions, and nothing is copied from the old member. Other

@@ -24,8 +24,8 @@ StatusOr<StagedChange> ParseChange(const ClusterState& state, std::string_view v
 std::set<NodeId> DeadMembersOf(const ClusterView& view);
 
 // The next cluster state, with `change` staged. A node in `dead` is replaced without copying its
-// data from it, and a node that owns no partition leaves at once when it is removed. Errors: as in
-// staging.h.
+// data from it, and a node that owns no partition leaves at once when it is removed. Errors: those
+// of WithStaged, WithDeadReplaced, or WithRemoved, depending on the change.
 StatusOr<ClusterState> WithOrder(const ClusterState& state, const StagedChange& change,
                                  const std::set<NodeId>& dead);
 

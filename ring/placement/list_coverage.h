@@ -43,7 +43,7 @@ Presence PresenceOf(const Member& member, bool is_up, bool has_answered);
 // The replies that a reader has received for one partition.
 struct PartitionReplies {
   std::span<const Quorum> quorums;  // ReadQuorumsOf
-  // Whether a home has answered with every commit that it has acknowledged.
+  // Whether the given replica has answered, and has lost none of the commits that it acknowledged.
   std::function<bool(MemberIndex)> has_answered;
   // The number of fallbacks that have answered, but have lost commits of the partition or handed
   // them off meanwhile.
@@ -77,8 +77,9 @@ class ListCoverage {
   std::size_t silent_members_ = 0;
 };
 
-// Decides whether a list is complete, for a reader to which each member answers for all its
-// partitions or for none. `presence` is by member. Returns the coverage of each partition.
+// Returns how complete the list of each partition is, for a reader that asks each node once, so
+// that a node answers for all its partitions or for none. `presence` has one entry for each node,
+// in the order of `state.members`.
 std::vector<Coverage> CoverageOfPartitions(const ClusterState& state, const BucketRules& rules,
                                            std::span<const std::string> removed_racks,
                                            std::span<const Presence> presence);

@@ -5,7 +5,7 @@
 
 #include "ring/report/problem.h"
 
-// Tells problems that are only advice from those that make a cluster unhealthy. Pure.
+// Distinguishes problems that are only advice from those that make a cluster unhealthy. Pure.
 namespace carillon {
 
 // All clock problems have the same `kind`. This substring of the text identifies a clock error that

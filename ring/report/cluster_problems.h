@@ -6,7 +6,7 @@
 #include "ring/report/cluster_view.h"
 #include "ring/report/problem.h"
 
-// The one list of a cluster's problems. Pure.
+// Collects all problems of a cluster in one list, which `ring status` shows. Pure.
 namespace carillon {
 
 // The kinds of problems that follow from a ClusterView alone. `carillon_ring_warnings` counts them.

@@ -45,7 +45,7 @@ struct LossFacts {
 ClusterProblems ProblemsOfLosses(const ClusterState& state, const std::string& node,
                                  const LossFacts& facts);
 
-// Chunks and manifest entries that the member knows, and cannot serve.
+// Damaged data of one node: chunks and manifest entries that it has stored, but cannot serve.
 struct DamageFacts {
   struct OfBucket {
     std::uint64_t records = 0;

@@ -17,7 +17,8 @@ enum class Severity : std::uint8_t {
 };
 // "info", "warning", "critical".
 std::string_view ToString(Severity severity);
-// An unknown word, from a later version, counts as a warning.
+// Parses "info", "warning", or "critical". An unknown word, which a later version may send, gives
+// the severity of a warning.
 Severity SeverityNamed(std::string_view word);
 
 struct ClusterProblem {
@@ -37,9 +38,9 @@ std::string ToString(const ClusterProblem& problem);
 // One line for each problem: "SEVERITY: TEXT (buckets a, b); next: COMMAND".
 std::string ProblemLines(const ClusterProblems& problems);
 
-// Returns the current problems of one part of the member called `node`. It is called for each
-// status request, on threads that serve, and on several at once. So it must not block: it returns
-// what the part already knows.
+// A callback that returns the current problems of one component of the node called `node`. It is
+// called for each status request, on the threads that serve requests, and on several at once. So it
+// must not block: it returns what the component already knows.
 using ProblemSource = std::function<ClusterProblems(const std::string& node)>;
 
 }  // namespace carillon

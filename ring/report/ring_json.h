@@ -15,7 +15,8 @@ class JsonWriter;
 
 // Writes the array that is the value of a key "problems".
 void WriteProblems(const ClusterProblems& problems, JsonWriter* json);
-// Writes the keys "troubles", with a sentence for each problem, and "problems".
+// Writes the same problems under two JSON keys: "troubles", an array with one sentence for each,
+// and "problems", the array that WriteProblems writes.
 void WriteTroublesAndProblems(const ClusterProblems& problems, JsonWriter* json);
 
 std::string StatusJson(const RingStatus& status);
@@ -29,7 +30,8 @@ struct MemberPulls {
   std::vector<PullView> pulls;
   std::size_t waiting = 0;
   std::size_t foreign = 0;  // partitions that it holds without being their replica
-  // The bytes that it has yet to receive, by partition that moves to it; nullopt: not known.
+  // For each partition that moves to this node, the bytes that the node has yet to receive.
+  // nullopt: not known.
   std::optional<std::map<PartitionId, std::uint64_t>> bytes_left = {};
 };
 std::uint64_t SumOf(const std::map<PartitionId, std::uint64_t>& bytes);

@@ -30,7 +30,7 @@ MoveCounts MovesOf(const ClusterState& state);
 // in this list decides the letter that stands for it in the picture of `ring status`.
 std::vector<std::size_t> ByName(const ClusterState& state);
 
-// Members that leave and are still in the ring.
+// The nodes that are leaving the cluster, but are still in the ring.
 struct Leaving {
   std::vector<std::string> busy;  // they leave by themselves once their data is handed off
   std::vector<std::string> dead;  // they stay until an admin starts or removes them

@@ -72,20 +72,23 @@ struct UserSection {
 // INVALID_ARGUMENT: a field is too long or malformed.
 Status CheckUser(const std::string& name, const User& user);
 Status CheckToken(const TokenRecord& token);
-// `bucket` may be kEveryBucket.
+// Checks a grant of `rights` on `bucket`, which may be kEveryBucket. INVALID_ARGUMENT: the bucket
+// name is invalid, or `rights` is empty or has unknown bits.
 Status CheckGrant(const std::string& bucket, Rights rights);
 
 // An upper bound for the size of EncodeUserSection's result.
 std::size_t SectionBytes(const UserSection& section);
 
-// Checks the limits of the section and each user in it. `version` is that of the cluster state that
-// contains the section, which cannot have changed later. INVALID_ARGUMENT says what is wrong.
+// Checks the limits on the number and size of all users, and the fields of each user. `version` is
+// the version of the cluster state that contains `section`; the last change of the users must not
+// have a higher one. INVALID_ARGUMENT says what is wrong.
 Status Validate(const UserSection& section, StateVersion version);
 
 // Serializes the users; equal sections give equal bytes (docs/FORMATS.md, "Users in the cluster
 // state").
 Bytes EncodeUserSection(const UserSection& section);
-// DATA_LOSS: malformed, or beyond a limit. It does not make the checks of Validate.
+// Parses the output of EncodeUserSection. DATA_LOSS: the bytes are malformed, or exceed a limit. It
+// does not check the decoded users as Validate does.
 StatusOr<UserSection> DecodeUserSection(ByteSpan bytes);
 
 }  // namespace carillon

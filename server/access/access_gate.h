@@ -32,7 +32,8 @@ struct Shown {
 // also for callers on this machine. A change of the cluster state applies from the next call on.
 class AccessGate {
  public:
-  // How long a node that cannot reach a majority still accepts changes from admins.
+  // How long a node that cannot reach a majority of the voters still accepts changes from admins.
+  // There is a limit because such a node does not learn that an admin was removed.
   static constexpr Duration kMaxCutOff = std::chrono::minutes(10);
 
   struct Options {
@@ -58,7 +59,9 @@ class AccessGate {
   // address. Cost: 1 us; 1 to 2 ms for a password that is not cached.
   StatusOr<CallerRef> Identify(const Shown& shown);
 
-  // Check the caller's permission against the current users, as CheckCall and CheckNeed (caller.h).
+  // These check the caller's permission on `object`, a bucket or user, against the newest cluster
+  // state. Check looks up the permission that `call` requires; CheckNeed is given it as `need`.
+  // UNAUTHENTICATED: the caller must log in. PERMISSION_DENIED: it lacks the permission.
   Status Check(const Caller& caller, std::string_view call, const std::string& object) const;
   Status CheckNeed(const Caller& caller, Need need, const std::string& object) const;
 
@@ -69,7 +72,8 @@ class AccessGate {
   // Checks the permission to read `bucket`, which includes its views, or else to read only `view`.
   // `view` may be empty.
   Status CheckQuery(const Visit& visit, const std::string& bucket, const std::string& view) const;
-  // Checks `need`, which is kRead or kWrite, for each chunk of `bucket` (ObjectOf).
+  // Checks the permission `need`, which is kRead or kWrite, for each chunk in `keys` of `bucket`.
+  // For a dictionary, the bucket whose events it was trained on decides (ObjectOf).
   Status CheckChunks(const Visit& visit, Need need, const std::string& bucket,
                      std::span<const std::string_view> keys) const;
   // Checks the permission to write the commit's bucket. A commit that seals all buckets needs the
@@ -83,7 +87,8 @@ class AccessGate {
   // Whether `caller` may learn that the bucket exists.
   bool MaySee(const Caller& caller, const std::string& bucket) const;
 
-  // Call it every few seconds with whether this node reaches a majority of the voters.
+  // Call it every few seconds with whether this node reaches a majority of the voters. After
+  // kMaxCutOff without a majority, calls that make changes are refused.
   void HearMajority(bool is_reached);
 
   // From `limit` on, the cluster state may lack changes of users, and Enter refuses clients with

@@ -75,7 +75,9 @@ std::string ObjectOfList(std::string_view bucket, std::string_view subtypes);
 // UNAUTHENTICATED: it has to log in first. PERMISSION_DENIED: it is logged in, and may not.
 Status CheckCall(const UserSection& section, const Openness& openness, const Caller& caller,
                  std::string_view call, const std::string& object, std::uint64_t now);
-// As CheckCall, for a permission that becomes known only while the call runs.
+// Whether `caller` has the permission `need` on `object`, a bucket or user. It is for a permission
+// that becomes known only while a call runs. UNAUTHENTICATED: the caller has to log in first.
+// PERMISSION_DENIED: it is logged in, and lacks the permission.
 Status CheckNeed(const UserSection& section, const Openness& openness, const Caller& caller,
                  Need need, const std::string& object, std::uint64_t now);
 

@@ -16,14 +16,16 @@ class FailedLogins {
   static constexpr Duration kEvery = std::chrono::seconds(3);
   static constexpr std::size_t kMaxKnown = 10'000;
 
-  // How long `who`, an address and a user, must wait before the next attempt; zero: no wait.
+  // How long `who` must wait before the next login attempt; zero: no wait. `who` is the client's IP
+  // address together with the user name that it tries.
   Duration WaitOf(const std::string& who, Instant now) const;
   void Count(const std::string& who, Instant now);
 
   std::size_t known() const { return paid_up_.size(); }
 
  private:
-  // By `who`: the time at which all its failures are forgotten.
+  // For each client address and user name with wrong passwords: the time at which all those
+  // failures are forgotten. Each failure moves that time kEvery further into the future.
   std::map<std::string, Instant> paid_up_;
 };
 

@@ -53,7 +53,8 @@ class RequestLog {
   void End(const RequestTrace& trace);
   void LogIfSlow(const RequestTrace& trace, Instant now);
   void Count(const RequestTrace& trace, bool is_over, Instant now, RequestUses* uses) const;
-  // A snapshot of one request, without the waits that the WaitsOf callback supplies.
+  // A snapshot of one request. It lacks the waits for other nodes and disks that the node tracks by
+  // RequestId; AddWaits adds those.
   RequestReport ReportOf(const RequestTrace& trace, Instant now) const;
   void AddWaits(Work work, RequestReport* report) const;
 

@@ -62,19 +62,21 @@ class RequestTrace {
   void SetSubject(std::string_view subject);
   void SetSubject(const EpochRange& range);
 
-  // Bytes of chunk values.
+  // These count the bytes of chunk data that the request brings to the node, or returns.
   void AddBytesIn(std::uint64_t bytes) { bytes_in_.fetch_add(bytes, std::memory_order_relaxed); }
   void AddBytesOut(std::uint64_t bytes) { bytes_out_.fetch_add(bytes, std::memory_order_relaxed); }
 
-  // Marks a request that runs as long as its client reads, or until an event occurs. Such a request
-  // counts as slow only if one of its waits is.
+  // Marks a request without a fixed end, such as a subscription. Its total duration does not make
+  // it count as slow; only a single long wait, such as for another node or a disk, does.
   void SetOpenEnded() { is_open_ended_ = true; }
 
-  // Records a RequestId under which the node's protocol code works on this request, so that its
-  // waits can be looked up. Only the latest run of consecutive ids is kept.
+  // Records the RequestId under which this client request was passed to the node's event loop. The
+  // node tracks by these ids how long it waits for other nodes and for its disks. Only the latest
+  // run of consecutive ids is kept: after 3, 7, 8, those are 7 and 8.
   void AddWork(std::uint64_t id);
-  // Records a wait that the node does not track by RequestId. Call it with `wait.goes_on` set when
-  // the wait begins, and again with the same `what` and `began` when it has ended.
+  // Records a wait that the node does not track by RequestId, such as a query's wait for another
+  // node's result. Call it with `wait.goes_on` set when the wait begins, and again with the same
+  // `what` and `began` when it has ended.
   void AddWait(RequestWait wait);
 
  private:

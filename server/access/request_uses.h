@@ -10,7 +10,7 @@
 
 namespace carillon {
 
-// The totals of one kind of request since the start.
+// The totals of a group of requests, such as all PutChunk calls of one user to one bucket.
 struct RequestCounts {
   std::uint64_t requests = 0;  // answered
   Duration time{};             // their total time, including requests in progress
@@ -43,9 +43,10 @@ class RequestUses {
     std::string_view object;
     friend bool operator==(const Name&, const Name&) = default;
   };
-  // Cost: 50 ns.
+  // Adds `counts` to the totals of the caller, call, and bucket or user in `name`. Cost: 50 ns.
   void Add(const Name& name, const RequestCounts& counts, Instant now);
-  // The entries that were used within kKept, in no order.
+  // The totals of each combination of caller, call, and bucket or user that had a request within
+  // the last kKept, in no particular order.
   std::vector<RequestUse> Latest(Instant now) const;
 
  private:

@@ -21,10 +21,11 @@ class StateCheck {
     kNoMajority,  // too few voters answered, and none of them has a newer state
   };
 
-  // `voters` counts this node if `is_voter`.
+  // `voters` is the number of voters in the cluster, including this node if `is_voter`.
   StateCheck(std::size_t voters, bool is_voter);
 
-  // Once for each other voter. nullopt: it did not answer.
+  // Call it once for each other voter, with the version of that voter's cluster state. nullopt: the
+  // voter did not answer.
   void HandleAnswer(std::optional<StateVersion> version);
 
   Verdict VerdictOn(StateVersion own) const;

@@ -26,8 +26,8 @@ class ConnectionWatch {
   // Describes the abuse that the counts show: "it has 10001 open calls". Empty: there is none.
   std::string HandleCounts(const ConnectionCounts& counts, Instant now);
 
-  // As HandleCounts, for a socket that gRPC owns. Costs one system call while there is little
-  // traffic.
+  // Reads the traffic counts of the gRPC socket `connection`, and describes any abuse that they
+  // show (HandleCounts). Empty: there is none. Costs one system call while there is little traffic.
   std::string Look(int connection, Instant now);
 
  private:

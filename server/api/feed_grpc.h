@@ -10,7 +10,7 @@ namespace carillon {
 // Serves carillon.v1.FeedService by forwarding its calls to the node. Threads: gRPC's.
 class FeedGrpc final : public v1::FeedService::CallbackService {
  public:
-  // All outlive it.
+  // All arguments must outlive this object.
   FeedGrpc(NodeLoop* node, Metrics* metrics, AccessGate* gate)
       : node_(node), metrics_(metrics), gate_(gate) {}
 

@@ -10,7 +10,7 @@ namespace carillon {
 // carillon.v1.GroupService. Threads: gRPC's.
 class GroupGrpc final : public v1::GroupService::CallbackService {
  public:
-  // All outlive it.
+  // All arguments must outlive this object.
   GroupGrpc(GroupService* groups, Metrics* metrics, AccessGate* gate)
       : groups_(groups), metrics_(metrics), gate_(gate) {}
 

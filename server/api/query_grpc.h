@@ -11,7 +11,7 @@ namespace carillon {
 // Serves carillon.v1.QueryService by forwarding its calls to QueryService. Threads: gRPC's.
 class QueryGrpc final : public v1::QueryService::CallbackService {
  public:
-  // All outlive it.
+  // All arguments must outlive this object.
   QueryGrpc(QueryService* queries, Metrics* metrics, AccessGate* gate, ReaderWatch* readers)
       : queries_(queries), metrics_(metrics), gate_(gate), readers_(readers) {}
 

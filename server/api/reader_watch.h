@@ -23,13 +23,14 @@ class ReaderWatch {
   // client to read. Threads: one caller at a time.
   class Reader {
    public:
-    // `watch` outlives it. It must be destroyed when the call is done.
+    // `watch` must outlive the Reader. The Reader must be destroyed when the gRPC call is done.
     Reader(ReaderWatch* watch, grpc::ServerContextBase* context);
     ~Reader();
     Reader(const Reader&) = delete;
     Reader& operator=(const Reader&) = delete;
 
-    // Reserves `bytes`, the most that the call holds from now to its end. Errors: as Lease::Cover.
+    // Reserves `bytes` in the node's memory budget for responses: the most that the call buffers
+    // from now to its end. Returns the budget's error if it has no room (Lease::Cover).
     Status Hold(std::size_t bytes) { return lease_.Cover(bytes); }
     // Call BeginWrite when a message starts to wait for the client, and EndWrite when it is taken.
     void BeginWrite() { waits_since_ = SystemClock().Now(); }
@@ -44,15 +45,17 @@ class ReaderWatch {
   };
 
   explicit ReaderWatch(std::shared_ptr<Budget> budget) : budget_(std::move(budget)) {}
-  // Waits for the readers that are left: gRPC's shutdown need not wait for a call's destructors.
+  // Waits until every Reader (one for each tracked gRPC call) is destroyed, because gRPC's shutdown
+  // may return before the objects of its calls are destroyed.
   ~ReaderWatch();
 
   // Call it a few times a second. While the memory for responses is short, it ends the calls whose
   // clients have stopped reading. They end with UNAVAILABLE, so that clients resume them.
   void EndStalled(Instant now);
 
-  // Accounts for the large responses of all unary calls, and replaces those that do not fit with
-  // the budget's refusal. Streams need a Reader of their own.
+  // Returns gRPC interceptors that charge each large response of a unary call to the memory budget
+  // for responses. If it does not fit, the call ends with the budget's error instead. A streaming
+  // call is not covered, and must create a Reader itself.
   std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface> NewInterceptors();
 
  private:

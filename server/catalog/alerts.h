@@ -21,7 +21,8 @@ Status MuteAlert(const CatalogCall& call, const v1::MuteAlertRequest& request,
 Status RemoveAlert(const CatalogCall& call, const v1::RemoveAlertRequest& request,
                    v1::RemoveAlertResponse* response);
 
-// Runs queries with the rights of the caller. `call` outlives the result.
+// Returns a QueryCaller with which queries run under the permissions of the user who made `call`.
+// `call` must outlive the QueryCaller.
 QueryCaller QueryCallerOf(const CatalogCall& call);
 
 // Whether an alert of `owner` may read `bucket`. An alert without an owner is from the time before

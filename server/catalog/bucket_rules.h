@@ -7,13 +7,13 @@
 #include "feed/bucket_store.h"
 #include "ring/state/tenant_section.h"
 
-// The changes of buckets that the catalog forbids, whoever asks for them.
-// Threads: any that may wait for the cluster.
+// Checks that forbid some changes and removals of buckets, such as the removal of a bucket that a
+// view reads. They apply to every caller. Threads: any that may wait for the cluster.
 namespace carillon {
 
-// The bucket that stores a view's rows may be removed only together with the view. The command line
-// of 0.2.0 removes a view by closing that bucket with the RPC RemoveBucket, and removes the
-// definition last.
+// Whether a bucket is being removed as a part of removing the view whose rows it stores. With kNo,
+// the removal of such a bucket is refused. The RPC RemoveBucket uses kYes, because the command line
+// of version 0.2.0 removes a view by calling that RPC first, and removes the definition last.
 enum class ViewRemoval : std::uint8_t { kNo, kYes };
 
 // Whether a bucket may be closed and removed. OK if it is closed already, or does not exist.
@@ -28,8 +28,8 @@ Status CheckBucketUnused(BucketStore* store, const TenantSection& tenants,
 // the events that the later bucket lacks as deleted.
 Status RemoveFinishedExports(BucketStore* store, const std::string& bucket);
 
-// FAILED_PRECONDITION: the change would damage a system bucket. Waits only if the bucket's name is
-// reserved (IsSystemBucket).
+// Checks a change of a bucket's settings. FAILED_PRECONDITION: the change would damage a system
+// bucket. It may wait for the cluster only if the name is that of a system bucket (IsSystemBucket).
 Status CheckBucketChange(BucketStore* store, const std::string& bucket, const BucketChange& change);
 
 // Returns a warning if a tenant's settings (`document`) are not valid TOML, because the node then

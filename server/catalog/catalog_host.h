@@ -35,7 +35,8 @@ class CatalogHost {
   // Drops a closed bucket from the cluster state, which is the last step of its removal. Only the
   // bucket's removal job (JobRun) may call it.
   virtual Status ForgetBucket(const std::string& name) = 0;
-  // Removes a bucket with its chunks, even if it is in use. Errors: as RemoveBucketAndWait.
+  // Removes a bucket with its chunks, even if it is in use. NOT_FOUND: no such bucket. UNAVAILABLE:
+  // the removal takes long, and continues; call it again (RemoveBucketAndWait).
   virtual Status RemoveBucket(const std::string& name) = 0;
   virtual JobRunner* jobs() = 0;
   virtual CopyReports* copies() = 0;
@@ -53,7 +54,8 @@ class CatalogHost {
 // One request to the catalog.
 struct CatalogCall {
   CatalogHost* host = nullptr;
-  // OK if the caller has the right on the bucket; otherwise the refusal.
+  // Returns OK if the caller has the given permission on `bucket`, and otherwise the error with
+  // which to refuse the request.
   std::function<Status(Right, const std::string& bucket)> require;
   std::string user = {};                    // the caller; empty: the cluster has no users
   RunQuery run_query = {};                  // null: this node runs none

@@ -42,7 +42,8 @@ class CatalogService {
     Runtime runtime;
     AccessGate* gate = nullptr;
     TakeBatches take_batches;
-    // Passes the sizes of all buckets to its callback, as CountKeeper::AskSizes.
+    // Sums up the committed chunks of each bucket, and passes the sizes to the given callback, once
+    // (CountKeeper::AskSizes).
     std::function<void(std::function<void(const BucketSizes&)>)> ask_sizes = {};
     RunQuery run_query = {};
     AllowedHosts allowed_hosts = {};
@@ -62,7 +63,8 @@ class CatalogService {
   // node's BucketStore, so they must not be called after that store is destroyed.
   const std::shared_ptr<CopyReports>& copies() const { return copies_; }
 
-  // Waits for the calls under way, and refuses the others. Requires: the node still runs.
+  // Waits for the calls that are running, refuses queued and later calls, and stops the node's
+  // JobRunner. Requires: the node still runs.
   void Stop();
 
  private:

@@ -32,8 +32,8 @@ class CopyReports {
   StatusOr<std::vector<v1::Copy>> Read();
   // The reports that the last Read returned. Does not wait.
   std::vector<v1::Copy> Known() const;
-  // The reports from the last Read, but only of the replications and backups that the ring assigns
-  // to this node by their names. Does not wait.
+  // The reports from the last Read, but only of the replications and backups for which this node is
+  // responsible. The ring assigns each of them to one node, by its name. Does not wait.
   std::vector<v1::Copy> Owned() const;
 
   // Stores a report. One with a name and no kind removes that replication or backup. Requires:

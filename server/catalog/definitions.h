@@ -18,7 +18,8 @@
 // Threads: any, at once; every function may wait for the cluster.
 namespace carillon {
 
-// The fields of a definition that the shared rules use.
+// The fields that all kinds of definitions (views, hooks, and so on) have in common. The functions
+// in this file use them to find a definition and to check permissions.
 struct DefinitionSummary {
   std::string name;
   std::string bucket;       // whose events it reads; rights on that bucket decide
@@ -50,7 +51,8 @@ struct Definition : DefinitionSummary {
   std::vector<ChunkKey> keys = {};  // of all definitions with this name
 };
 
-// All stored definitions of one kind, from one listing of second 0 of their system bucket.
+// All stored definitions of one kind, such as all hooks. They are chunks with epoch 0 in the system
+// bucket of that kind, and come from a single listing of that second.
 struct Definitions {
   std::map<std::string, Definition> by_name;
   std::vector<ChunkKey> unreadable;  // definitions that are damaged, or of a later version
@@ -71,18 +73,21 @@ std::vector<const Definition*> VisibleDefinitions(const CatalogCall& call,
                                                   const DefinitionKind& kind,
                                                   const Definitions& all,
                                                   const std::string& bucket = {});
-// NOT_FOUND: there is none that the caller may see.
+// Returns the definition `name` from `all`. NOT_FOUND: it does not exist, or the caller lacks the
+// permission to see it.
 StatusOr<const Definition*> FindDefinition(const CatalogCall& call, const DefinitionKind& kind,
                                            const Definitions& all, const std::string& name);
 // Whether the caller may create, change, and remove definitions that read `bucket`.
 Status RequireAdmin(const CatalogCall& call, const DefinitionKind& kind, const std::string& bucket);
-// As RequireAdmin, for all buckets of the definition `one`.
+// Whether the caller may change or remove the definition `one`: checks RequireAdmin for each bucket
+// that the definition reads.
 Status RequireAdminOf(const CatalogCall& call, const DefinitionKind& kind,
                       const DefinitionSummary& one);
 // Whether the cluster supports definitions of this kind. FAILED_PRECONDITION: they need an upgrade
 // of the cluster (to `kind.level`) that is not finished.
 Status CheckCanDefine(const CatalogCall& call, const DefinitionKind& kind);
-// INVALID_ARGUMENT, naming `field`: no event can have this second.
+// Checks a Unix time from the request field named `field`. INVALID_ARGUMENT, with that name in the
+// message: `second` is too large to be the time of an event.
 Status CheckSecond(std::string_view field, std::uint64_t second);
 // NOT_FOUND: no such bucket. FAILED_PRECONDITION: it is being removed.
 Status CheckBucketOpen(const CatalogCall& call, const std::string& bucket);
@@ -100,8 +105,8 @@ using DecideDefinition =
 // FAILED_PRECONDITION: a user's bucket has the system bucket's name. ABORTED: try again.
 Status StoreDefinition(const CatalogCall& call, const DefinitionKind& kind, const std::string& name,
                        const DecideDefinition& decide, const std::function<Status()>& prepare = {});
-// Queues a request, such as a hook's replay, for the definition `name`. FAILED_PRECONDITION: too
-// many requests are pending.
+// Queues work for the definition `name`, such as a replay of past seconds for a hook. `line`
+// describes the work. FAILED_PRECONDITION: too many such requests are pending.
 Status StoreRequest(const CatalogCall& call, const DefinitionKind& kind, const std::string& name,
                     const std::string& line);
 // Removes a definition and the requests queued for it, such as a hook's replays. An admin of the

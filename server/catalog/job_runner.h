@@ -31,12 +31,14 @@ class JobRunner final : private JobHost {
   // all the same.
   StatusOr<Job> Submit(Job job);
 
-  // The jobs that run on this node, and the finished ones that are not stored. Does not wait.
+  // The jobs that run on this node, and those that have finished here without being stored in the
+  // cluster (see Submit), so that only this node knows them. Does not wait.
   std::map<std::string, Job> LocalJobs() const;
   // Returns the newest known state of the job. NOT_FOUND: no such job.
   StatusOr<Job> Find(const std::string& name);
 
-  // Waits for the steps under way. Requires: the node still runs.
+  // Stops this node's work on jobs, and waits until each job has finished its current step.
+  // Requires: the node still runs.
   void Stop() { tasks_.Stop(); }
 
  private:

@@ -15,11 +15,11 @@ namespace carillon {
 
 using StateChange = std::function<StatusOr<ClusterState>(const ClusterState&)>;
 
-// Changes the ring and the buckets for one request, by gRPC or by HTTP. The caller's right to the
-// call is checked already.
+// Changes the ring and the buckets on behalf of one gRPC or HTTP request. The caller's permission
+// for that request has already been checked.
 //
-// No function waits. Each calls `done` once, from any thread, and `done` must not block. The object
-// may be gone by then. Threads: any.
+// No function waits. Each calls `done` once, from any thread, and `done` must not block. The
+// NodeAdmin may be destroyed before `done` is called. Threads: any.
 struct NodeAdmin {
   using Done = std::function<void(const Answer&)>;
 
@@ -46,9 +46,11 @@ struct NodeAdmin {
   void Change(StateChange change, Done done, std::optional<StateVersion> expected = {}) const;
   void Stage(std::function<StatusOr<StagedChange>(const ClusterState&)> parse, Done done,
              std::optional<StateVersion> expected = {}) const;
-  // Closes the bucket, unless it is in use (CheckBucketUnused).
+  // Closes the bucket to writes, which is the first step of its removal. Fails if the bucket is in
+  // use, for example by a hook (CheckBucketUnused).
   void CloseBucket(const std::string& name, ViewRemoval view, Done done) const;
-  // Removes the bucket with all its chunks. Errors: as AwaitClosedBucket and RemoveBucketAndWait.
+  // Removes a bucket that CloseBucket has closed, with all its chunks. NOT_FOUND: no such bucket.
+  // FAILED_PRECONDITION: it is not closed. UNAVAILABLE: the removal takes long, and continues.
   void RemoveClosedBucket(const std::string& name, Done done) const;
 
   // Plans the staged ring changes, and passes a RingAnswer to `done`. If `id` is given, the plan is

@@ -17,8 +17,8 @@ Status GetView(const CatalogCall& call, const v1::GetViewRequest& request,
 Status RemoveView(const CatalogCall& call, const v1::RemoveViewRequest& request,
                   v1::RemoveViewResponse* response);
 
-// The warnings of the views that read `bucket` or store their rows in it. None if they are
-// unreadable now.
+// Returns the warnings that ListViews reports for the views that read `bucket` or store their rows
+// in it. Returns none if the views cannot be listed now.
 std::vector<std::string> ViewWarningsOf(const CatalogCall& call, const std::string& bucket);
 // Whether this ttl is so short (under two hours) that a view over the bucket, or stored in it, may
 // lose rows, because a view stores only whole hours. Pure.

@@ -6,8 +6,8 @@ namespace carillon {
 
 class QueryService;
 
-// Runs queries through `queries`, as those of any client, and waits for them. `queries` outlives
-// the result. Threads: any that may wait, at once.
+// Returns a function that runs a query through `queries`, as a client's query is run, and blocks
+// until the query ends. `queries` must outlive the function. Threads: any that may wait, at once.
 RunQuery AwaitedQueries(QueryService* queries);
 
 }  // namespace carillon

@@ -18,12 +18,13 @@ class FollowerService {
   struct Options {
     AllowedHosts allowed_hosts = {};
     RunQuery run_query = {};  // null: it runs no alerts
-    // Checks that an alert's owner may read a bucket; see AlertServices.
+    // Checks that the user who owns an alert may read `bucket` now (AlertServices::may_read).
     std::function<Status(const std::string& owner, const std::string& bucket)> may_read = {};
   };
-  // All of `parts` outlives it.
+  // The objects that `parts` points to must outlive the service.
   FollowerService(const NodeContext& parts, const Options& options);
-  // For the simulator, which has its own store, views, and hooks. It sets `parts.executor`.
+  // For the simulator, which passes its own implementations of the store, views, and hooks in
+  // `parts`. The constructor sets `parts.executor` itself.
   FollowerService(Followers::Parts parts, Scheduler* scheduler);
   ~FollowerService() { Stop(); }
 

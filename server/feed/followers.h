@@ -45,7 +45,8 @@ class Followers {
   // Passes consumers' requests for batches to their groups, using the current definitions.
   // NOT_FOUND: no such group.
   void Take(std::vector<GroupCall> calls);
-  // Makes all followers store their progress and fail their waiting calls.
+  // Makes all followers store their progress, and fail the consumers' requests for batches that are
+  // still waiting.
   void Close() { set_.Close(); }
   // The status of each follower that this node runs. Any thread may call it.
   std::vector<FollowerStatus> Statuses() { return set_.Statuses(); }

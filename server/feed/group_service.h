@@ -12,7 +12,7 @@ class GroupService {
  public:
   static constexpr std::size_t kMaxResultBytes = 1000;  // of a batch that is done
 
-  // All of `parts`, and `followers`, outlive it.
+  // `followers` and the objects that `parts` points to must outlive the service.
   GroupService(const NodeContext& parts, FollowerService* followers)
       : parts_(parts), followers_(followers) {}
 

@@ -39,10 +39,11 @@ class GroupSink final : public Sink {
   // The chunk key whose placement on the ring decides which node runs the group.
   static ChunkKey OwnerKeyOf(const std::string& group);
 
-  // Take queues a consumer's request. It and SetRanges may be called from any thread, and take
-  // effect in the sink's next step of work (turn).
+  // Take queues a consumer's request for batches. Take and SetRanges may be called from any thread,
+  // and take effect in the next call of Follow.
   void Take(GroupCall call);
-  // Sets the time ranges that the group was asked to deliver, by the keys of the stored requests.
+  // Sets the time ranges that users have asked the consumer group to deliver. Each such request is
+  // stored as a chunk, and `ranges` maps the key of that chunk to the requested range.
   void SetRanges(std::map<ChunkKey, EpochRange> ranges);
 
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
@@ -82,8 +83,8 @@ class GroupSink final : public Sink {
   std::size_t OpenBatches() const;
   bool HasOpenIn(const EpochRange& range) const;
   Status FindDeletions(EpochSet* pending);
-  // These make batches of the chunks that are in no batch yet. Each does a part of that work, and
-  // returns the delay after which it should be called again.
+  // These make batches of the chunks that are in no batch yet. One call handles only some of those
+  // chunks, and returns the delay after which the function should be called again.
   StatusOr<Duration> MakeBatches(const Turn& turn);
   StatusOr<Duration> CompareNextPostponed();
   StatusOr<Duration> CompareNextSeconds(EpochSet* pending, std::uint64_t limit);
@@ -93,8 +94,8 @@ class GroupSink final : public Sink {
   // Lists the chunks of `range`, grouped by the group's time windows. It may cover only the start
   // of the range, up to the result's `end`, but completes at least one window.
   StatusOr<ListedWindows> ListWindows(const EpochRange& range);
-  // Lists the start of `range`, and makes batches of the chunks that are in no batch yet. Returns
-  // the first second that it has not handled.
+  // Lists the chunks of `range`, perhaps only those of its first seconds, and makes batches of the
+  // chunks that are in no batch yet. Returns the first second that it has not handled.
   StatusOr<Epoch> Compare(const EpochRange& range);
   Status CompareWindow(Held* held, Epoch limit, const Listed& listed);
 
