@@ -14,8 +14,9 @@
 // status of that connection.
 namespace carillon {
 
-// Returns a function for each endpoint that fetches the tenants; none if the collector has no
-// cluster. Each answer also updates the buckets' ttls in `tenants`, which outlives the result.
+// Returns one function for each configured address of a node, which fetches the list of tenants
+// from that node. Returns none if the collector has no cluster. After a successful fetch, the
+// function also updates the buckets' ttls in `tenants`, which must outlive the functions.
 StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& config,
                                                         TenantDirectory* tenants);
 

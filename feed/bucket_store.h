@@ -13,16 +13,18 @@
 
 namespace carillon {
 
-// The cluster's buckets, as code inside a node sees them: followers, the catalog, and jobs. That
-// code has no other way to the network, the disks, or the time. So it runs unchanged in a node
-// (server/local) and in the simulator. This class adds the calls that a client cannot serve.
+// The cluster's buckets, as code inside a node sees them: followers, the management of definitions,
+// and jobs. That code has no other access to the network, the disks, or the clock. So it runs
+// unchanged in a node (server/local) and in the simulator. This class adds to BasicBucketStore the
+// calls that only a node can implement, and a client program cannot.
 class BucketStore : public BasicBucketStore {
  public:
-  // These do not wait.
+  // The calls from clock() to Ownership() do not wait for the cluster.
   virtual const Clock& clock() const = 0;
   // nullopt: no such bucket.
   virtual std::optional<BucketProperties> FindBucket(const std::string& name) const = 0;
-  // Whether the formats of this version may be stored (`carillon ring upgrade --finish`).
+  // Whether the cluster has reached ring level 3 (`carillon ring upgrade --finish`), so that the
+  // node may store the formats of that level, such as jobs and the marks of retired dictionaries.
   virtual bool IsUpgraded() const = 0;
   // Whether a deletion can replace a chunk that is still on disk but hidden because the bucket's
   // ttl was shortened. True once the cluster has finished its upgrade to version 0.5 (ring level
@@ -44,7 +46,8 @@ class BucketStore : public BasicBucketStore {
   std::uint64_t NowSeconds() const { return WallSeconds(clock().WallNow()); }
 
  protected:
-  // One page of the node's answer to ListTokens, partial or not.
+  // Returns one page of the hourly digests of `range`, even if the result is partial. ListTokens
+  // calls this repeatedly and merges the pages.
   virtual StatusOr<HoursAnswer> ListHours(const std::string& bucket, const EpochRange& range) = 0;
 };
 

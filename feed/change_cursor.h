@@ -13,10 +13,12 @@ namespace carillon {
 
 // Encodes a cursor as letters, digits, '-', and '_': about 40 characters for each node.
 std::string EncodeChangeCursor(const ChangeCursor& cursor);
-// The empty string is the empty cursor. INVALID_ARGUMENT: EncodeChangeCursor did not write it.
+// Parses a result of EncodeChangeCursor. An empty string gives an empty cursor. INVALID_ARGUMENT:
+// `text` is malformed.
 StatusOr<ChangeCursor> ParseChangeCursor(std::string_view text);
 
-// Requires: `answer` is that of a request for `bucket`.
+// Extracts the changed seconds of `bucket` from a ListChanges response, and encodes the response's
+// cursor as a string for a client. Requires: the request was for `bucket`.
 BucketChanges ChangesOfBucket(const ChangesAnswer& answer, const std::string& bucket);
 
 }  // namespace carillon

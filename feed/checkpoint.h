@@ -12,7 +12,8 @@
 
 namespace carillon {
 
-// The type of the chunks that hold checkpoints, in the system bucket of their follower.
+// The chunk type under which a follower stores its checkpoint, the list of hours that it has
+// finished. The chunks are in a system bucket, not in the bucket that is followed.
 inline constexpr char kCheckpointType[] = "checkpoint";
 
 // The hours that a follower has finished, each with the hour's token at that time. A token is a
@@ -43,7 +44,7 @@ class Checkpoint {
   std::optional<std::uint64_t> floor;
   std::map<std::uint64_t, Entry> hours;
 
-  // The end of the newest hour; 0 without any.
+  // The epoch at which the newest hour in `hours` ends; 0 if `hours` is empty.
   std::uint64_t end() const;
   // The hours of `tokens` whose token differs from the checkpoint's, or that the checkpoint lacks.
   EpochSet Differences(const HourTokens& tokens) const;

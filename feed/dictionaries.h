@@ -19,8 +19,9 @@
 // Design: docs/design/0010-dictionaries.md. Errors are those of the BucketStore. Threads: any.
 namespace carillon {
 
-// A writer that was unreachable may still send chunks that need a retired dictionary. By default a
-// collector gives up a chunk after 7 days.
+// How long a retired dictionary is kept for writers that were unreachable, and may still send
+// chunks that need it. This is a day more than the 7 days after which a collector by default gives
+// up a chunk.
 inline constexpr std::uint64_t kSpoolGraceSeconds = std::uint64_t{8} * 86'400;
 // The time within which a writer that can reach the cluster stops using a retired dictionary.
 inline constexpr std::uint64_t kWriterGraceSeconds = 300;
@@ -28,7 +29,7 @@ inline constexpr std::uint64_t kWriterGraceSeconds = 300;
 // A chunk that is larger than this is never compressed with a dictionary (docs/FORMATS.md).
 inline constexpr std::uint32_t kMaxValueWithDictionary = 4 * kMaxRawBytesWithDictionary;
 
-// An empty field means any.
+// Selects compression dictionaries. An empty field matches every dictionary.
 struct DictionaryFilter {
   std::string bucket;  // of the events
   std::string dc = {};

@@ -17,7 +17,7 @@ namespace carillon {
 // several nodes are down. A reader may then get an outdated version of a document, but
 // VersionedDocument refuses to store a new version on top of an outdated one.
 
-// Where a system bucket has its definitions.
+// The epoch under which a system bucket stores definitions, such as views and hooks: epoch 0.
 inline constexpr EpochRange kDefinitionsSecond = EpochsFrom(0, 1);
 
 struct StoredLine {
@@ -73,8 +73,9 @@ class VersionedDocument {
   std::map<ChunkKey, std::uint64_t> taken_;  // versions that somebody has put; by keys of number 0
 };
 
-// The small documents of a bucket's second 0 in dc 1, where definitions are. They are read again
-// when the second has changed; otherwise a read costs one list. Threads: any, at once.
+// Caches the definitions (views, hooks, and so on) of one system bucket, which are stored as small
+// chunks under epoch 0 and dc 1. The chunks are read again when that second has changed; otherwise
+// a read costs one list request. Threads: any, at once.
 class DefinitionCache {
  public:
   using Lines = std::shared_ptr<const std::vector<StoredLine>>;

@@ -25,7 +25,8 @@ class Feed {
   static constexpr std::size_t kMaxCachedChunks = 50'000;
   static constexpr Duration kPageLifetime = std::chrono::seconds(5);
 
-  // The changes that followers get after each read of the logs.
+  // The seconds that have changed in each bucket. The node passes them to its followers each time
+  // it has read the change logs of the cluster's nodes.
   struct News {
     std::map<std::string, EpochSet> changed;  // by bucket
     EpochSet suspected;            // of every bucket, while the other members' logs cannot be read
@@ -34,8 +35,8 @@ class Feed {
 
     EpochSet Of(const std::string& bucket) const;
   };
-  // Counts the ListChanges responses so far. A token or a page is cached only for seconds that have
-  // not changed since the version at which it was requested.
+  // Counts the ListChanges responses so far. An hour's digest (token) or a page of a chunk list is
+  // cached only if its seconds have not changed since the Version at which it was requested.
   using Version = std::uint64_t;
 
   const ChangeCursor& cursor() const { return cursor_; }
@@ -52,11 +53,12 @@ class Feed {
     HourTokens tokens;
     std::vector<EpochRange> unknown;  // whole hours, ascending
   };
-  // Returns the cached tokens of the hours that `range` overlaps, and the hours that are not
-  // cached.
+  // Returns the cached tokens (digests that change with every commit to an hour) of the hours that
+  // `range` overlaps, and the hours for which none is cached.
   Lookup FindTokens(const std::string& bucket, const EpochRange& range);
-  // Caches `tokens`, which are all tokens of `hours`.
-  // Requires: FindTokens was called for the bucket before the tokens were requested.
+  // Caches `tokens`, which are all digests of the hours in `hours`; a digest changes with every
+  // commit to its hour. `asked_at`: version() when they were requested. Requires: FindTokens was
+  // called for the bucket before that request.
   void KeepTokens(const std::string& bucket, const EpochRange& hours, const HourTokens& tokens,
                   Version asked_at);
 

@@ -14,7 +14,8 @@
 
 namespace carillon {
 
-// Rules that can be broken, one at a time, to prove that the simulator notices. Only tests set any.
+// Switches that each turn on a deliberate bug. Tests set one at a time, to prove that the simulator
+// detects the bug. Nothing else sets them.
 struct FeedMutations {
   bool ignores_late = false;       // changes of hours that are over are dropped
   bool checkpoints_early = false;  // an hour is recorded although work is left in it
@@ -68,8 +69,8 @@ class Follower {
   std::optional<Sink::Backlog> backlog() const {
     return state_ ? std::optional(sink_->BacklogOf(state_->pending)) : std::nullopt;
   }
-  // The last call. With `is_kept`, the follower continues on another node, so its progress is
-  // stored.
+  // Stops the follower on this node; no other call may follow. `why` is passed to its Sink. With
+  // `is_kept`, the follower continues on another node, so its progress is stored first.
   void Close(const Status& why, bool is_kept);
 
  private:

@@ -12,7 +12,7 @@
 
 namespace carillon {
 
-// A follower of a bucket, as of the end of its last turn.
+// The lag and the error of a follower, as of the last time that it finished a slice of work.
 struct FollowerStatus {
   std::string name;  // of its spec
   std::string bucket;
@@ -38,7 +38,8 @@ class FollowerSet {
   FollowerSet(BucketStore* store, SharedFeed* feed, Executor executor,
               const FeedMutations& mutations);
 
-  // Replaces the follower of that name, if there is one. It has no owner until FindOwners.
+  // Adds a follower, and replaces any follower with the same name. The node does not count as the
+  // follower's owner, the node that runs it, until FindOwners has checked the ring.
   void Add(FollowerSpec spec, std::shared_ptr<Sink> sink);
   // Removes a follower. Once its running slice of work has ended, its Sink is told to drop its
   // state, with UNAVAILABLE as the reason.

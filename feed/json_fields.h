@@ -9,8 +9,8 @@
 
 namespace carillon {
 
-// Reads the members of a stored JSON object, and remembers whether one was missing or of another
-// type. The parser of `object` outlives it. Pure.
+// Reads the fields of a stored JSON object, and remembers whether a field was missing or had the
+// wrong type (see ok()). The parser that produced `object` must outlive this reader. Pure.
 class JsonFields {
  public:
   explicit JsonFields(simdjson::simdjson_result<simdjson::dom::element> object) : object_(object) {}
@@ -24,11 +24,13 @@ class JsonFields {
   }
   std::string Text(const char* name) { return std::string(Get<std::string_view>(name)); }
   std::uint64_t Number(const char* name) { return Get<std::uint64_t>(name); }
-  // For members that earlier versions did not write.
+  // Whether the JSON object has the field `name`. Use it for fields that earlier releases did not
+  // write.
   bool Has(const char* name) const { return object_[name].error() == simdjson::SUCCESS; }
   std::uint64_t NumberOrZero(const char* name) { return Has(name) ? Number(name) : 0; }
 
-  // For a member that records may lack. One of another type counts as missing.
+  // Returns the JSON field `name`, or `otherwise` if the field is missing or is not a T. Neither
+  // case makes ok() false, so use this for optional fields.
   template <typename T>
   T GetOr(const char* name, T otherwise) const {
     T value{};

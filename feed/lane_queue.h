@@ -24,8 +24,8 @@ class LaneQueue {
   static constexpr Duration kFirstBackoff = std::chrono::milliseconds(100);
   static constexpr Duration kMaxBackoff = std::chrono::seconds(5);
 
-  // How many steps run at once. The width doubles whenever a due task has waited for kWidenAfter,
-  // and shrinks when no task waits.
+  // The limits of the width, which is the number of tasks that may run at once. The width doubles
+  // whenever a due task has waited for kWidenAfter, and shrinks when no task waits.
   struct Width {
     std::size_t min = 1;
     std::size_t max = 1;
@@ -34,17 +34,19 @@ class LaneQueue {
 
   // Adds a task whose first step is due after `pause`, and returns its id. Ids are never reused.
   Id Add(Duration pause, Instant now);
-  // Makes the task due now, or at the end of its running step. Ignores a removed task.
+  // Makes the task due now or, if it is running, as soon as that call ends. Ignores a removed task.
   void Wake(Id id, Instant now);
   // Removes the task. If a step of it is running, the queue counts that step as ended.
   void Remove(Id id, Instant now);
 
-  // When Begin will return a task. Instant::max(): not before another call changes the queue.
+  // The earliest time at which Begin will return a task to run. Instant::max(): Begin returns none
+  // until another call changes the queue.
   Instant NextBegin() const;
   // The task whose step the caller must run now.
   std::optional<Id> Begin(Instant now);
-  // `pause`: before the next step; nullopt: the step failed, and the task backs off. Returns the
-  // task's failures in a row.
+  // Records that the call of the task that Begin returned has ended. `pause`: the time until the
+  // next call; nullopt: the call failed, and the task backs off. Returns the task's number of
+  // consecutive failures.
   std::uint64_t End(Id id, std::optional<Duration> pause, Instant now);
   bool IsRunning(Id id) const { return running_.contains(id); }
 

@@ -49,7 +49,8 @@ class Scheduler {
   std::map<TaskLane, std::unique_ptr<Workers>> lanes_;
 };
 
-// As the result of a step: the task has no more steps.
+// A task's function (TaskGroup::Task::step) returns this instead of a pause when the task has
+// finished, and is not to be called again.
 inline constexpr Duration kTaskDone = Duration::min();
 
 // The background tasks of one object, which stop together. Declare the group after the data members
@@ -64,8 +65,9 @@ class TaskGroup {
     std::string name;  // for the log
     TaskLane lane = TaskLane::kUpkeep;
     Duration first_pause{0};
-    // Returns the pause before the next step, kUntilWoken, or kTaskDone. After an error the task
-    // backs off, and the third error in a row is logged.
+    // The task's function, which is called repeatedly. It returns the pause before its next call,
+    // kUntilWoken, or kTaskDone. After an error the task backs off, and the third error in a row is
+    // logged.
     std::function<StatusOr<Duration>()> step;
   };
   using TaskId = std::pair<TaskLane, LaneQueue::Id>;  // the default value names no task
@@ -74,19 +76,20 @@ class TaskGroup {
   explicit TaskGroup(Scheduler* scheduler);
   ~TaskGroup() { Stop(); }
 
-  // Does nothing once Stop was called.
+  // Schedules `task`, and returns its id for Wake. Does nothing once Stop was called.
   TaskId Add(Task task);
   // A step of the task begins after this call, unless the task ends first.
   void Wake(const TaskId& task);
-  // Runs `work` exactly once, also during Stop. False: the group has stopped, and drops `work`.
+  // Runs `work` exactly once on the thread pool `lane`, even if Stop is still waiting for other
+  // work. False: the group has stopped, and `work` is not run.
   bool Run(TaskLane lane, std::function<void()> work);
 
   // Sleeps for `time`, for use inside a task. Returns false as soon as Stop has been called.
   bool Pause(Duration time);
-  // Set by Stop. A long step should check it.
+  // Set by Stop. A task that runs for long should check it, and return early.
   const std::atomic<bool>& stopping() const { return stopping_; }
-  // Removes the tasks, and waits for their running steps and for all work given to Run.
-  // Requires: the caller is no step of this group.
+  // Removes the group's tasks, and waits for those that are running and for all work given to Run.
+  // Requires: the caller is not one of this group's tasks.
   void Stop();
 
  private:

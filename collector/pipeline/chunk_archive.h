@@ -16,8 +16,9 @@ class ChunkArchive {
  public:
   virtual ~ChunkArchive() = default;
 
-  // Stores outbox records (DecodeOutboxRecord). OK: they are on the disk. The caller repeats them
-  // after an error, and perhaps after a crash; a chunk counts once, by its bucket and key.
+  // Archives chunks, given as records of the spool's log of chunks to send (see
+  // DecodeOutboxRecord). OK: they are on the disk. The caller passes them again after an error, and
+  // perhaps after a crash; chunks with the same bucket and key count as one.
   virtual Status Keep(std::span<const SharedBytes> records) = 0;
   // The disk has failed: Keep fails until the next start.
   virtual bool broken() const = 0;

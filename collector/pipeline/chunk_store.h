@@ -27,9 +27,9 @@ class ChunkStore {
                         std::function<void(Status)> done) = 0;
   // Makes stored chunks visible, all together. FAILED_PRECONDITION: a chunk is not stored.
   virtual void CommitSecond(const Commit& commit, std::function<void(Status)> done) = 0;
-  // Claims event ids in the cluster, to detect duplicates. Reports within `timeout` whether each id
-  // belongs to this claimant, belongs to another, or is undecided. NOT_FOUND: no such bucket. After
-  // any other error, the ids may or may not be claimed.
+  // Claims the event ids of `order` in the cluster for `order.owner`, to detect duplicates. Reports
+  // within `timeout` whether each id belongs to that owner, belongs to another, or is undecided.
+  // NOT_FOUND: no such bucket. After any other error, the ids may or may not be claimed.
   virtual void Claim(const ClaimOrder& order, Duration timeout,
                      std::function<void(StatusOr<std::vector<ClaimVerdict>>)> done) = 0;
 

@@ -26,8 +26,9 @@ class ClaimBuckets {
   // Stops the thread, after any bucket creation in progress has ended.
   void Stop() { thread_.Stop(); }
 
-  // The mailbox through which callers ask for a missing bucket of claims: they post the claims'
-  // lifetime in seconds. Duplicates are harmless. The mailbox may outlive this object.
+  // The queue through which callers ask this object to create a missing bucket for claims (the
+  // records of event ids that detect duplicates). They post the claims' lifetime in seconds.
+  // Posting a lifetime twice is harmless. The queue may outlive this object.
   std::shared_ptr<Lifetimes> missing() const { return thread_.mailbox(); }
 
  private:

@@ -6,9 +6,9 @@
 #include "base/status.h"
 #include "storage/file_system.h"
 
-// Records the outbox's last record number when the collector stops, in the spool's file OUTBOX
-// (docs/FORMATS.md, "Spool"). The next start can then detect a truncated or deleted outbox, which
-// would otherwise look intact.
+// When the collector stops, it saves the last record number of its outbox (the spool's log of
+// chunks to send) in the spool's file OUTBOX (docs/FORMATS.md, "Spool"). The next start can then
+// detect a truncated or deleted outbox, which would otherwise look intact.
 namespace carillon {
 
 // Writes the file OUTBOX. `last_number` is the number of the outbox's last record.

@@ -27,15 +27,16 @@ class RequestBatcher {
   void Add(const KeptRequest& kept, const IntakeRequest& request, const BatchTime& time,
            std::vector<EventsOfChunk>* closed, std::vector<CoveredEvent>* dropped);
 
-  // Records the ids of events that an earlier process has put into a chunk. `at`: when they
-  // arrived.
+  // Records the ids of events that the collector put into chunks before its restart, so that
+  // duplicates of them are recognized. `at`: when the events arrived.
   void AddStored(const std::vector<ClaimId>& ids, Instant at);
   // Call it when a chunk with the events `chunk` has reached the disk. Duplicates of those events
   // were held back until then, and are now appended to `dropped`.
   void HandleWritten(const std::vector<CoveredEvent>& chunk, Instant now,
                      std::vector<CoveredEvent>* dropped);
 
-  // The number of duplicates that the cluster's verdicts missed. Any thread may call it.
+  // The number of duplicate events that the cluster's check of event ids missed, and this
+  // collector's own memory of ids caught. Any thread may call it.
   std::uint64_t repeats() const { return repeats_; }
 
  private:

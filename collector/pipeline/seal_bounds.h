@@ -25,7 +25,8 @@ class SealBounds {
   using Token = std::multiset<std::int64_t>::const_iterator;
   // Records that a request has arrived and is in flight. Pass the token to End or HandleKept.
   Token Begin(std::int64_t now_ms) { return on_the_way_.insert(now_ms); }
-  // Stops tracking a request, because it was refused or now waits only for its commit.
+  // Ends a request that Begin has recorded, so that it does not hold back the seal. Call it when
+  // the request was refused, or waits only for its commit.
   void End(Token token) { on_the_way_.erase(token); }
   // HandleKept records that the request is in the spool as record `number`. It keeps holding back
   // the seal until HandlePacked(number) reports that its events are in batches. HandlePacked
@@ -33,9 +34,9 @@ class SealBounds {
   void HandleKept(Token token, std::uint64_t number) { kept_.emplace(number, token); }
   void HandlePacked(std::uint64_t number);
 
-  // Returns the last second that may be sealed, which never decreases. `written_ms`: all batches
-  // that were due at that time are in the outbox. `waiting`: the first second after sealed() with
-  // an uncommitted chunk in the outbox.
+  // Returns the last second that may be sealed, which never decreases. `written_ms`: every batch of
+  // events that had to be written by that time is in the outbox, the spool's log of chunks to send.
+  // `waiting`: the first second after sealed() with an uncommitted chunk in the outbox.
   Epoch Advance(std::int64_t written_ms, std::optional<Epoch> waiting);
   Epoch sealed() const { return sealed_; }
 

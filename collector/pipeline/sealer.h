@@ -56,7 +56,8 @@ class Sealer {
   void HandleKept(SealBounds::Token token, std::uint64_t number);
   void HandlePacked(std::uint64_t number);
 
-  // Calls ChunkStore::CommitSecond, once this collector is announced as a writer of the bucket.
+  // Calls ChunkStore::CommitSecond. The first commit to a bucket waits until this collector has
+  // sent a seal there, which makes it a live writer of the bucket.
   void Commit(const carillon::Commit& commit, std::function<void(Status)> done);
 
  private:

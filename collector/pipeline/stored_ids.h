@@ -34,9 +34,11 @@ class StoredIds {
     kFollows,  // the original is in a batch: HandleWritten reports when to drop this event
   };
   // Checks whether an event's id was seen before, and records it if not. `seconds`: how long an id
-  // is remembered. `place` identifies the event in the spool. Requires: it was not added before.
+  // is remembered. `place` identifies the event in the spool. Requires: Add was not called with
+  // this `place` before.
   Fate Add(ClaimId id, std::uint64_t seconds, const CoveredEvent& place, Instant now);
-  // Records the id of an event that an earlier process has put into a chunk. `at`: when it arrived.
+  // Records the id of an event that the collector put into a chunk before its restart. `at`: when
+  // the event arrived.
   void AddStored(ClaimId id, Instant at);
 
   // Call it when a chunk with the events `chunk` has reached the disk. Marks their ids as stored,

@@ -47,8 +47,9 @@ class JournalFollower {
   std::vector<std::string> Command() const;
   Status RunJournalctl();
   Status Follow(int input);
-  // Stores entries, and removes them from `entries`. Returns how long the rest may wait for a
-  // continuation line.
+  // Writes journal entries to the spool as events, and removes them from `entries`. Unless `flush`
+  // is set, entries stay if further lines of a stack trace may follow them. Returns how long to
+  // wait for such a line.
   Duration KeepEntries(std::deque<JournalEntry>* entries, bool flush);
   EdgeOutcome KeepEvents(SentEvents* events, const std::string& last_id);
 

@@ -30,18 +30,21 @@ struct JournalPosition {
 // Threads: any, at once.
 class JournalStore {
  public:
-  // `directory` exists. Without the file, reading begins at `since_us`. DATA_LOSS: the file is
-  // damaged. Others: as FileSystem.
+  // Reads the position from the file JOURNAL in `directory`, which must exist. Without that file,
+  // reading of the journal begins at the time `since_us`. DATA_LOSS: the file is damaged. Errors of
+  // `files` are passed on.
   static StatusOr<std::unique_ptr<JournalStore>> Open(FileSystem* files, std::string directory,
                                                       std::uint64_t since_us);
 
   JournalPosition position() const;
-  // The id of the event that ends with the entry of this number and cursor.
+  // Returns the id for an event whose last journal entry has the journald cursor `cursor`.
+  // `entries`: the number of entries that are stored once this event is.
   std::string IdOf(std::uint64_t entries, std::string_view cursor) const;
   // Advances the position to the stored event with this id. Ignores ids from other sources, and
   // those of earlier entries.
   void Believe(std::string_view id);
-  // Writes the position to the file, with an fdatasync, if it has changed. Errors: as ReplaceFile.
+  // Writes the journal position to the file JOURNAL, with an fdatasync, if it has changed. The file
+  // is replaced atomically (ReplaceFile), and errors of the file system are passed on.
   Status Save();
 
  private:

@@ -30,17 +30,19 @@ class PackedFiles {
   // `directory`: where the temporary files are created.
   explicit PackedFiles(std::string directory) : directory_(std::move(directory)) {}
 
-  // Returns true if the compressed file `seen` may have unread lines of a file in `missed`. The
-  // size, head, and end of `seen` then describe the decompressed content. Requires: `seen` has the
-  // compressed file's path, identity, and size. Cost: decompressing the file, once for the same
-  // missed files.
+  // Returns true if the compressed file `seen` may have unread lines of a file in `missed`, the log
+  // files that have vanished or were truncated. The size, first bytes (`head`), and last bytes
+  // (`end`) of `seen` then describe the decompressed content. Requires: `seen` has the compressed
+  // file's path, identity, and size. Cost: decompressing the file, which is not repeated until its
+  // size changes or another file is missed.
   bool Look(const std::vector<const TailFile*>& missed, SeenFile* seen);
   // The decompressed content of a file; nullptr: Look has not decompressed it.
   const OpenFile* Find(const FileIdentity& identity) const;
   // Like Find, but passes ownership to the caller. Requires: Find(identity) is not null.
   OpenFile Take(const FileIdentity& identity);
-  // Closes the decompressed files that were not taken. Look will try again those that continue a
-  // file in `missed`.
+  // Closes the decompressed files that Take has not handed out. If one of them continues a file in
+  // `missed` (log files that have vanished or were truncated), the next Look() decompresses it
+  // again.
   void Clear(const std::vector<const TailFile*>& missed);
 
   // Returns the messages for the log that have accumulated since the last call.

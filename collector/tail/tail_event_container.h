@@ -54,9 +54,10 @@ class ContainerJoiner {
     bool last = false;                      // do not wait for missing pieces
   };
 
-  // Returns the complete lines, in the order in which they ended. Lines after the first piece of an
-  // incomplete line are held back with it, so that one offset records what was read. Sets `*end` to
-  // the offset at which to resume. Requires: `*end` is where lines[0] begins.
+  // Returns the complete lines, in the order in which they ended. If the runtime has split a line
+  // and its last record has not arrived, all lines from its first record on are held back, so that
+  // one offset records what was read. Sets `*end` to the offset at which to resume. Requires:
+  // `*end` is where lines[0] begins.
   std::vector<ContainerLine> Join(const std::vector<FileLine>& lines, const Options& options,
                                   std::uint64_t* end);
 

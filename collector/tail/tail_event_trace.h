@@ -76,8 +76,9 @@ struct JoinedLines {
   // The finished events, in the order of their first lines. They cover every input line up to the
   // largest `end` among them, so the caller can resume reading from that one position.
   std::vector<StreamLine> events;
-  // Zero: all lines are in `events`. Otherwise the caller passes the other lines again: with the
-  // lines that follow, or with `flush` if none has followed for so long.
+  // Zero: all input lines are in `events`. Otherwise the remaining lines may be an unfinished stack
+  // trace. The caller passes them to JoinTraces again: together with the next lines, or with
+  // JoinOptions::flush if no line has arrived within this time.
   Duration wait{0};
   std::deque<std::string> texts;  // of the events with several lines
 };

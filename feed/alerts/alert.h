@@ -57,7 +57,7 @@ struct Alert {
   std::vector<std::string> buckets = {};  // all that it may read, sorted
   std::uint64_t every_seconds = 30;
   std::uint64_t for_seconds = 0;  // a row fires when it has been there for so long
-  // Both are 0 in an alert that version 0.3 has stored.
+  // `delay_seconds` and `resolve_after_seconds` are 0 in an alert that release 0.3 has stored.
   std::uint64_t delay_seconds = 0;  // an evaluation waits so long for the events of its range
   std::uint64_t resolve_after_seconds = 0;  // a firing row ends when it has been gone for so long
   std::uint64_t muted_until = 0;

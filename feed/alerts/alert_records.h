@@ -20,9 +20,11 @@ struct AlertRecord {
   std::uint64_t NextSecond() const;
 };
 
-// The key of the alert's record in `second`, without its number.
+// Returns the chunk key under which a state of the alert is stored in the epoch `second`, with the
+// chunk number set to 0.
 ChunkKey AlertRecordKey(const Alert& alert, std::uint64_t second);
-// Records before this second are about to expire, and do not count.
+// Returns the oldest second whose stored alert states are still used. Older states expire within an
+// hour, and are ignored.
 std::uint64_t OldestAlertRecord(std::uint64_t now);
 
 // The newest record; nullopt: there is none. A record that is damaged has an empty state.

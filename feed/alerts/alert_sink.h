@@ -25,13 +25,13 @@ struct AlertServices {
   std::function<void(const std::string&)> warn = [](const std::string&) {};  // in the node's log
 };
 
-// Runs one alert on the node that owns it. Each round evaluates the alert, stores the state, stores
-// the history, and notifies. The stored state acts as a fence, so a node that has lost the alert
-// sends nothing. A notification is repeated if another node takes over before the delivery is
-// recorded.
+// Runs one alert on the node to which the ring assigns it. At each interval it evaluates the alert,
+// stores the alert's state, stores the history, and notifies. Storing the state fails if another
+// node has taken over and stored a state first; this node then sends nothing. A notification is
+// repeated if another node takes over before the delivery is recorded.
 //
-// If the state cannot be stored, as on full disks, the alert continues from memory. If the state
-// cannot be read, the alert reports its own failure until a read succeeds.
+// If the state cannot be stored for another reason, as on full disks, the alert continues from
+// memory. If the state cannot be read, the alert reports its own failure until a read succeeds.
 class AlertSink final : public Sink {
  public:
   // `store` outlives it.

@@ -51,16 +51,18 @@ struct AlertInstance {
   std::uint64_t last_seen_at = 0;  // for a firing row that is gone; 0: it is in the last result
   friend bool operator==(const AlertInstance&, const AlertInstance&) = default;
 
-  // The time at which the instance entered its current phase.
+  // The time at which this row of the alert entered its current phase, such as pending or firing.
   std::uint64_t changed_at() const;
   // Whether this instance reports that the alert itself cannot be evaluated, instead of standing
   // for a row of the query's result.
   bool is_failure() const { return row.labels.contains("alertname"); }
 };
-// Writes the instance's members into a JSON object that the caller has opened.
+// Writes the fields of `instance`, a row of an alert with its phase, into a JSON object that the
+// caller has opened.
 void WriteInstance(const AlertInstance& instance, JsonWriter* json);
 
-// One change of phase, such as from pending to firing, with the instance as it was then.
+// Records that a row of an alert has changed its phase, such as from pending to firing. `instance`
+// is a copy of the row and its times at that moment.
 struct AlertChange {
   AlertInstance instance;
   bool is_stored = false;  // in the history
@@ -73,7 +75,8 @@ struct AlertState {
   std::uint64_t evaluated_at = 0;
   std::uint64_t read_until = 0;               // RangeEndOf the last round without trouble; 0: none
   std::vector<AlertInstance> instances = {};  // pending or firing
-  // Oldest first: the last kRecentChanges, and those that are still to be stored or sent. Beyond
+  // The rows' changes of phase, such as from pending to firing, oldest first: the last
+  // kRecentChanges, and all that are still to be stored in the history or sent. Beyond
   // kMaxWaitingChanges the oldest are lost.
   std::vector<AlertChange> changes = {};
   std::string trouble = {};  // of the last evaluation
@@ -89,7 +92,7 @@ struct AlertState {
 std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_t now,
                     AlertState* state);
 
-// Ends all instances, as when the alert is removed.
+// Ends every pending or firing row in `state`, for example because the alert is removed.
 void EndAllInstances(const Alert& alert, std::uint64_t now, AlertState* state);
 
 // Returns the exclusive end of the time range that an evaluation at `now` queries. nullopt: the

@@ -23,10 +23,12 @@ struct StepTally {
 
 struct SeriesHistory {
   std::uint64_t step_seconds = 0;  // at least 1
-  // Complete steps, oldest first. The steps before `first` provide the baseline.
+  // The totals of consecutive time intervals of `step_seconds` that have ended, oldest first. The
+  // intervals before the index `first` provide the baseline.
   std::span<const StepTally> steps;
   std::size_t first = 0;
-  // The same times of day on earlier days. Each has at least as many steps.
+  // The same time intervals as `steps`, but on earlier days. Each day has at least as many elements
+  // as `steps`.
   std::vector<std::span<const StepTally>> earlier_days = {};
 };
 
@@ -39,12 +41,15 @@ inline constexpr std::array kMeasures = {Measure::kCount, Measure::kErrors, Meas
 // Returns the measure's name: "count", "errors", or "duration".
 std::string_view ToString(Measure measure);
 
-// The level of one step, in the unit of the measure. nullopt: it has no events or no durations.
+// Returns the events per second, the error share, or the geometric mean of the durations in one
+// time interval, as `measure` chooses. nullopt: the interval has no events for an error share, or
+// no durations for a mean.
 std::optional<double> LevelOfStep(const StepTally& step, Measure measure,
                                   std::uint64_t step_seconds);
 
 struct LevelChange {
-  // Only counts go down: fewer errors and shorter durations are not reported.
+  // The direction of a change. kSilent: the event rate fell below 5 % of its baseline. kNew: a rise
+  // from a baseline of 0. A fall is reported only for the event rate, not for errors or durations.
   enum class Kind : std::uint8_t { kUp, kDown, kSilent, kNew };
 
   Measure measure = Measure::kCount;
@@ -62,8 +67,10 @@ struct LevelChange {
 // Returns the name that reports use: "up", "down", "silent", or "new".
 std::string_view ToString(LevelChange::Kind kind);
 
-// The 10th to 90th percentile of the steps' levels in the 30 minutes before a change, widened to
-// include `change.usual`. If no step precedes the change, both bounds are `change.usual`.
+// The range in which a series normally moved before a change: the 10th to 90th percentile of its
+// values, one for each time interval, in the 30 minutes before the change. The range is widened to
+// include the baseline `change.usual`. If no interval precedes the change, both bounds are the
+// baseline.
 struct UsualBand {
   double low = 0;
   double high = 0;
@@ -73,7 +80,8 @@ UsualBand UsualBandOf(std::span<const StepTally> steps, std::uint64_t step_secon
 
 struct SeriesVerdict {
   std::vector<LevelChange> changes;  // those that reach beyond the step `first` of the history
-  // For each Measure: why it was not evaluated. Empty: it was, and `changes` has all its changes.
+  // For each Measure (event rate, error share, duration): the reason why it was not evaluated.
+  // Empty: it was evaluated, and `changes` has all its changes.
   std::array<std::string_view, kMeasures.size()> not_judged = {};
   std::optional<double> usual_rate;  // events a second
 };

@@ -9,7 +9,8 @@
 #include "feed/alerts/anomalies.h"
 #include "feed/alerts/run_query.h"
 
-// Reads the series of a bucket with SQL, and has JudgeSeries judge each. Pure but for `run`.
+// Reads time series of event counts, errors, and durations from a bucket with SQL, and passes each
+// to JudgeSeries to find anomalies. Pure, except for the queries, which go through `run`.
 namespace carillon {
 
 inline constexpr std::size_t kMaxAnomalySeries = 100;
@@ -23,7 +24,8 @@ struct AnomalyRequest {
   std::uint64_t version = kAlertVersion;  // decides the default of `source.errors`
 };
 
-// The seconds that are read for a request. All are multiples of `step`.
+// The time ranges that the search for anomalies reads for an AnomalyRequest. The search sums the
+// events in intervals of `step` seconds, and all times here are multiples of `step`.
 struct AnomalyWindow {
   std::uint64_t step = 0;   // a multiple of the request's
   std::uint64_t first = 0;  // [first, from) provides the baseline
@@ -31,7 +33,8 @@ struct AnomalyWindow {
   std::uint64_t to = 0;                    // events that may still be on their way are left out
   std::vector<std::uint64_t> shifts = {};  // how much earlier the earlier days are
 };
-// INVALID_ARGUMENT: an empty range, or a step that is out of range.
+// Computes the time ranges that the search for anomalies must read for `request`. INVALID_ARGUMENT:
+// the request's time range is empty, or its `to` or `step` is out of bounds.
 StatusOr<AnomalyWindow> WindowOf(const AnomalyRequest& request, std::uint64_t now);
 
 struct AnomalyReport {

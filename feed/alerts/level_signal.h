@@ -7,18 +7,20 @@
 
 #include "feed/alerts/anomalies.h"
 
-// The statistics of one measure of a series, on which JudgeSeries builds. Pure.
+// The statistics with which JudgeSeries finds changes in one quantity of a time series: its event
+// rate, error share, or duration. Pure.
 namespace carillon {
 
-// The steps [first, limit).
+// The indexes [first, limit) into a time series, which has one element for each interval (step).
 struct StepRange {
   std::size_t first = 0;
   std::size_t limit = 0;
   std::size_t size() const { return limit - first; }
 };
 
-// A sum and what it is divided by: events and steps, errors and events, or the logarithms of
-// durations and their number.
+// The level of a series over some time, as the fraction sum / weight. For the event rate that is
+// events / time intervals; for the error share, errors / events; for durations, the sum of their
+// logarithms / their number.
 struct LevelSample {
   double sum = 0;
   double weight = 0;
@@ -40,18 +42,21 @@ class LevelSignal {
   LevelSignal(Measure measure, std::span<const StepTally> steps,
               std::span<const double> shape = {});
 
-  // Returns the total of the steps in `range`, in constant time.
+  // Returns the total of the time intervals in `range`, in constant time.
   LevelSample Sum(StepRange range) const;
 
-  // How many times the level of `a` is that of `b`; may be infinite. 1 if either has no weight.
+  // Returns the event rate, error share, or mean duration of `a` divided by that of `b`; the result
+  // may be infinite. Returns 1 if either sample is empty (its `weight` is 0).
   double Ratio(const LevelSample& a, const LevelSample& b) const;
-  // `level` multiplied by `ratio`.
+  // Returns `level`, a result of LevelSample::level(), scaled by the factor `ratio`. The level of
+  // durations is a logarithm, so log(ratio) is added to it.
   double Scaled(double level, double ratio) const;
-  // Returns the log-likelihood ratio that `a` and `b` have different levels instead of the same.
+  // Returns the log-likelihood ratio that the samples `a` and `b` have different levels (event
+  // rates, error shares, or durations) instead of the same.
   double Difference(const LevelSample& a, const LevelSample& b) const;
 
-  // The log-likelihood ratio of one level against another, as a linear function of a sample's sum
-  // and weight.
+  // Measures whether a LevelSample fits one level of a series, such as an event rate, better than
+  // another. Of() returns the log-likelihood ratio, which is linear in the sample's sum and weight.
   struct Contrast {
     double per_sum = 0;
     double per_weight = 0;
@@ -61,16 +66,18 @@ class LevelSignal {
   // apply to samples. Requires: `usual` is a result of TypicalLevel.
   Contrast ContrastOf(double level, double usual) const;
 
-  // A robust estimate of the level in `range`, which ignores outliers. For counts and errors it is
-  // above 0.
+  // Estimates the series' normal level (event count, error share, or logarithm of the duration) in
+  // `range`, and ignores outliers. For event counts and error shares the result is above 0.
   double TypicalLevel(StepRange range) const;
   // Estimates the series' noise in `range` from the differences between neighbouring blocks of
-  // `block` steps. For counts and errors it is the variance relative to a Poisson variable's, and
-  // at least 1; for durations, the variance of one event's logarithm. nullopt: too few events.
+  // `block` time intervals each. For event and error counts the noise is the variance relative to a
+  // Poisson variable's, and at least 1; for durations, the variance of the logarithm of one event's
+  // duration. nullopt: too few events.
   std::optional<double> Noise(StepRange range, std::size_t block) const;
 
  private:
-  // Estimates the noise from adjacent steps, for bursty counts whose noise larger blocks can hide.
+  // Estimates the noise of event counts from the differences between adjacent time intervals.
+  // Noise() compares blocks of several intervals, in which short bursts can average out.
   double NoiseOfBursts(StepRange range) const;
 
   bool is_count_;
@@ -78,9 +85,9 @@ class LevelSignal {
   std::vector<LevelSample> before_;  // prefix sums of the steps
 };
 
-// Returns the expected relative event count of each step, from the daily rhythm: the median of the
-// earlier days' smoothed counts at that time of day, each divided by its day's mean. Empty: no day
-// has enough events.
+// Returns the expected relative event count of each time interval (step) of `history`, from the
+// daily rhythm: the median of the earlier days' smoothed counts at that time of day, each divided
+// by its day's mean. Empty: no earlier day has enough events.
 std::vector<double> DailyShape(const SeriesHistory& history);
 
 }  // namespace carillon

@@ -13,7 +13,8 @@ namespace carillon {
 // later end time, so that the row does not expire there.
 std::optional<std::string> NotificationOf(const Alert& alert, const AlertState& state);
 
-// The event in kAlertHistoryBucket, as a line. Equal changes have equal bytes.
+// Returns the event for kAlertHistoryBucket that records a row's change of phase, such as from
+// pending to firing, as a line of JSON. The same change always gives the same bytes.
 std::string HistoryEventOf(const Alert& alert, const AlertInstance& changed);
 
 }  // namespace carillon

@@ -27,12 +27,13 @@ struct QueryCaller {
   std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};
   std::function<bool()> is_cancelled = {};  // may be null
   bool allows_partial = false;              // accept a partial result if replicas are down
-  // Limits the query's warning about fields that no event has to these fields. nullopt: it warns
-  // about any such field.
+  // A query warns if it names a field that no event has. If this is set, it warns only about the
+  // listed fields.
   std::optional<std::vector<sql::FieldPath>> checked_fields = {};
-  // No earlier second is read, so the SQL needs no lower time bound.
+  // If set, the query reads no events before this epoch, so the SQL needs no lower time bound.
   std::optional<std::uint64_t> since = {};
-  // The query runs as of the end of the second before this one; nullopt: as of now.
+  // If set, now() in the query is the last microsecond before this epoch, and a time range with
+  // only a lower bound ends at this epoch. nullopt: now() is the present time.
   std::optional<std::uint64_t> as_of = {};
 };
 

@@ -16,10 +16,11 @@ bool IsSampleColumn(std::string_view name);
 // The start of each warning of ChangingLabelWarnings.
 inline constexpr std::string_view kChangingLabel = "each new string in the column ";
 
-// Returns a warning for each label that an aggregate picks from events, such as last(message). Some
-// alerts use such a label on purpose. So only the first evaluation warns of all of them; a later
-// one warns only of a label that has just cancelled a pending row. `names`: the label or value name
-// of each column. `rows`: the result of the evaluation that follows `state`.
+// Warns about each label of an alert whose string an aggregate takes from the events, such as
+// last(message), because each new string starts a new row. Some alerts do that on purpose. So only
+// the first evaluation warns of all such labels; a later one warns only of a label whose change has
+// just cancelled a pending row. `names`: the label or value name of each column. `rows`: the result
+// of the evaluation that follows `state`.
 std::vector<std::string> ChangingLabelWarnings(const Alert& alert,
                                                const std::vector<std::string>& names,
                                                const std::vector<AlertRow>& rows,

@@ -26,10 +26,12 @@ class LateFiles {
   // Whether `change`, which may add files of late events to a time window, must wait for the
   // window's pause to end. If not, the caller applies it. `second` is `now` as Unix time.
   bool Postpone(const Change& change, Instant now, std::uint64_t second);
-  // Adds to `pending` the waiting windows whose pause is over.
+  // Adds to `pending` the seconds of each time window whose late events Postpone has held back, and
+  // whose delay is over by `now`.
   void Resume(Instant now, EpochSet* pending);
 
-  // Until the next pause of a waiting window is over. Duration::max(): no window waits.
+  // Returns the time until the next time window whose late events Postpone has held back may be
+  // exported. Duration::max(): nothing is held back.
   Duration UntilDue(Instant now) const;
   bool HasWaitingIn(const EpochRange& range) const { return waiting_.Overlaps(range); }
 

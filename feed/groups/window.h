@@ -86,8 +86,9 @@ class GroupWindow {
   // of earlier ones.
   std::optional<EpochRange> SecondsOf(const BatchId& id) const;
 
-  // Marks a batch as done. False: there is no such batch, or it has changed.
-  // Requires: the id is of the group's generation, and of this window.
+  // Marks the batch `id` as done, and records the consumer's `result`. False: there is no such
+  // batch, or chunks were removed from it after `id` was issued. Requires: `id` belongs to this
+  // time window, and has the same `generation` as the consumer group.
   bool Finish(const BatchId& id, std::string result);
   // Whether an export must write the window's report (its manifest file): all files are done, and
   // the last report does not cover their current results.
@@ -100,8 +101,9 @@ class GroupWindow {
   bool HasOpen(const Group& group) const;
   bool IsOpen(const Group& group, const BatchId& id) const;
 
-  // The first line has the window, and each unfinished batch has a line of its own. So the number
-  // of lines shows whether work is left.
+  // Encodes the window as lines of JSON. The first line has the window's start, its end(), and the
+  // finished batches. Each unfinished batch has a line of its own, so the number of lines shows
+  // whether work is left.
   std::string Encode() const;
   // DATA_LOSS: not what Encode wrote.
   static StatusOr<GroupWindow> Decode(std::string_view lines);

@@ -36,7 +36,8 @@ class AllowedHosts {
   static StatusOr<AllowedHosts> Parse(const std::vector<std::string>& entries,
                                       const std::vector<std::string>& credentials = {});
 
-  // INVALID_ARGUMENT: as ParseUrlOrigin, or the host is not allowed.
+  // Checks that the node may send requests to `url`. INVALID_ARGUMENT: ParseUrlOrigin refuses the
+  // URL, or its host is not allowed.
   Status Check(std::string_view url) const;
   // The file with the credentials for the scheme, host, and port of `url`; empty: there is none.
   std::string CredentialsFileOf(std::string_view url) const;

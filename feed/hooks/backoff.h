@@ -6,10 +6,10 @@
 
 namespace carillon {
 
-// Decides the pause after a hook's program fails, and when a second is postponed. Pauses grow until
-// a request succeeds, whichever seconds are tried. After one second was postponed, each following
-// second gets one attempt. So a broken program gets a request every kLongestPause, and the seconds
-// of those requests are postponed. Pure. One caller at a time.
+// Decides how long a hook pauses after a failed HTTP request, and when it postpones a second to go
+// on with the next. Pauses grow until a request succeeds, whichever seconds are tried. After one
+// second was postponed, each following second gets one attempt. So a broken receiver gets a request
+// every kLongestPause, and the seconds of those requests are postponed. Pure. One caller at a time.
 class HookBackoff {
  public:
   static constexpr Duration kFirstPause = std::chrono::milliseconds(500);
@@ -21,13 +21,16 @@ class HookBackoff {
     kAway,     // the program is unreachable; no second is postponed
   };
 
-  // The program failed for `epoch`. True: the second is postponed.
+  // Records that the hook's HTTP request with the events of `epoch` has failed. True: the caller
+  // should postpone that second, and go on with the following ones.
   bool HandleFailure(std::uint64_t epoch, Failure failure);
-  // Records a successful request. True: several different seconds had failed in a row, so the fault
-  // was the program's and not theirs, and the postponed seconds should be retried.
+  // Records a successful request. True: several different seconds had failed in a row. The fault
+  // then lay with the hook's HTTP receiver and not with the events of those seconds, so the caller
+  // should retry the postponed seconds.
   bool HandleSuccess();
 
-  // The pause before the next request, for any second; 0 after a success.
+  // The pause before the hook's next HTTP request, whichever second that request delivers. It grows
+  // with each consecutive failure, and is 0 after a success.
   Duration pause() const;
   // Consecutive failures.
   std::uint64_t failures() const { return failures_; }

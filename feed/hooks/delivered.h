@@ -28,7 +28,8 @@ class Delivered {
   // Whether the second was delivered or postponed, in any revision.
   bool Knows(std::uint64_t epoch) const;
   void Add(std::uint64_t epoch, std::uint64_t revision);
-  // Postpones a second that the program has rejected.
+  // Postpones the delivery of a second because the hook's HTTP request for it failed. `why`: the
+  // error.
   void PutOff(std::uint64_t epoch, std::string why);
   // Drops a postponed second without a retry.
   void Forget(std::uint64_t epoch) { put_off_.erase(epoch); }

@@ -55,11 +55,12 @@ Status Validate(const Hook& hook);
 std::string EncodeHook(const Hook& hook);
 StatusOr<Hook> DecodeHook(std::string_view line);
 
-// The events in a program's answer, a line each: without a byte order mark, carriage returns, and
-// empty lines. INVALID_ARGUMENT names the first line that is no JSON object.
+// Converts the body of the HTTP response to a hook's request into events, one on each line. Removes
+// a byte order mark, carriage returns, and empty lines. INVALID_ARGUMENT names the first line that
+// is not a JSON object.
 StatusOr<std::string> EventsOfAnswer(std::string_view answer);
 
-// Seconds that are to be delivered once more.
+// The seconds [first, limit), which a hook is to deliver again.
 struct Replay {
   std::uint64_t first = 0;
   std::uint64_t limit = 0;

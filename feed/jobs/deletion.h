@@ -13,7 +13,8 @@ namespace carillon {
 class EventFilter;
 struct DictionaryFilter;
 
-// Which chunks a deletion looks at. An absent field means any.
+// Selects, by the fields of their keys, the chunks from which a deletion removes events. An absent
+// field matches every chunk.
 struct DeletionFilter {
   std::optional<std::string> dc = {};
   std::optional<std::string> cell = {};
@@ -43,7 +44,8 @@ inline bool ReachesHiddenEvents(const BucketStore& store, const DeletionRequest&
   return !request.where || store.ReplacesHiddenChunks();
 }
 
-// One page of the chunks that `request` looks at, from `from` on. Seconds without any are left out.
+// Lists one page of the chunks that match the filter of `request`, from the second `from` to the
+// end of the request's range. Seconds without such a chunk are left out.
 StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionRequest& request,
                                         Epoch from);
 

@@ -8,8 +8,9 @@
 
 namespace carillon {
 
-// The warning begins with this if the deletion removes hidden events. `carillon delete` then asks
-// for confirmation, even if its preview is empty.
+// The start of WarningOfHiddenEvents' result if the deletion removes events that are still on disk
+// but hidden by a shortened ttl. `carillon delete` then asks for confirmation, even if its preview
+// shows no events.
 inline constexpr std::string_view kDeletesHiddenWarning = "this also deletes ";
 
 // Reports the events in the range of `request` that a shortened ttl hides, and whether the deletion

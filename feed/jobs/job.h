@@ -42,12 +42,13 @@ std::string_view ToString(Job::State state);
 
 // Returns a job's name, such as "1798280000-5f3a9c0e11d2b7a4".
 std::string MakeJobName(std::uint64_t now_seconds, std::uint64_t random);
-// The key of the job's versions, with the number 0. The node that owns this key runs the job.
-// NOT_FOUND: no job can have the name.
+// Returns the chunk key that all stored versions of the job `name` share, with the chunk number set
+// to 0. The first live replica of this key runs the job. NOT_FOUND: `name` is not a valid job name.
 StatusOr<ChunkKey> JobKeyOf(std::string_view name);
 
 std::string EncodeJob(const Job& job);
-// DATA_LOSS: malformed, or of a later version.
+// Parses a line that EncodeJob wrote. DATA_LOSS: the line is malformed, or has a kind or state of
+// job that this release does not know.
 StatusOr<Job> DecodeJob(std::string_view line);
 
 // Whether kJobsBucket exists as a system bucket, and has the marker chunk that MarkJobsBucket
@@ -57,7 +58,7 @@ Status MarkJobsBucket(BucketStore* store);
 
 // NOT_FOUND: no such job is stored.
 StatusOr<Job> ReadJob(BucketStore* store, std::string_view name);
-// Oldest first, without those that are unreadable. Cost: reads each job.
+// Returns all stored jobs, oldest first, except those that cannot be decoded. Cost: reads each job.
 StatusOr<std::vector<Job>> ReadJobs(BucketStore* store);
 
 // Finds the jobs that a node has to run. Threads: one caller at a time.
@@ -66,11 +67,13 @@ class JobScan {
   // `store` outlives it.
   explicit JobScan(BucketStore* store) : store_(store) {}
 
-  // The unfinished jobs whose keys this node owns. Once an hour it also removes its old finished
-  // ones. Cost: nothing without kJobsBucket; otherwise a list of the last minutes, and a read of
+  // Returns the unfinished jobs that this node must run, because it is the first live replica of
+  // their keys (JobKeyOf). Once an hour it also removes this node's jobs that finished over 7 days
+  // ago. Cost: nothing without kJobsBucket; otherwise a list of the last minutes, and a read of
   // each job that is new or unfinished.
   StatusOr<std::vector<Job>> Next();
-  // Whether the last Next saw a job of any node that is unfinished or could not be read.
+  // Whether the last call of Next() found a job that is unfinished or unreadable, no matter which
+  // node runs that job.
   bool has_unfinished() const { return has_unfinished_; }
 
  private:
