@@ -15,10 +15,12 @@ namespace carillon::sql {
 // The SELECT that reads events: `query`, or the innermost in its FROM.
 const Query& SourceOf(const Query& query);
 
-// The SELECT that reads the rows of SourceOf(query). Requires: `query` has an inner one.
+// Of the nested SELECTs in `query`, returns the second innermost: the one whose FROM is the SELECT
+// that reads events (SourceOf). Requires: `query` has a subquery in FROM.
 const Query& ReaderOf(const Query& query);
 
-// Which outputs of its inner query `reader` looks at.
+// `reader` is a query with a subquery in FROM. Returns a flag for each output column of that
+// subquery: whether `reader` uses the column.
 std::vector<bool> OutputsReadBy(const Query& reader);
 
 // Cached rows of a query's innermost SELECT, for the GROUP BY groups that are already complete.
@@ -28,8 +30,9 @@ struct Finished {
   ByteSpan grouped;            // Partial::Encode of ReaderOf(query) over further cached rows
 };
 
-// Computes the result of `query` from `source`, the merged partial results of SourceOf(query).
-// `finished` applies only if `query` has an inner query. Errors: those of Partial.
+// Computes the result of `query` from `source`, the merged partial results of its innermost SELECT.
+// `finished` has cached rows of that SELECT, and applies only if `query` has a subquery in FROM.
+// Errors: those of Partial, such as the memory limit.
 StatusOr<Result> Finish(const Query& query, const Partial& source, const Limits& limits = {},
                         const Finished& finished = {});
 

@@ -25,7 +25,8 @@ struct DerivedColumn {
   bool is_met = true;                  // some row has the value, perhaps as null
 };
 
-// The values of `path`, which lies within the arrays of `list`.
+// Builds a column for `path`, which leads into an array, such as the first element of `tags`. The
+// values are extracted from the column of `list`, the field that holds the whole arrays.
 StatusOr<DerivedColumn> DeriveElements(const StoredBlock& stored, const ColumnBlock::Field& list,
                                        const FieldPath& path, std::span<const std::uint32_t> rows);
 
@@ -36,8 +37,8 @@ StatusOr<DerivedColumn> DeriveStandIns(const StoredBlock& stored, const ColumnBl
                                        const WantedMember& wanted,
                                        std::span<const std::uint32_t> rows);
 
-// Whether one of `rows` has the field, perhaps as null. `values`: its column, which is not left
-// out.
+// Whether the event in one of `rows` has `field`, even with the value null. `values` is the field's
+// column. Requires: the column's values are stored (it is not kLeftOut).
 StatusOr<bool> IsInSomeRow(const StoredBlock& stored, const ColumnBlock::Field& field,
                            ColumnValues* values, std::span<const std::uint32_t> rows);
 

@@ -17,7 +17,8 @@ struct EncodedColumn {
   Bytes bytes;  // the column's head is at the end
   std::size_t head_bytes = 0;
 };
-// The position of the column's head, if the column's bytes begin at `offset` of a file.
+// Returns the file offset, size, and CRC of the column's head: its metadata, which is stored at the
+// column's end. `offset` is where the column's bytes begin in the file.
 FilePart HeadOf(const EncodedColumn& column, std::uint64_t offset);
 
 // Encodes a kNumbers column. Requires: the maximum and the minimum differ by less than 2^63.
@@ -32,13 +33,15 @@ class FieldColumn {
   bool Add(std::size_t row, const Word& word);
   // Forgets all rows from `rows` on. Requires: they were added after the last Flush.
   void CutTo(std::size_t rows);
-  // Looks up the added words in the dictionary. Many at once are faster than each alone.
+  // Looks up the values added since the last Flush in the dictionary, and inserts the new ones. Add
+  // postpones this, because a batch of lookups is faster than single ones.
   void Flush();
 
   // The three Encode functions write a column of `rows` rows. Requires: `rows` includes all added
   // rows, and Flush was called after the last Add.
   EncodedColumn Encode(std::size_t rows) const;
-  // Encodes a kWords column without filters, for strings that are never compared.
+  // Encodes a dictionary-encoded column (kWords) without Bloom or trigram filters, for strings that
+  // are never compared.
   EncodedColumn EncodeWithoutFilters(std::size_t rows) const;
   // Encodes a column without its values (kLeftOut). It has only a Bloom filter and a trigram filter
   // for each fixed-size range of rows, with which a search can rule out that range.
@@ -54,7 +57,8 @@ class FieldColumn {
   KeyTable keys_;
   std::vector<std::uint32_t> rows_;     // the non-null rows; most fields of wide events are rare
   std::vector<std::uint32_t> numbers_;  // the key number of each flushed row
-  // The keys of the rows that are not flushed yet.
+  // The values added since the last Flush, in the format of `keys_`: the size of each, and their
+  // concatenated bytes.
   std::vector<std::size_t> added_sizes_;
   Bytes added_keys_;
 };

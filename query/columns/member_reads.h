@@ -25,7 +25,7 @@ struct WantedMember {
 // IS NULL, ?, and @> do. Columns can answer such tests. Threads: any may read it.
 class MemberReads {
  public:
-  // `query` outlives it.
+  // `query` must outlive this object.
   explicit MemberReads(const Query* query);
 
   // Whether the column reference `use` is read only by a test that needs just named members of an

@@ -13,11 +13,13 @@
 // file"). Pure. Threads: any, at once.
 namespace carillon {
 
-// Requires: at most kMaxRawChunkBytes (base/chunk/chunk_codec.h) numbers.
+// Compresses `numbers`. Requires: there are at most kMaxRawChunkBytes (base/chunk/chunk_codec.h) of
+// them.
 Bytes PackNumbers(std::span<const std::uint64_t> numbers);
 Bytes PackNumbers(std::span<const std::uint32_t> numbers);
 
-// DATA_LOSS: not `count` numbers that fit into T.
+// Decodes the output of PackNumbers. DATA_LOSS: `packed` does not hold `count` numbers that fit
+// into T.
 template <typename T>
 StatusOr<std::vector<T>> UnpackNumbers(ByteSpan packed, std::size_t count);
 extern template StatusOr<std::vector<std::uint32_t>> UnpackNumbers(ByteSpan, std::size_t);

@@ -31,7 +31,8 @@ class RowClassifier {
     }
     range_ *= range;
   }
-  // As Split, for numbers whose range is not known.
+  // Separates the rows whose `number_at(position)` differs. Unlike Split, it needs no upper bound
+  // for the numbers: it finds their maximum first.
   template <typename NumberAt>
   void SplitByNumbers(const NumberAt& number_at) {
     if (is_split_up_) return;

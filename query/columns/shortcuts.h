@@ -17,7 +17,8 @@ struct Shortcuts {
   // A GROUP BY key that is computed only from other keys, as in `GROUP BY a, a + 1`, is ignored
   // when finding the rows with equal keys.
   bool dependent_keys = true;
-  // ORDER BY with LIMIT skips a block whose values all sort behind the rows so far.
+  // ORDER BY with LIMIT skips a block of rows once it has enough rows, if all values of the block's
+  // first sort key sort after the last of those rows.
   bool bounds = true;
 };
 

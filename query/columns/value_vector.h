@@ -43,7 +43,8 @@ struct ValueVector {
 
   std::vector<std::uint32_t> codes;
   std::vector<Value> values;  // two may be equal
-  // The strings that functions built. Other strings belong to the columns or the query.
+  // Owns the strings in `values` that SQL functions built. Other strings point into the stored
+  // columns or the query.
   std::unique_ptr<std::deque<std::string>> texts;
 
   Value At(std::size_t row) const {
@@ -51,15 +52,17 @@ struct ValueVector {
   }
 };
 
-// Rows of a block that stand for others in an aggregate. `rows[i]` stands for `weights[i]` rows
-// that have the same GROUP BY keys (`classes[i]`) and the same value in the aggregated field.
+// Lets an aggregate add equal rows once, with a count. `rows[i]` represents `weights[i]` rows of a
+// block that have the same value in the aggregated field and the same GROUP BY keys. `classes[i]`
+// identifies those keys (RowClasses).
 struct WeightedRows {
   std::vector<std::uint32_t> rows;  // ascending
   std::vector<std::uint32_t> classes;
   std::vector<std::uint32_t> weights;
 };
 
-// Rows that meet the conditions of a query that groups.
+// A batch of input rows for a query that groups, stored by column: the values of the GROUP BY keys
+// and of the aggregates' arguments. All rows have already passed WHERE.
 struct RowBatch {
   struct Input {
     std::optional<std::vector<std::uint32_t>> passed;  // the rows to add; none: all

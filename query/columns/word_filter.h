@@ -13,12 +13,13 @@ namespace carillon {
 
 inline constexpr std::size_t kFilterBlockBytes = 32;
 
-// Appends a filter of `blocks` blocks, which must be at least 1 if there is a word. `hashes`: the
-// Hash64 of each word. The false positive rate is 1 in 30 with 8 bits per word, 1 in 200 with 12,
-// and 1 in 1,000 with 16.
+// Appends to `out` a Bloom filter of `blocks` 32-byte blocks, at least 1 unless `hashes` is empty.
+// `hashes` has the Hash64 of each dictionary entry. The false positive rate is 1 in 30 with 8 bits
+// per entry, 1 in 200 with 12, and 1 in 1,000 with 16.
 void AppendWordFilter(std::span<const std::uint64_t> hashes, std::size_t blocks, Bytes* out);
 
-// False: the filter has no word with this hash. Requires: `filter` is from AppendWordFilter.
+// Tests a Bloom filter for the dictionary entry with this hash. False: the entry is certainly
+// absent. Requires: `filter` is from AppendWordFilter.
 bool MayHaveWord(ByteSpan filter, std::uint64_t hash);
 
 }  // namespace carillon

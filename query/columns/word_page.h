@@ -21,30 +21,35 @@ struct Word {
   bool is_string = true;
 };
 
-// nullopt: the word is neither a string nor valid JSON. Strings in the result point into `word`.
+// Converts the dictionary entry `word` to an SQL value. nullopt: it is neither a string nor valid
+// JSON. Strings in the result point into `word`.
 std::optional<Value> ValueOfWord(const Word& word);
 
-// Threads: any may read it.
+// Consecutive entries of a column's dictionary, which are stored and decoded together. Threads: any
+// may read it.
 class WordPage {
  public:
-  // Requires: at least one word, and at most kMaxRawChunkBytes (base/chunk/chunk_codec.h) in all.
+  // Serializes the dictionary entries `words` as one page. Requires: at least one entry, and at
+  // most kMaxRawChunkBytes (base/chunk/chunk_codec.h) bytes in all.
   static Bytes Encode(std::span<const Word> words);
-  // DATA_LOSS: not what Encode wrote for `count` words.
+  // Decodes a dictionary page. DATA_LOSS: `bytes` is not what Encode wrote for `count` entries.
   static StatusOr<WordPage> Decode(ByteSpan bytes, std::size_t count);
-  // A page that is not stored. Copies the values. Requires: at least one, and none is null.
+  // Builds a dictionary page in memory from copies of `values`, instead of decoding it from a file.
+  // Requires: there is at least one value, and none is null.
   static WordPage Of(std::span<const Value> values);
 
   bool empty() const { return starts_.empty(); }
   bool has_only_strings() const { return values_.empty(); }
-  // Strings live as long as the page, also if it is moved.
+  // Returns the dictionary entry `index`. Its string lives as long as the page, even if the page is
+  // moved.
   Value At(std::size_t index) const {
     if (!values_.empty()) return values_[index];
     return Value::Text({text_.view().data() + starts_[index], starts_[index + 1] - starts_[index]});
   }
 
-  // The bytes of all words, without separators.
+  // The bytes of all dictionary entries of this page, without separators.
   std::string_view text() const { return text_.view(); }
-  // The offset of each word in text(), followed by the size of text().
+  // The offset in text() of each dictionary entry of this page, followed by the size of text().
   std::span<const std::uint32_t> starts() const { return starts_; }
 
  private:

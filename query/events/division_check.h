@@ -18,9 +18,11 @@ class DivisionCheck {
   explicit DivisionCheck(const Query& source);
 
   void Add(ByteSpan ndjson);
-  // Whether no warning is left that a further event could show to be needless.
+  // Whether further events need not be checked: every division that drew a warning, if it reads
+  // fields, has already been seen with a fractional operand.
   bool is_done() const { return open_.empty(); }
-  // Removes the warnings that the events so far have made needless.
+  // Removes from `warnings` each warning about integer division for which an event passed to Add
+  // had a fractional operand. PostgreSQL would not truncate such a quotient either.
   void Withdraw(Warnings* warnings) const;
 
  private:

@@ -43,7 +43,7 @@ inline constexpr int kMaxSplits = 3;
 // Reads the values of some fields out of events. One caller at a time.
 //
 // A key with the exact spelling wins over a key that differs in case. Objects and arrays are
-// returned in the normal style (query/values/json_text.h).
+// returned as compact JSON, without spaces or optional escapes (query/values/json_text.h).
 class EventReader {
  public:
   explicit EventReader(std::vector<FieldPath> paths);
@@ -56,7 +56,8 @@ class EventReader {
   // if the event is not a JSON object. Skipped parts are not validated.
   bool Read(std::string_view event, std::size_t readable, std::span<Value> values);
 
-  // Whether an event that was read had the path with this index, even with the value null.
+  // Whether some event passed to Read had a field, even with the value null. `path` is the field's
+  // index in the list of paths that the constructor got.
   bool HasMet(std::size_t path) const;
 
   // Returns INVALID_ARGUMENT, with both spellings, if an unquoted name has matched two different

@@ -12,7 +12,8 @@
 // Finds the fields of a query that no event has, and the names that may have been meant. Pure.
 namespace carillon::sql {
 
-// Stands for a field in Warnings::missing_fields. It is stored, so it must never change.
+// Returns a hash of `path` that identifies the field in Warnings::missing_fields. These ids are
+// stored with partial results, so the hash function must never change.
 std::uint32_t FieldIdOf(const FieldPath& path);
 
 // The fields of events that a query reads.

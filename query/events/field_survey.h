@@ -23,7 +23,7 @@ class FieldSurvey {
     std::size_t events = 0;          // that have it
     bool has_fraction = false;       // a number that is not written as an integer
     bool has_large_integer = false;  // beyond 64 bits with a sign
-    // The forms of the field's strings.
+    // The next four flags record what the field's string values spell. This one: a date alone.
     bool has_date = false;
     bool has_local_time = false;  // a date and a time of day, without a zone
     bool has_instant = false;     // the same with a zone
@@ -33,11 +33,13 @@ class FieldSurvey {
   static constexpr std::size_t kMaxFields = 2000;  // beyond it, new ones are not noted
   static constexpr std::size_t kMaxExample = 40;   // bytes
 
-  // An event that is not a valid JSON object is counted too, with the fields before the error.
+  // Notes the fields of one event. An event that is not a valid JSON object is counted too, and the
+  // fields before its syntax error are noted.
   void Add(std::string_view event);
 
   std::size_t events() const { return events_; }
-  // By their paths in SQL: `page`, `tuning.wallclock`, "userId".
+  // The fields found so far. The map's key is the field's path, quoted where SQL needs it: `page`,
+  // `tuning.wallclock`, `"userId"`.
   const std::map<std::string, Field>& fields() const { return fields_; }
 
  private:

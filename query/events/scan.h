@@ -16,12 +16,12 @@ namespace carillon::sql {
 // the first.
 inline constexpr const char* kTimeNames[] = {"timestamp", "@timestamp", "time"};
 
-// Returns an event's time in microseconds. `told` has the event's values for kTimeNames, and
-// `second` is the start of the chunk's second, in microseconds. The result is the first of those
-// times that lies within the second, or else `second`.
+// Returns an event's time in microseconds. `told` has the values of the event's time fields
+// (kTimeNames), and `second` is the start of the chunk's second, in microseconds. The result is the
+// first of those times that lies within the second, or else `second`.
 std::int64_t TimeOfEvent(std::span<const Value> told, std::int64_t second);
-// The value of random() for the row at `place`. It is deterministic, so that a partial result is
-// the same when it is computed again.
+// The value of random() for a row: a hash of `place`, the row's second, chunk, and line. It is
+// deterministic, so that a partial result is the same when it is computed again.
 Value RandomOf(const Place& place);
 
 // Adds the events of chunks to a partial result. One caller at a time.
@@ -62,8 +62,9 @@ class Scan {
   Counts counts_;
 };
 
-// Adds the rows of an inner query's result to `partial`. `part` numbers the result among several,
-// and decides the order of rows that otherwise tie.
+// Adds the rows of `inner`, the result of the subquery in the FROM of `query`, to `partial` as
+// input rows. If the subquery's rows come in several results, `part` numbers this one. Rows with
+// equal sort keys are ordered by `part`, and then by their position in `inner`.
 Status AddRows(const Query& query, const Result& inner, Partial* partial, std::uint64_t part = 0);
 
 // EncodeRows serializes rows to be kept in memory. AddEncodedRows is AddRows for those bytes, and

@@ -135,7 +135,8 @@ void ForEachSlot(const Expression& expression, const Visit& visit) {
 }
 
 // Wraps `expression` so that it is not folded into a constant, and compares equal only to wrappers
-// with the same `identity`. The value is unchanged.
+// with the same `identity`. The value is unchanged. For example, this keeps two equal columns of a
+// subquery apart in GROUPING SETS.
 Expression Opaque(Expression expression, std::uint32_t identity);
 
 // Whether `expression` or any subexpression has the operator `op`.

@@ -27,7 +27,7 @@ struct Function {
   // that spells a time arrives as that time.
   std::string_view takes;
   Kind kind = Kind::kNull;  // the result's type; kNull: it depends on the arguments
-  // Returns null for unsuitable arguments.
+  // Computes the SQL function. Returns null if it cannot use the arguments.
   Value (*call)(std::span<const Value> arguments, Scratch* scratch) = nullptr;
   // The index of the main argument, such as the time of date_trunc; the other arguments are
   // options. Options that fail for one value of the main argument fail for all, so the parser tries
@@ -50,12 +50,13 @@ std::span<const Function> TimeFunctions();      // query/functions/time_function
 std::span<const Function> TextFunctions();      // query/functions/text_functions.cc
 std::span<const Function> CompoundFunctions();  // query/functions/compound_functions.cc
 
-// "true", "F", "yes", "off", "1", and the like. nullopt: no boolean.
+// Parses a boolean such as "true", "F", "yes", "off", or "1". nullopt: `text` is no boolean.
 std::optional<Value> ParseBool(std::string_view text);
 
 // The number in a numeric string. nullopt: `value` is no such string, or has a leading zero.
 std::optional<Value> NumberInString(const Value& value);
-// Whether both are numeric strings that sort differently as strings and as numbers.
+// Whether `a` and `b` are strings that spell numbers, and sort differently as strings and as
+// numbers, as '10' and '9' do.
 bool AreMisorderedNumbers(const Value& a, const Value& b);
 
 // The length of `interval` in microseconds. nullopt: it has months, or is not positive.

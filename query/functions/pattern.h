@@ -40,8 +40,9 @@ class Pattern {
   // room. A group that took no part has a null pointer. Requires: Kind::kSearch.
   bool Find(std::string_view text, std::size_t from, std::span<std::string_view> groups) const;
   int groups() const;  // pairs of parentheses. Requires: Kind::kSearch.
-  // Each text that matches contains all substrings of one of these alternatives, in any case if
-  // ignores_case(). There is at least one alternative; it may have no substrings.
+  // Literal substrings that a match needs, as an OR of ANDs: a matching text contains all
+  // substrings of at least one inner list, in any case if ignores_case(). There is at least one
+  // inner list; it may be empty.
   const std::vector<std::vector<std::string>>& substrings() const { return substrings_; }
   bool ignores_case() const { return ignores_case_; }
   // About the bytes that the compiled pattern takes.
@@ -69,10 +70,10 @@ class Pattern {
   std::vector<std::vector<std::string>> substrings_;
   std::vector<std::string> pieces_;  // for a LIKE without _: the literal parts around each %
   std::unique_ptr<re2::RE2> expression_;
-  // For Find.
+  // The next two members make Find faster.
   std::unique_ptr<re2::RE2> head_;  // the expression without its trailing .* or .*$
   std::uint64_t serial_ = 0;        // in the cache of groups; 0: its groups are not cached
-  // For MatchesJson.
+  // With the following members, MatchesJson decides which spellings of the JSON it must try.
   std::vector<std::vector<std::string>> words_;  // the parts of substrings_ that only \u can hide
   bool sees_spaces_ = true;                      // spaces between tokens may change the result
   bool spells_spaces_ = false;

@@ -16,7 +16,8 @@ namespace carillon::sql {
 
 struct Expression;  // query/functions/expression.h
 
-// A value that an operation could not use.
+// Describes a value that an SQL operator or function could not use, such as a string in a sum. The
+// query reports it in a warning.
 struct Mismatch {
   enum class Problem : std::uint8_t {
     kWrongType,     // `operation` needs a value of the type `wants`
@@ -48,9 +49,11 @@ struct Mismatch {
 };
 
 Mismatch::Shape ShapeOf(const Value& value);
-// The warning, with its advice if there is any.
+// Returns the text of the warning about `mismatch`, with advice on how to fix the query if there is
+// any.
 std::string SentenceOf(const Mismatch& mismatch);
-// The warning for a quotient that PostgreSQL would truncate if its fields were integers.
+// Returns the warning that the division `quotient` keeps its fraction, whereas PostgreSQL would
+// truncate it if both operands are integers.
 std::string DivisionWarning(const Expression& quotient);
 
 // The start of each warning about a field that the query reads and no event has.
@@ -65,31 +68,34 @@ class Warnings {
  public:
   static constexpr std::size_t kMaxWarnings = 16;
 
-  // Counts a mismatch without building its text. The operand must outlive this object, but not a
-  // Warnings that this object is merged into.
+  // Counts one unusable value, without building the warning's text yet. The expression
+  // `mismatch.operand` must outlive this object. It need not outlive a Warnings that this object is
+  // merged into, because Merge builds the text.
   void Count(const Mismatch& mismatch);
-  // Adds the warning `text`. `values` is the number of values that it concerns, or 0 for a warning
-  // about the query itself.
+  // Adds the warning `text`. `values` is the number of input values that raised it, or 0 for a
+  // warning that depends on no value, such as one from the parser.
   void Add(std::string_view text, std::uint64_t values = 0);
-  // Removes a warning about the query itself.
+  // Removes the warning `text`. Use it only for a warning that counts no values, such as one from
+  // the parser, because values() is not reduced.
   void Remove(const std::string& text) { texts_.erase(text); }
   void Merge(const Warnings& other);
 
   // Notes that events were read, and that none of them has these fields of the query (FieldIdOf).
   void NoteMissingFields(const std::vector<std::uint32_t>& ids);
-  // The fields that every call of NoteMissingFields named, also in merged objects. nullopt: no
-  // event was read.
+  // The ids (FieldIdOf) of the query's fields that no event has had: the intersection of the lists
+  // passed to NoteMissingFields, here and in merged objects. nullopt: no event was read.
   const std::optional<std::vector<std::uint32_t>>& missing_fields() const { return missing_; }
-  // Whether every field has been found in some event.
+  // Whether events were read, and each field that the query reads occurred in at least one of them.
   bool has_all_fields() const { return missing_ && missing_->empty(); }
 
   // The number of values that raised a warning, summed over all warnings.
   std::uint64_t values() const { return values_; }
-  // One sentence each, in alphabetical order.
+  // Returns one sentence for each warning, in alphabetical order. A warning that counts values ends
+  // with their number: "(3 values)".
   std::vector<std::string> Texts() const;
 
   void Encode(Bytes* out) const;
-  // Adds what Encode wrote.
+  // Reads warnings that Encode serialized, and merges them into this object.
   void Decode(Decoder* decoder);
 
  private:

@@ -16,7 +16,8 @@ class LongNames {
   // Requires: `sql` has no zero byte.
   explicit LongNames(std::string_view sql);
 
-  // The SQL for the parser. Each token begins at the same byte as in the original.
+  // The SQL to pass to PostgreSQL's parser, with placeholders for the long names. Each keyword,
+  // name, and literal begins at the same byte as in the original, so positions stay valid.
   const std::string& sql() const { return sql_; }
   // Returns `text`, the parser's JSON tree or error message, with each placeholder replaced by the
   // original long name. The names are escaped as in a JSON string.

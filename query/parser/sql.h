@@ -40,7 +40,7 @@ StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlO
 // queries in sequence. AnswerInStages (query/stages/stages.h) may then answer it.
 bool NeedsStages(const Status& refusal);
 
-// Returns `why` with a hint that `carillon psql` can run the query.
+// Returns the error message `why` with a hint that `carillon psql` can run the query.
 std::string WithPsqlHint(std::string_view why);
 
 }  // namespace carillon::sql

@@ -12,7 +12,7 @@
 #include "query/parser/sql_scope.h"
 #include "query/stages/window.h"
 
-// The parts of ParseSql: from PostgreSQL's parse tree, as JSON, to expressions.
+// Translates PostgreSQL's parse tree, in JSON, to expressions. ParseSql uses these functions.
 namespace carillon::sql {
 
 // A node of the parse tree: an object with one member, whose name is its type.
@@ -32,24 +32,28 @@ struct Node {
   bool Flag(const char* member) const;
   bool Has(const char* member) const { return body[member].error() == simdjson::SUCCESS; }
   int location() const { return static_cast<int>(Number("location", -1)); }
-  // The smallest location in the node's subtree; -1: there is none.
+  // The smallest byte offset in the SQL text of this parse tree node and its descendants; -1: none
+  // of them has an offset.
   int FirstLocation() const;
   // A hash of the subtree that ignores locations.
   std::uint32_t Hash() const;
 };
 
-// INVALID_ARGUMENT with the position of `location` in `sql`.
+// Returns INVALID_ARGUMENT with the message `why`, followed by the position and an excerpt of `sql`
+// at the byte offset `location`. A negative `location` gives `why` alone.
 Status RefuseAt(std::string_view sql, int location, std::string_view why);
 
-// The names of a node's list of strings: `a.b` is {"a", "b"}.
+// Returns the strings in the list `member` of a parse tree node. For the column name `a.b`, they
+// are {"a", "b"}.
 std::vector<std::string> NamesOf(const Node& node, const char* member);
 
-// The outermost nodes of a type in an expression, without those in its subqueries.
+// Returns the outermost parse tree nodes of the type `type`, such as "ColumnRef", in the expression
+// `node`. Does not look into its subqueries.
 std::vector<Node> NodesWithin(const Node& node, std::string_view type);
 
 inline constexpr int kMaxExpressionDepth = 200;
-// A special window function number (Expression::slot of an Op::kWindow). The expression then yields
-// the row's position in its window.
+// A reserved value for Expression::slot of an Op::kWindow, which otherwise is the index of a window
+// function. Such an expression yields the row's position in the window's sort order.
 inline constexpr std::uint32_t kPositionInWindow = UINT32_MAX;
 // The end of the error message for SQL that ParseSql refuses, but AnswerInStages supports.
 inline constexpr std::string_view kNeedsStages = "is not supported in a view or a filter";
@@ -60,7 +64,8 @@ struct AggregateCall;  // sql_aggregates.cc
 struct NamedQuery;     // sql_from.cc
 class SelectReader;    // sql_select.h
 
-// What a SELECT gets from the statement around it. All pointers outlive its reader.
+// What a SELECT gets from the statement around it. All pointers must outlive the SelectReader that
+// translates the SELECT.
 struct SelectContext {
   std::string_view sql;
   const SqlOptions* options = nullptr;
@@ -88,9 +93,9 @@ class ExpressionReader {
 
   StatusOr<Expression> Read(const Node& node);
   StatusOr<std::vector<Expression>> ReadAll(const std::vector<Node>& nodes);
-  // An expression that must be a boolean.
+  // Translates the parse tree `node` to an expression, which must be a boolean.
   StatusOr<Expression> ReadCondition(const Node& node);
-  // A condition whose null has the effect of false, as in WHERE.
+  // Translates a condition for which null has the same effect as false, as in WHERE.
   StatusOr<Expression> ReadFilter(const Node& node);
   StatusOr<Expression> ReadComparison(std::string_view sign, Expression left, Expression right);
   StatusOr<Expression> Call(std::string_view name, std::vector<Expression> arguments, int location);
@@ -106,9 +111,10 @@ class ExpressionReader {
   // The columns of `*` or `table.*`.
   StatusOr<std::vector<Output>> ReadStar(const Node& node);
   bool IsEvent(const Expression& expression) const;
-  // The condition that the events of a table have one of these types.
+  // Builds the condition `type IN (types)` on the events of the FROM table with the index `table`.
   Expression HasType(std::uint32_t table, const std::vector<std::string>& types);
-  // The order in which the rows of FROM come: that of a subquery, or the time of events.
+  // Returns sort keys for the order of the input rows, which the first table of FROM decides: the
+  // order of a subquery's rows, or else `time` for events. Empty: the rows have no order.
   std::vector<SortKey> InputOrder();
 
   // Arrays (sql_arrays.cc).
@@ -118,19 +124,23 @@ class ExpressionReader {
   // Turns a string constant such as '{a,b}' into an array with elements of the type `element`. If
   // that is kNull (unknown), elements that spell numbers become numbers.
   Status CoerceToArray(Expression* text, Kind element);
-  // Gives `value`, which was taken out of `array`, the type of its elements.
+  // `value` is an expression that yields an element of `array`. Returns it with the array's element
+  // type, and adds a cast if that type is a time or an interval.
   StatusOr<Expression> AsElementOf(const Expression& array, Expression value);
   // Returns an expression that stands for the current array element in an EXISTS over an array.
   // Pass it to the next call of ReadOverElements.
   Expression NextElement(const std::string& name) const;
-  // Whether `condition`, which may be absent, is true for some element of `array`. Never null.
+  // Builds an expression that is true if `condition` holds for some element of `array`, and is
+  // never null. `condition` refers to the element by the names in `element`. An absent condition is
+  // true.
   StatusOr<Expression> ReadOverElements(Expression array, NamedElement element,
                                         const Node& condition);
 
   // Windows (sql_windows.cc).
   void SetNamedWindows(std::vector<Node> definitions) { named_windows_ = std::move(definitions); }
   std::vector<Window>& windows() { return windows_; }  // by the `slot` of Op::kWindow
-  // `value` with the direction of the item `sort` of ORDER BY.
+  // Builds a sort key on `value`, with the ASC, DESC, and NULLS options of `sort`, an item of ORDER
+  // BY in the parse tree.
   StatusOr<SortKey> SortKeyOf(const Node& sort, Expression value);
 
   // The types of constants (sql_types.cc).
@@ -150,9 +160,11 @@ class ExpressionReader {
   // of a filter such as WHERE, and is nested only in AND and OR there.
   bool null_is_false() const { return null_is_false_; }
 
-  // INVALID_ARGUMENT with the position of `location`.
+  // Returns INVALID_ARGUMENT with the message `why`, followed by the position and an excerpt of the
+  // SQL at the byte offset `location`.
   Status Refuse(int location, std::string_view why) const { return RefuseAt(sql_, location, why); }
-  // As Refuse, with a hint that `carillon psql` can run the query.
+  // Returns INVALID_ARGUMENT with the message `why`, a hint that `carillon psql` can run the query,
+  // and the position `location` in the SQL.
   Status ReferToPsql(int location, std::string_view why) const {
     return Refuse(location, WithPsqlHint(why));
   }
@@ -247,8 +259,9 @@ class ExpressionReader {
   // Warns if the string `literal` has a time zone, and `time` may be a timestamp without one.
   // PostgreSQL then ignores the literal's zone, whereas Carillon applies it.
   void WarnOfZone(const Expression& time, const Expression& literal, bool is_difference);
-  // Evaluates an expression that reads no column into the constant `*result`, and returns the
-  // warnings. If none of them concerns a value, also adds them to the query's warnings.
+  // Evaluates `expression`, which reads no column, stores its value as a constant in `*result`, and
+  // returns the warnings that this raised. If no warning counts an unusable value (Warnings::values
+  // is 0), also adds them to the query's warnings.
   Warnings Try(const Expression& expression, Expression* result);
 
   const std::string_view sql_;
@@ -270,12 +283,14 @@ class ExpressionReader {
 // The default name of an output column without AS.
 std::string NameOf(const Node& node);
 
-// Why a function that returns rows cannot stand in an expression.
+// The error message for a set-returning function, such as unnest, in an expression that cannot have
+// one. It suggests a workaround.
 std::string WhyNoRowsHere(std::string_view function);
 
 bool IsAggregate(std::string_view name);
 bool IsWindowFunction(std::string_view name);
-// The Ordering bits for which a comparison operator is true; 0: `sign` is no comparison.
+// Returns the outcomes for which the comparison operator `sign` is true, as Ordering bits: "<="
+// gives kIfLess | kIfEqual. 0: `sign` is no comparison.
 std::uint32_t OrderingsOf(std::string_view sign);
 // Whether `sign` is an operator of LIKE or of regular expressions, such as ~~ or !~*.
 bool IsPatternSign(std::string_view sign);
@@ -290,9 +305,11 @@ Expression PartOf(Expression row, std::size_t part, const Expression& like);
 
 // Sets the type of a call from its function and arguments.
 void InferType(Expression* call);
-// Sets the type of `choice`, whose value is one of `values`.
+// `choice` is an expression that yields one of `values`, as CASE does. Sets its type to the type
+// that they share. Mixed numbers give kDouble, and other mixed types give kNull (unknown).
 void SetCommonType(std::span<const Expression* const> values, Expression* choice);
-// An expression with the type of the values of generate_series.
+// Returns a placeholder expression that only carries a type: the type of the values that
+// generate_series yields for `arguments`.
 Expression TypeOfSeries(const std::vector<Expression>& arguments);
 
 }  // namespace carillon::sql

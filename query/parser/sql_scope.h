@@ -25,7 +25,8 @@ inline constexpr NamedColumn kBuiltInColumns[] = {
     {"type", Column::Source::kType},  {"subtype", Column::Source::kSubtype},
     {"event", Column::Source::kEvent}};
 
-// A part of the error message for a name for which Scope::IsOuter is true.
+// A part of the error message for a name in a subquery that refers to a column of an enclosing
+// query (Scope::IsOuter).
 inline constexpr std::string_view kOuterColumn = "is a column of the outer query";
 
 // A table in the FROM clause of a SELECT. The expressions in `columns`, `synonyms`, and `order`
@@ -63,7 +64,8 @@ class Scope {
   StatusOr<std::optional<std::uint32_t>> TableOf(FieldPath* name) const;
   // Whether `name` is a column of a query around this one.
   StatusOr<bool> IsOuter(const FieldPath& name) const;
-  // Whether a SELECT or a function in FROM has this column.
+  // Whether a subquery or a function in FROM, or JOIN ... USING, yields a column called `name`. The
+  // fields of a bucket's events do not count.
   bool HasColumn(std::string_view name) const;
 
  private:

@@ -29,7 +29,8 @@ class SelectReader {
   SelectReader(const SelectReader&) = delete;
   SelectReader& operator=(const SelectReader&) = delete;
 
-  // Reads the SELECT, and returns the relation that yields its rows. Call it once.
+  // Translates the parse tree `select`. Returns its query, with its rows if they are already
+  // computed. Call it once.
   StatusOr<Relation> Read(const Node& select, Use use = Use::kRows);
 
   // ExpressionReader calls the next three functions when an expression contains a subquery or a
@@ -71,7 +72,8 @@ class SelectReader {
   StatusOr<std::uint64_t> ReadCount(const Node& select, const char* member,
                                     std::uint64_t otherwise);
 
-  // WITH, FROM, VALUES, and UNION (sql_from.cc), and functions there (sql_row_functions.cc).
+  // These read WITH, FROM, VALUES, and UNION (sql_from.cc), and functions in FROM that return rows,
+  // such as unnest (sql_row_functions.cc).
   Status ReadWith(const Node& select);
   Status ReadFromItem(const Node& item, JoinKind kind, bool is_nullable);
   Status ReadJoin(const Node& join, bool is_nullable);

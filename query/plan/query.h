@@ -97,10 +97,11 @@ struct Query {
   }
 };
 
-// The seconds that hold events of `times`.
+// Converts `times`, a range in microseconds, to the range of epochs that overlap it.
 EpochRange SecondsOf(const TimeRange& times);
 
-// Whether such a column is determined by the chunk's key, and so is equal for all of its events.
+// Whether a column of the kind `source`, such as the epoch or the type, is determined by the
+// chunk's key, and so is equal for all events of a chunk.
 bool IsOfChunk(Column::Source source);
 
 // Sets the values in `row` that come from the chunk's key, and leaves the others unchanged.

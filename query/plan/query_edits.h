@@ -6,10 +6,10 @@
 
 #include "query/plan/query.h"
 
-// What the planner does to a query once its SQL is read. Pure.
+// Rewrites that the planner applies to a parsed query, such as dropping unused columns. Pure.
 namespace carillon::sql {
 
-// Appends the parts of `a AND b AND c`.
+// Splits `condition` at each AND, and appends the operands to `out`: `a AND b AND c` gives three.
 void AppendConjuncts(Expression condition, std::vector<Expression>* out);
 
 // Returns the expressions of `query` that are evaluated on each input row, and not on each group.
@@ -29,9 +29,9 @@ std::shared_ptr<const Query> NarrowedInner(const Query& reader, std::shared_ptr<
 // Drops the columns that nothing reads.
 void DropUnusedColumns(Query* query);
 
-// The last planning step for a query that the nodes compute. It turns conditions on time into
-// Query::times, drops unused columns, and moves the conditions that need only a chunk's key to the
-// end of Query::conditions.
+// The last planning step for a query over a bucket, or over a subquery that has not run yet. It
+// turns conditions on time into Query::times, drops unused columns, and moves the conditions that
+// need only a chunk's key to the end of Query::conditions.
 void Finalize(Query* query);
 
 }  // namespace carillon::sql

@@ -15,7 +15,8 @@ namespace carillon::sql {
 // Whether version 0.3 refuses a call of this function.
 bool IsNewInVersion4(std::string_view function, std::size_t arguments);
 
-// Names a feature in a query over events whose results version 0.4 corrected; empty: none known.
+// Names a feature of `source`, a query over a bucket, that version 0.3 computed wrongly and version
+// 0.4 fixed, such as "quoted names with dots". Empty: it has no such feature that is known.
 std::string_view CorrectedInVersion4(const Query& source);
 
 // Whether version 0.3 computes the same partial result from any events. False if in doubt.
@@ -26,7 +27,8 @@ bool IsSameInVersion3(const Query& source);
 // text. As part of the SQL, the comment reaches every node that computes a part of the query.
 std::string WithRulesOfVersion3(std::string_view sql);
 bool HasRulesOfVersion3(std::string_view sql);
-// The view's SELECT, with the rules of the version that stored it.
+// Returns the SQL of `view`, marked so that it runs by the SQL rules of the Carillon version that
+// stored the view.
 std::string SqlToRun(const View& view);
 
 // The name of the SQL function that casts JSON to text exactly as the stored event spells it. A
@@ -42,7 +44,8 @@ void CastToCompactText(Expression* expression);
 
 // Whether version 0.4 lacks this function.
 bool IsNewInVersion5(std::string_view function);
-// Whether a node of version 0.4 would refuse its part of `query`, or compute it differently.
+// Whether a node of version 0.4 would refuse to compute a partial result for `query`, or would
+// compute a different one.
 bool DiffersInVersion4(const Query& query);
 
 // Whether `sql` has the comment "-- carillon 0.4", which selects the rules of that version: a cast

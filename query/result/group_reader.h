@@ -17,28 +17,30 @@ namespace carillon::sql {
 // ORDER BY, or a wanted output reads it. `wanted`: a flag for each output; empty: all.
 std::vector<bool> SlotsReadBy(const Query& query, const std::vector<bool>& wanted);
 
-// The first bytes of a key as a number. The numbers sort as the bytes do.
+// Returns the first 8 bytes of a group's encoded key as a big-endian number, padded with zeros. The
+// numbers sort as those bytes do.
 std::uint64_t PrefixOfKey(std::string_view key);
 
-// Computes HAVING, the sort keys, and the outputs of single groups. Each step computes only the
-// aggregates that it reads. Returned values are valid until the next call. Pure; one caller at a
-// time.
+// Computes HAVING (Passes), the sort keys, and the outputs of one group at a time. Each of these
+// computes only the aggregates that it reads. Returned values are valid until the next call. Pure;
+// one caller at a time.
 class GroupReader {
  public:
-  // `query` and `groups` outlive it. Outputs that are not `wanted` are null.
+  // `query` and `groups` must outlive this object. `wanted` has a flag for each output of the
+  // query, or is empty for all. OutputsOf returns null for the unwanted outputs.
   GroupReader(const Query* query, const GroupTable* groups, const std::vector<bool>& wanted);
 
   // Without GROUP BY there is one group, even if there were no rows.
   std::size_t size() const { return query_->keys.empty() ? 1 : groups_->size(); }
   std::string_view key(std::size_t group) const { return groups_->key(group); }
 
-  // All groups, in the order of their keys' bytes.
+  // Returns the numbers of all groups, sorted by the bytes of their encoded GROUP BY keys.
   std::vector<std::uint32_t> SortedByKey() const;
 
-  // Speeds up ORDER BY with LIMIT. Skips groups from `group` on that sort after the last row of
-  // `top`, and returns the next group to examine, or size(). For ties, each row of `top` must have
-  // the PrefixOfKey of its group in Place::chunk. Skips nothing if HAVING or a sort key could raise
-  // a warning.
+  // Speeds up ORDER BY with LIMIT. `top` has the best rows so far. Skips groups from `group` on
+  // that sort after the last row of `top`, and returns the next group to examine, or size(). To
+  // break ties, each row of `top` must have the first 8 bytes of its group's key (PrefixOfKey) in
+  // Place::chunk. Skips nothing if HAVING or a sort key could raise a warning.
   std::size_t NextCandidate(std::size_t group, const TopRows& top);
 
   bool Passes(std::size_t group);

@@ -14,7 +14,8 @@
 
 namespace carillon::sql {
 
-// INVALID_ARGUMENT: the key of a group is too long.
+// Returns INVALID_ARGUMENT if `bytes`, the size of a group's encoded GROUP BY values, exceeds
+// Scratch::kMaxBytes.
 Status CheckGroupKey(std::size_t bytes);
 
 // The groups of a query, numbered from 0: their keys, and a column for each aggregate. A key is the
@@ -22,19 +23,24 @@ Status CheckGroupKey(std::size_t bytes);
 // enforces one in the Checkpoint callback of Add and Merge. Pure; one caller at a time. Not moved.
 class GroupTable {
  public:
-  // Receives each value that an aggregate skips for its type, with the index of that aggregate.
+  // Receives each value that an aggregate skips because it has the wrong type, such as a string in
+  // a sum, with the index of that aggregate.
   using Skip = std::function<void(std::size_t, const Value&)>;
 
-  // `aggregates` outlive it.
+  // `aggregates` must outlive this object.
   explicit GroupTable(std::span<const Aggregate> aggregates);
   GroupTable(const GroupTable&) = delete;
   GroupTable& operator=(const GroupTable&) = delete;
 
-  // Makes the group if it is new.
+  // Returns the number of the group whose encoded GROUP BY values are `key`. Adds the group if it
+  // is new.
   std::uint32_t GroupOf(std::string_view key);
-  // Errors: those of `checkpoint` and CheckGroupKey.
+  // Adds the rows of `batch` to their groups. Calls `skip` for each value of the wrong type for its
+  // aggregate. Calls `checkpoint` as memory grows, and stops with its error if it returns one.
+  // INVALID_ARGUMENT: a group's key is too long (CheckGroupKey).
   Status Add(const RowBatch& batch, const Skip& skip, const Checkpoint& checkpoint);
-  // Requires: `other` has the same aggregates. Errors: those of `checkpoint`.
+  // Merges the groups of `other` into this table. Calls `checkpoint` as memory grows, and stops
+  // with its error if it returns one. Requires: `other` has the same aggregates.
   Status Merge(const GroupTable& other, const Checkpoint& checkpoint);
 
   std::size_t size() const { return keys_.size(); }

@@ -11,7 +11,8 @@
 // values of a key look like another type, which would give another result. Pure.
 namespace carillon::sql {
 
-// Callers pass at most so many values, to bound the cost.
+// The most values of a GROUP BY or ORDER BY key that callers pass to the Check functions of this
+// file, to bound their cost.
 inline constexpr std::size_t kMaxCheckedKeys = 2000;
 
 // Whether the values of this GROUP BY or ORDER BY key may be strings or JSON from an event's field.
@@ -33,7 +34,9 @@ void CheckOrderOfNumbers(std::span<const SortKey> order,
 
 // Whether an aggregate of `query` depends on the order of a field's values, as min and max do.
 bool NeedsExtremeCheck(const Query& query, std::size_t aggregate);
-// Warns if `results`, the aggregate's values in some groups, are numbers in strings.
+// Warns if min, max, or a similar aggregate returned strings that spell numbers, because strings
+// are ordered as text: '10' is less than '9'. `argument` is the aggregate's argument, and `results`
+// has the aggregate's values in some groups.
 void CheckExtremes(const Expression& argument, std::span<const Value> results, Warnings* warnings);
 
 }  // namespace carillon::sql

@@ -27,7 +27,8 @@ struct RowBatch;   // query/columns/value_vector.h
 struct Limits {
   std::size_t memory = std::size_t{512} << 20;  // bytes of one partial result
   std::size_t rows = 1'000'000;                 // of an answer
-  // Is charged for all partial and final results of the query. Null: there is no such limit.
+  // The memory budget that all partial and final results of the query reserve their bytes from.
+  // Null: there is no budget.
   std::shared_ptr<Budget> budget = {};
   // Is called between rows, every few milliseconds at least. Its error ends the computation.
   std::function<Status()> poll = {};
@@ -62,9 +63,9 @@ class Partial {
     chunk_group_.reset();
     for (Bytes& key : chunk_keys_) key.clear();
   }
-  // Adds a row of the query's columns if it meets the conditions. Conditions on the chunk's key are
-  // not checked again (MayCount). INVALID_ARGUMENT: a limit is reached; the message suggests a
-  // remedy. Other errors are those of Limits::budget and Limits::poll.
+  // Adds an input row if it meets the query's conditions. Conditions that need only the chunk's key
+  // are skipped: the caller must have checked them with MayCount. INVALID_ARGUMENT: a limit is
+  // reached; the message suggests a remedy. Other errors come from Limits::budget and Limits::poll.
   Status Add(std::span<const Value> row, const Place& place);
   // As Add, for a row that is known to meet the conditions.
   Status AddPassed(std::span<const Value> row, const Place& place);
@@ -72,12 +73,14 @@ class Partial {
   Status AddMany(std::span<const Value> row, std::uint64_t count);
   // Adds many rows at once, for a query that groups. Errors: those of Add.
   Status AddBatch(const RowBatch& batch);
-  // Adds the final rows of the subquery's result `inner` as input rows, as AddRows
-  // (query/events/scan.h) does with inner.Finish(wanted) and `part`. It is cheaper: the inner
-  // groups are not copied, and they are sorted only if their order can matter.
+  // Adds the final rows of the subquery's result `inner` as input rows. It equals AddRows
+  // (query/events/scan.h) on inner.Finish(wanted), but is cheaper: the inner groups are not copied,
+  // and they are sorted only if their order can matter. `wanted` flags the needed outputs of the
+  // subquery. `part` numbers `inner` among several results, which orders rows that otherwise tie.
   Status AddResultOf(const Partial& inner, const std::vector<bool>& wanted, std::uint64_t part);
 
-  // Of a query that does not group: whether a row with these values of the sort keys would be kept.
+  // For a query that does not group: whether a row with the ORDER BY values `keys` sorts early
+  // enough to be kept under LIMIT. `place`, the row's origin, breaks ties.
   bool Admits(std::span<const Value> keys, const Place& place) const {
     return rows_.Admits(keys, place);
   }
@@ -91,14 +94,17 @@ class Partial {
   // Calls Limits::poll.
   Status Poll() const;
   Warnings* warnings() { return &warnings_; }
-  // For a query over an inner query: takes over the inner result's warnings and estimated columns.
+  // For a query with a subquery in FROM: adds the subquery's `warnings` to this result. `estimated`
+  // lists the subquery's output columns that hold approximate values; the input columns that read
+  // them are marked as approximate too.
   void Inherit(const Warnings& warnings, std::span<const std::uint32_t> estimated);
 
   Status Merge(const Partial& other);
   // Merges `other` into this result. If both have the same Query object, it copies only the smaller
   // of the two. Afterwards `other` can only be destroyed.
   Status Merge(Partial&& other);
-  // DATA_LOSS: `encoded` is not an encoded partial result of this query.
+  // Merges a serialized partial result into this one. DATA_LOSS: `encoded` is not what Encode wrote
+  // for this query.
   Status Merge(ByteSpan encoded);
   // Serializes this partial result. `wanted` has a flag for each output of the query, or is empty
   // for all. Aggregates that only unwanted outputs need are written as empty.
@@ -108,8 +114,8 @@ class Partial {
   Bytes Encode(Encoding encoding, const std::vector<bool>& wanted = {}) const;
 
   // Computes HAVING, ORDER BY, LIMIT, and the outputs. `wanted` has a flag for each output, or is
-  // empty for all; unwanted outputs may be NULL. With `wanted`, the groups are rows for another
-  // SELECT, and Limits::rows does not apply.
+  // empty for all; unwanted outputs may be NULL. A non-empty `wanted` means that the result is the
+  // input of an outer SELECT, so Limits::rows does not limit its number of groups.
   StatusOr<Result> Finish(const std::vector<bool>& wanted = {}) const;
 
   std::size_t groups() const;

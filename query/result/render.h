@@ -7,15 +7,16 @@
 // Answers as text. Pure; any thread.
 namespace carillon::sql {
 
-// `[["home",2],["search",1]]`: the rows alone. Times and intervals are texts.
+// Formats the rows, without column names, as a JSON array of arrays: `[["home",2],["search",1]]`.
+// Times and intervals become strings.
 std::string RowsJson(const Result& result);
 // One JSON object per line. Columns with equal names repeat the key; most parsers keep the last.
 std::string RowsNdjson(const Result& result);
-// RFC 4180, with the names first. A text that a spreadsheet would take for a formula begins with
-// an apostrophe.
+// Formats the result as CSV (RFC 4180), with the column names in the first line. Puts an apostrophe
+// before a string that a spreadsheet would take for a formula.
 std::string RowsCsv(const Result& result);
 
-// An upper bound on the size of the result in each of these formats.
+// An upper bound on the number of bytes that RowsJson, RowsNdjson, or RowsCsv returns for `result`.
 std::size_t MaxRenderedBytes(const Result& result);
 
 }  // namespace carillon::sql

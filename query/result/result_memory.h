@@ -17,20 +17,22 @@ namespace carillon::sql {
 // shared budget. Errors: the budget's refusal.
 Status CoverMemory(std::size_t bytes, Lease* lease);
 
-// INVALID_ARGUMENT: the strings of a result take more than `max_bytes`.
+// Returns INVALID_ARGUMENT if `bytes`, the total size of a result's strings, exceeds `max_bytes`.
 Status CheckResultStrings(std::size_t bytes, std::size_t max_bytes);
 
-// The memory of a final result that is being built. Errors: the budget's refusal; INVALID_ARGUMENT:
-// the strings exceed Limits::memory.
+// Copies the strings of a final result while it is built, and reserves its memory in
+// Limits::budget. Errors: the budget's, if it refuses; INVALID_ARGUMENT: the strings exceed
+// Limits::memory.
 class ResultMemory {
  public:
   explicit ResultMemory(const Limits& limits) : max_text_(limits.memory), lease_(limits.budget) {}
 
   // Accounts for the memory of one row with `values` columns.
   Status AddRow(std::size_t values);
-  // Appends `value` with a copy of its text.
+  // Appends `value` to `row`. If `value` has a string, this object copies it and reserves memory
+  // for the copy.
   Status Append(Value value, std::vector<Value>* row);
-  // Appends a row with copies of its strings: AddRow, and Append of each value.
+  // Appends a row of `values` to `result`. Copies its strings, and reserves memory for both.
   Status AppendRow(std::span<const Value> values, Result* result);
   // Hands the copied strings and their memory reservation over to `result`. Call it last.
   void MoveTo(Result* result);

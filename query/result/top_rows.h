@@ -11,10 +11,11 @@
 
 #include "query/plan/query.h"
 
-// The order of rows, and the first rows in it. Pure; one caller at a time.
+// Compares rows for ORDER BY, and keeps the first N of them for LIMIT. Pure; one caller at a time.
 namespace carillon::sql {
 
-// The origin of a row. Rows with equal sort keys are ordered by it.
+// The origin of a row: the second, the chunk, and the line of its event. Rows with equal sort keys
+// are ordered by their origin.
 struct Place {
   std::uint64_t epoch = 0;
   std::uint64_t chunk = 0;  // a hash of its key
@@ -22,10 +23,12 @@ struct Place {
   friend auto operator<=>(const Place&, const Place&) = default;
 };
 
-// Below 0 if `a` comes first by this key, above 0 if `b` does.
+// Compares two values of the ORDER BY key `key`. Returns a number below 0 if `a` comes first, 0 for
+// a tie, and above 0 if `b` comes first.
 int CompareBy(const SortKey& key, const Value& a, const Value& b);
 // Breaks the tie between two events that are equal in all keys of `order`: returns whether the
-// event at `a` comes first. The earlier position wins, or the later if the first key descends.
+// event at `a` comes first. Events ascend by epoch, chunk hash, and line, or descend by them if the
+// first sort key is DESC.
 bool IsPlaceBefore(std::span<const SortKey> order, const Place& a, const Place& b);
 
 // Keeps copies of the `wanted` rows that sort first, in a heap. A row begins with the values of the
@@ -35,26 +38,31 @@ class TopRows {
   // Orders rows that are equal in all sort keys.
   using TieBreak = std::function<bool(const Place&, const Place&)>;
 
-  // `order` outlives it. Each row has `width` values.
+  // Keeps the first `wanted` rows by the sort keys `order`, which must outlive this object. Each
+  // row has `width` values. `is_before` orders rows whose sort keys are equal.
   TopRows(std::span<const SortKey> order, std::size_t width, std::uint64_t wanted,
           TieBreak is_before);
 
-  // Whether a row with these values of the sort keys is among the first so far.
+  // Whether Add would keep a row with the sort key values `keys`: the heap has room, or the row
+  // sorts before the last kept row. `place`, the row's origin, breaks ties.
   bool Admits(std::span<const Value> keys, const Place& place) const;
-  // Adds a row, and drops the last row if the heap is full. Requires: Admits.
+  // Adds a copy of `row`. If the heap is full, drops the row that sorts last. Requires: Admits
+  // returns true for `row`.
   void Add(std::span<const Value> row, const Place& place);
 
-  // The rows have numbers below size(), in no order. Add invalidates them.
+  // The kept rows have indexes below size(), which do not follow the sort order. Add invalidates
+  // the indexes and the returned rows.
   std::size_t size() const { return entries_.size(); }
   std::span<const Value> row(std::size_t number) const {
     return std::span(values_).subspan(number * width_, width_);
   }
   const Place& place(std::size_t number) const { return entries_[number].place; }
-  // The number of the row that the next Add drops. nullopt: there is room for another row.
+  // The index of the kept row that sorts last, which the next Add drops. nullopt: there is room for
+  // another row.
   std::optional<std::uint32_t> last() const {
     return heap_.empty() ? std::nullopt : std::optional(heap_.front());
   }
-  // The numbers of the rows in their order, without the first `offset`.
+  // Returns the indexes of the kept rows in sort order, without the first `offset` of them.
   std::vector<std::uint32_t> Sorted(std::uint64_t offset) const;
 
   std::size_t memory() const { return size() * bytes_per_row() + text_bytes_; }

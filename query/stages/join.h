@@ -9,8 +9,8 @@
 #include "query/plan/query.h"
 #include "query/result/partial.h"
 
-// Computes a SELECT over finished results. Joined rows are not stored: each goes straight into the
-// query's groups or rows. Pure.
+// Computes a SELECT over a join of tables whose rows are already in memory. Joined rows are not
+// stored: each goes straight into the query's groups or rows. Pure.
 namespace carillon::sql {
 
 enum class JoinKind : std::uint8_t { kInner, kLeft, kRight, kFull };
@@ -41,8 +41,9 @@ struct JoinStep {
 
 // Joins the tables in `steps`, and computes `query` over the joined rows. Column::table and
 // Column::number say where each of its columns comes from. Equalities in JoinStep::on make a hash
-// join. Errors: as of Partial; INVALID_ARGUMENT: too many pairs of rows. Requires: if a table has
-// JoinStep::is_counted, the query groups.
+// join. Errors: those of Partial::Add, such as the memory limit; INVALID_ARGUMENT: too many pairs
+// of rows. Requires: `query` groups if a table stores its repeated rows once with a count
+// (JoinStep::is_counted).
 StatusOr<Result> ComputeJoin(Query query, std::span<const JoinStep> steps, const Limits& limits);
 
 }  // namespace carillon::sql

@@ -42,7 +42,8 @@ std::shared_ptr<const LookupTable> LookupTableOf(const Result& rows,
 // The expression has the same type as `like`.
 Expression LookupOf(std::shared_ptr<const LookupTable> table, std::vector<Expression> keys,
                     std::uint32_t column, const Expression& like);
-// Whether the table has a row with these keys. Requires: there is a key.
+// Builds an expression that tests whether the lookup table has a row with the key values `keys`.
+// Requires: `keys` is not empty.
 Expression HasKeys(std::shared_ptr<const LookupTable> table, std::vector<Expression> keys);
 
 }  // namespace carillon::sql

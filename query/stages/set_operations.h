@@ -5,14 +5,16 @@
 
 #include "query/result/partial.h"
 
-// Results that are made of other results, or of constants. Pure. Errors: as of Partial.
+// Computes UNION, INTERSECT, and EXCEPT over finished results, and generate_series. Pure. Errors:
+// those of the query's Limits, such as too much memory or too many rows.
 namespace carillon::sql {
 
 enum class SetOperation : std::uint8_t { kUnion, kIntersect, kExcept };
 
-// Rows are equal if GROUP BY would group them. `keeps_repeats`: as with ALL. The first result names
-// the columns. Requires: the results have equally many columns, and there are exactly two results
-// unless `operation` is kUnion.
+// Computes UNION, INTERSECT, or EXCEPT of `results`. Rows are equal if GROUP BY would group them.
+// `keeps_repeats` selects the form with ALL. The first result names the columns. Requires: the
+// results have equally many columns, and there are exactly two results unless `operation` is
+// kUnion.
 StatusOr<Result> Combine(SetOperation operation, bool keeps_repeats,
                          std::span<const Result* const> results, const Limits& limits);
 

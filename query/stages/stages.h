@@ -31,19 +31,20 @@ struct Sources {
 StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
                                 const Sources& sources, const Limits& limits);
 
-// The rows of a SELECT, which are computed when they are first needed.
+// A SELECT and its result rows, which are computed when they are first needed.
 struct Relation {
   std::shared_ptr<const Query> query;  // with `rows`, only its outputs count: names and types
   std::shared_ptr<Result> rows = {};   // null: `query` has not run
   int depth = 0;  // the nesting depth of the SELECTs that `query` was made from
 };
 
-// What the stages of one statement share.
+// Runs the queries (stages) into which one statement is split, such as its subqueries. Collects
+// their warnings and EXPLAIN lines for the final answer.
 class Stages {
  public:
   static constexpr int kMaxSources = 100;
 
-  // Both outlive it.
+  // `sources` and `limits` must outlive this object.
   Stages(const Sources* sources, const Limits* limits) : sources_(sources), limits_(limits) {}
 
   const Limits& limits() const { return *limits_; }
@@ -52,8 +53,9 @@ class Stages {
   // Runs the relation's query and sets `relation->rows`, unless they are set. Under EXPLAIN without
   // ANALYZE, a query over a bucket is only described, and yields no rows.
   Status Run(Relation* relation);
-  // Moves the warnings of a stage's result to the final answer, and returns the result. Adds a hint
-  // at `carillon psql` to the error of a stage that is too large.
+  // Takes the result of one of the statement's queries, moves its warnings to the final answer, and
+  // returns it. If the query failed because it was too large, adds a hint at `carillon psql` to the
+  // error.
   StatusOr<std::shared_ptr<Result>> Keep(StatusOr<Result> result);
   void Warn(std::string_view text) { warnings_.Add(text); }
   // Adds a warning to the final answer if `rows`, a subquery's result that an expression will use,

@@ -11,7 +11,8 @@
 // Window functions over a finished result. Pure.
 namespace carillon::sql {
 
-// The rows of its partition that a function sees for a row.
+// A window frame, as in ROWS BETWEEN 1 PRECEDING AND CURRENT ROW: the rows of a PARTITION BY group
+// over which a window function is computed for the current row.
 struct Frame {
   enum class Unit : std::uint8_t { kRows, kRange, kGroups };
   struct Bound {
@@ -49,14 +50,15 @@ struct Window {
   friend bool operator==(const Window&, const Window&) = default;
 };
 
-// All expressions of the window that read a row.
+// Returns the expressions of a window function that are evaluated on input rows: its arguments, its
+// FILTER, and the keys of PARTITION BY and ORDER BY.
 std::vector<Expression*> ExpressionsOf(Window* window);
 
 // Appends a column to `result` for each window; the rows keep their order. The windows' expressions
 // read the original columns of `result`, and one temporary column after them, which holds the row's
-// position in the window's sort order. Errors: as of Partial; INVALID_ARGUMENT: frames that take
-// too long, or a RANGE of strings. Requires: the expressions of Window::partition and Window::order
-// are column references or constants.
+// position in the window's sort order. Errors: those of `limits`, such as too much memory;
+// INVALID_ARGUMENT: frames that take too long, or a RANGE of strings. Requires: the expressions of
+// Window::partition and Window::order are column references or constants.
 Status AppendWindows(std::span<const Window> windows, const Limits& limits, Result* result);
 
 }  // namespace carillon::sql

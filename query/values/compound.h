@@ -26,10 +26,11 @@ inline bool IsObject(const Value& value) {
 // Steps through the elements of an array, or the members of an object. Other values have none.
 class Members {
  public:
-  // The string of `of` outlives this object. Decoded or restyled values are stored in `scratch`.
+  // `of` is the array or object; its string must outlive this object. Unescaped strings, and nested
+  // JSON that is rewritten in compact form, are stored in `scratch`.
   Members(const Value& of, Scratch* scratch);
 
-  // False: there are no more.
+  // Advances to the next array element or object member. False: there are no more.
   bool Next();
   std::string_view key() const { return key_; }  // in an object
   const Value& value() const { return value_; }
@@ -63,7 +64,8 @@ void AppendMembers(const Value& of, Scratch* scratch, std::vector<Value>* out);
 inline constexpr std::string_view kOrderOfJson =
     "objects and arrays are ordered by their JSON text";
 
-// How a sort key orders its values.
+// Encodes the direction (ASC or DESC) and the NULLS FIRST setting of a sort key as one character,
+// from '0' to '3'.
 constexpr char SortFlag(bool descending, bool nulls_first) {
   return static_cast<char>('0' + (descending ? 1 : 0) + (nulls_first ? 2 : 0));
 }
