@@ -13,8 +13,9 @@
 
 namespace carillon {
 
-// Reads the cluster's change logs for all followers on a node, and caches their lists in a Feed. It
-// reads only when it is asked to.
+// Reads the change logs, in which the nodes record recent commits, once for all followers on this
+// node. It also caches the listings of seconds that the followers request, in a Feed. It reads only
+// when it is asked to.
 // Threads: any, at once. Errors are those of the store.
 class SharedFeed {
  public:
@@ -28,23 +29,24 @@ class SharedFeed {
   // Sets the listener of `owner`. Null removes it.
   void SetListener(const void* owner, Listener listener);
 
-  // Reads the change logs of all nodes, and passes the changes to the listeners. If the ttl of a
-  // bucket that Tokens or List has read was raised, it reports a gap in the logs: hidden seconds
-  // are visible again, and no log mentions them.
+  // Reads the change logs of all nodes, and passes the changes to the listeners. If the ttl was
+  // raised for a bucket that Tokens or List has read, the listeners are told that changes may be
+  // missing (a gap): expired seconds are visible again, and no log mentions them.
   // Cost: one small request to each node.
   Status Poll();
-  // For callers that only watch for rare changes: a Poll, unless one began within `max_age`. In a
-  // larger cluster that time grows, up to kLongestIdlePause, so that these polls cost a node at
-  // most kIdleRequestsPerSecond.
+  // For callers that only watch for rare changes: calls Poll, unless a Poll began within `max_age`.
+  // A Poll asks every node, so in a larger cluster the pause can exceed `max_age`, up to
+  // kLongestIdlePause, to keep a node's requests to at most kIdleRequestsPerSecond.
   static constexpr int kIdleRequestsPerSecond = 8;
   static constexpr Duration kLongestIdlePause = std::chrono::seconds(30);
   Status PollUnlessRecent(Duration max_age);
 
-  // Whether the last Poll had every acknowledged commit to a bucket.
+  // Whether enough nodes responded to the last Poll that it cannot have missed an acknowledged
+  // commit to `bucket`.
   bool SeesAll(const std::string& bucket);
 
-  // The current tokens (digests that change with every commit) of the hours that `range` overlaps.
-  // If SeesAll holds afterwards, the listeners have received every change that the tokens cover.
+  // Returns a token, a digest that changes with every commit, for each hour that `range` overlaps.
+  // If SeesAll is true afterwards, the listeners have received every commit that is in the tokens.
   // Cost: a Poll, and reading the tokens of the hours that have changed since they were last asked
   // for. FAILED_PRECONDITION: the cluster's upgrade is not finished.
   StatusOr<HoursAnswer> Tokens(const std::string& bucket, const EpochRange& range);
@@ -55,7 +57,8 @@ class SharedFeed {
   StatusOr<Feed::Page> List(const std::string& bucket, const EpochRange& range);
 
  private:
-  // Both require `mutex_`.
+  // NoteTtl remembers the bucket's ttl. TakeLongerTtls returns whether any remembered ttl has been
+  // raised since, and remembers the current ones. Both require `mutex_`.
   void NoteTtl(const std::string& bucket);
   bool TakeLongerTtls();
 

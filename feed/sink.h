@@ -16,16 +16,17 @@ inline constexpr std::uint64_t kOldLookBack = 9 * kDaySeconds;
 
 // The time until a second of the wall clock begins; a short pause if it has begun.
 Duration UntilSecond(std::uint64_t second, const Clock& clock);
-// The time until the first second of `pending` is due for delivery; kNoTurn if it is empty.
+// The time until the oldest second in `pending` may be delivered, which is `delay` seconds after
+// its end. If `pending` is empty, returns kNoTurn, an endless pause.
 Duration UntilDue(const EpochSet& pending, const Clock& clock,
                   std::uint64_t delay = kDeliveryDelay);
 
 // What a hook, a consumer group, or a view does with the changes of its bucket.
 //
 // A sink is told which seconds may have changed, and some of them may be unchanged. It lists them,
-// and compares them with its own records. Two nodes may run the same sink for a while, so it stores
-// its records as VersionedDocuments. ABORTED from any call means that another node has written
-// them: the sink is then unloaded, and loaded again.
+// and compares them with its records of what it has already handled. Two nodes may run the same
+// sink for a while, so it stores its records as VersionedDocuments. ABORTED from any call means
+// that another node has written them: the sink is then unloaded, and loaded again.
 //
 // Threads: one caller at a time. A call may wait for the cluster.
 class Sink {
@@ -34,15 +35,16 @@ class Sink {
   static constexpr Duration kTimeSlice = std::chrono::milliseconds(200);
 
   struct Turn {
-    // The seconds to look at. The sink erases those that it has handled.
+    // The seconds of the bucket that may have changed. The sink removes from this set those that it
+    // has handled.
     EpochSet* pending = nullptr;
-    // `pending` covers every commit that was acknowledged before this second. 0: not known, because
-    // of the error in `trouble`.
+    // Every commit that was acknowledged before this wall-clock second is handled, or its second is
+    // in `pending`. 0: not known, because of the error in `trouble`.
     std::uint64_t known_until = 0;
     Status trouble;
   };
 
-  // The work that is left after a turn.
+  // Describes the work that the sink has left unfinished after a call of Follow.
   struct Backlog {
     std::optional<std::uint64_t> since;        // the second in which the oldest work became due
     std::string trouble;                       // why it fails; empty: it does not
@@ -51,21 +53,26 @@ class Sink {
 
   virtual ~Sink() = default;
 
-  // Reads the sink's stored records when this node takes the follower over. Returns the second
-  // before which changes are to be ignored; it becomes Checkpoint::floor if that is not set yet.
+  // Reads the sink's saved state from the cluster, when this node starts to run the follower.
+  // Returns the second before which the follower ignores changes; it becomes Checkpoint::floor if
+  // that is not set yet.
   virtual StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) = 0;
-  // Handles pending seconds for a while (one turn). Returns the pause before the next call if
-  // nothing changes, or kNoTurn if only a change or a request needs another call.
+  // Handles the seconds in `turn.pending`, for up to about kTimeSlice. Returns the pause before the
+  // next call if the bucket does not change; kNoTurn: call again only after a change or a request.
   virtual StatusOr<Duration> Follow(const Turn& turn) = 0;
-  // Stores what it has handled so far.
+  // Writes the sink's progress so far to the cluster, so that the next node to run it does not
+  // repeat that work.
   virtual Status Flush() { return OkStatus(); }
-  // Called for an hour without pending seconds. If the sink has finished the hour, returns a number
-  // of its own choice, which the checkpoint stores with the hour. nullopt: work is left in the
-  // hour, so a node that takes the follower over must examine it.
+  // Asks whether the sink has finished `hour`, which has no changed seconds left to handle. If so,
+  // it returns a number that only the sink interprets, and that is saved with the hour
+  // (Checkpoint::Entry::note). nullopt: work is left, so the next node that runs the follower must
+  // examine the hour.
   virtual std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const = 0;
-  // Returns the work that is left. `pending`: the seconds that the last turn did not handle.
+  // Returns since when the sink has had unfinished work, and why that work fails, if it does.
+  // `pending`: the seconds that the last call of Follow did not handle.
   virtual Backlog BacklogOf(const EpochSet& pending) const;
-  // Drops the loaded state, if any, and fails the waiting requests with `why`.
+  // Drops the state that Load has read into memory, if any. Client requests that wait for this sink
+  // fail with `why`.
   virtual void Unload(const Status& why) = 0;
 };
 

@@ -8,7 +8,8 @@
 
 namespace carillon {
 
-// Decides when one follower runs on this node (has a turn), and collects the changes for that turn.
+// Decides when one follower, such as a view or a hook, runs on this node, and collects the changed
+// seconds of its bucket for that run. One run is called a turn.
 //
 //   idle --changes, a request, its timer, a new owner--> due --Schedule, Begin--> running --End--+
 //     ^------------------------------------------------------------------------------------------+
@@ -35,13 +36,15 @@ class Subscription {
   bool is_owner() const { return inbox_.is_owner; }
   bool IsDue(Instant now) const;
 
-  // Marks a turn as scheduled. The follower is not due again until that turn ends. Requires: IsDue.
+  // Records that a run of the follower is scheduled. IsDue is then false until End is called.
+  // Requires: IsDue.
   void Schedule() { is_running_ = true; }
   Inbox Begin();
-  // The changes that have arrived since Begin. They stay for the next turn.
+  // The changes that have arrived since Begin started the follower's latest run. They are kept for
+  // its next run.
   const Inbox& inbox() const { return inbox_; }
-  // Ends a turn. `again_after`: the pause until the next turn, if no change or request comes first;
-  // nullopt: the turn failed.
+  // Ends the follower's current run. `again_after`: the pause until its next run, if no change or
+  // request comes first; nullopt: the run failed.
   void End(std::optional<Duration> again_after, Instant now);
 
  private:
@@ -52,7 +55,8 @@ class Subscription {
   Instant again_at_ = Instant::max();
 };
 
-// For Subscription::End: only a change or a request gives the follower another turn.
+// An endless pause, for Subscription::End: no timer is set, so the follower runs again only after a
+// change of its bucket or a request.
 inline constexpr Duration kNoTurn = Duration::max();
 
 }  // namespace carillon

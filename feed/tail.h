@@ -19,20 +19,22 @@
 namespace carillon {
 
 struct TailLimits {
-  // Without a change log of the whole cluster, each poll lists this many seconds.
+  // While the cluster cannot report the changes of all nodes, as during an upgrade, each poll lists
+  // this many recent seconds again to find new chunks.
   std::uint64_t look_back_seconds = 10;
   std::size_t max_remembered = 1'000'000;  // chunks; about 100 bytes each
 };
 
-// Decides what a tail lists, and which of the listed chunks it prints: those that are stored from
-// a first second on, and then each chunk that a writer adds, of any age. No event is printed twice.
+// Decides which seconds `carillon tail` lists, and which of their chunks it prints: first those
+// already stored from the second `from` on, and then each chunk that a writer adds, of any age. No
+// event is printed twice.
 //
 // The tail remembers every chunk of a *window* of recent seconds, so any other chunk there is new.
 // In an older second a chunk is new only if the change log names it. After a gap in the log the
 // tail lists the window again, and gives a notice about the older seconds.
 //
-// The caller does what Next says, and reads the chunks of a page before it calls Next again. After
-// an error it just calls Next again. Pure. One caller at a time.
+// The caller does what Next says, and reads the chunks that HandlePage returns before it calls Next
+// again. After an error it just calls Next again. Pure. One caller at a time.
 class Tail {
  public:
   static constexpr Duration kPollInterval = std::chrono::milliseconds(250);
@@ -62,13 +64,14 @@ class Tail {
     std::optional<Epoch> next_from;
     bool partial;  // gives a notice, unless the page before was partial too
   };
-  // The first page of NextRange(). Returns the chunks to print, by time.
+  // Takes the first page of the ListSeconds response for NextRange(). Returns the chunks to print,
+  // sorted by time.
   std::vector<ChunkInfo> HandlePage(const Page& page);
   // Call it if a chunk that HandlePage returned was removed before it could be read. If a deletion
   // has put its other events into a new chunk, the tail prints that chunk.
   void HandleRemoved(const ChunkKey& chunk);
 
-  // Everything that was stored at the start has been listed.
+  // Whether the tail has listed all chunks that were already stored when it started.
   bool has_caught_up() const { return has_caught_up_; }
   // Warnings for the user about events that may be missing; one line each.
   std::vector<std::string> TakeNotices() { return std::exchange(notices_, {}); }
@@ -100,8 +103,8 @@ class Tail {
   Epoch window_first_;
   std::map<Epoch, std::vector<std::uint64_t>> window_seconds_;
   Hashes window_;
-  // The chunks already seen in seconds that are older than `window_first_`. When `outside_` is
-  // full, it replaces `earlier_outside_`, which bounds the memory.
+  // The key hashes of the chunks already seen in seconds before `window_first_`. To bound the
+  // memory, a full `outside_` is moved to `earlier_outside_`, whose older hashes are forgotten.
   Hashes outside_;
   Hashes earlier_outside_;
   AddedChunks named_;  // by the log, and not listed yet

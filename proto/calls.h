@@ -2,18 +2,18 @@
 
 #include <cstdint>
 
-// The table of the administrative calls. The node's gRPC services, its table of rights, and the
-// client's AdminCalls::Call are all made from it. Each row has:
+// The table of the administrative calls. The node's gRPC services, its table of permissions, and
+// the client's AdminCalls::Call are all made from it. Each row has:
 //
 //   name   The RPC. Its messages are v1::NameRequest and v1::NameResponse, and the function Name
 //          serves it (server/api/admin_services.cc).
 //   route  The HTTP route that does the same, by HttpRoute::name; "" if there is none.
-//   need   The right that both need (server/access/access_table.h). The catalog's functions also
-//          check the rights on the bucket of a definition.
+//   need   The permission that both need (server/access/access_table.h). CatalogService also
+//          checks the permissions on the bucket of a definition.
 //   kind   A CallKind.
 
 // clang-format off
-// Collectors call ListTenants, so it needs only the right that they have.
+// Collectors call ListTenants, so it needs only their permission: write on all buckets.
 #define CARILLON_CLUSTER_CALLS(ROW)                                      \
   ROW(GetClusterState,     "",                     kLogin,     kPlain)   \
   ROW(ListBuckets,         "buckets",              kLogin,     kPlain)   \
@@ -41,7 +41,8 @@
   ROW(GetMoveProgress,     "",                     kReadAll,   kPlain)
 
 // RevokeToken has a further check in its handler: a caller who is logged in with a token may revoke
-// that token, but revoking any other token needs kSelf.
+// that token. Revoking any other token needs its user's login without a token, or an admin of all
+// buckets (Need::kSelf).
 #define CARILLON_USER_CALLS(ROW)                                         \
   ROW(ListUsers,           "",                     kUsers,     kPlain)   \
   ROW(CreateUser,          "",                     kFirstUser, kOnce)    \

@@ -27,9 +27,9 @@ class BodyStream {
   };
 
   virtual ~BodyStream() = default;
-  // Returns the next piece. A call means that the client has received the earlier pieces, except
-  // for a few KiB. `wake` runs on any thread and must not block. Do not call it after kEnd or
-  // kFailed.
+  // Returns the next bytes of the body, or its end, a failure, or kLater (no data yet). A call
+  // means that the client has received the earlier bytes, except for a few KiB. After kLater,
+  // `wake` is called on any thread, and must not block. Do not call Next after kEnd or kFailed.
   virtual Piece Next(std::function<void()> wake) = 0;
 };
 

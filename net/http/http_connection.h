@@ -21,14 +21,14 @@ namespace carillon {
 //
 // At steady state a request costs one recv, one send, and a share of an epoll_wait. While too many
 // pipelined requests are in progress, it buffers the bytes of at most one more recv. It asks a
-// streamed body for pieces only when all earlier output is written.
+// streamed body (BodyStream) for more bytes only when all earlier output is written.
 //
 // Threads: its loop's.
 class HttpConnection final : public Connection,
                              public std::enable_shared_from_this<HttpConnection> {
  public:
-  // Takes ownership of the descriptor. Requires: the caller has taken a connection slot from the
-  // host. The connection releases the slot.
+  // Takes ownership of the descriptor. Requires: ServerHost::TakeConnection has counted this
+  // connection against the server's limit. The connection itself calls GiveConnection.
   HttpConnection(int descriptor, HttpService* service);
   ~HttpConnection() override;
 

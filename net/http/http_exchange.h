@@ -35,8 +35,9 @@ class HttpExchange {
   void AddHeader(std::string_view name, std::string_view value);
   void EndAnswer(std::string_view body);
   void EndAnswer(SharedBytes body);
-  // The head is sent with the first piece. If the stream fails before that, HttpService::Fail is
-  // called. `is_endless`: the stream may run for hours, and is cut off when the server stops.
+  // Responds with a streamed body. The status line and the headers are sent when the stream yields
+  // its first bytes. If it fails before that, HttpService::Fail is called. `is_endless`: the stream
+  // may run for hours, and is cut off when the server stops.
   void EndAnswer(std::unique_ptr<BodyStream> body, bool is_endless);
   bool answered() const { return answered_; }
   // Discards the response, so that another can be written.

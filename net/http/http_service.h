@@ -35,20 +35,22 @@ class HttpService : public LoopService {
   virtual void TryAgain(HttpExchange* /*exchange*/, bool /*client_is_there*/) {}
   // Responds to a request that was not read to its end. The bytes after it cannot be parsed.
   virtual void Refuse(HttpExchange* exchange, int status, std::string_view text) = 0;
-  // Responds to a request whose streamed body failed before its first piece.
+  // Responds with an error when the BodyStream of a response has failed before anything was sent.
   virtual void Fail(HttpExchange* /*exchange*/, const Status& /*status*/) {}
   // Called when an exchange ends. OK: the response is being sent. Otherwise `status` says why all
   // or a part of it was not sent: CANCELLED if the client has disconnected.
   virtual void End(HttpExchange* /*exchange*/, const Status& /*status*/) {}
 
-  // The pool of exchanges, for connections.
+  // A connection takes an HttpExchange from this service's pool for each request, and gives it back
+  // afterwards for reuse.
   HttpExchange* TakeExchange();
   void GiveExchange(HttpExchange* exchange);
   std::shared_ptr<Connection> NewConnection(int descriptor) override;
   std::string_view refusal() const override;
 
  protected:
-  // Lets another thread read the exchange until Complete, which must follow.
+  // Lets another thread read `exchange`: the event loop leaves it alone until Complete is called
+  // for it, which must follow.
   void Hold(HttpExchange* exchange);
   // Returns a held exchange to the loop, from any thread. Many calls share one wake-up of the loop,
   // and one write for each connection.

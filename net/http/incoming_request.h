@@ -10,7 +10,8 @@
 namespace carillon {
 
 // An HTTP request as it was received. The object and its memory are reused for the next request, so
-// at steady state a request allocates nothing here. Views are valid until Clear.
+// at steady state a request allocates nothing here. The string_views that it returns are valid
+// until Clear.
 class IncomingRequest {
  public:
   static constexpr std::size_t kKeptBytes = 256 * 1024;

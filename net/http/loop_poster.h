@@ -10,7 +10,8 @@
 
 namespace carillon {
 
-// Posts work to a server's loop. It may outlive the loop, as the callbacks of a node do.
+// Lets other threads run functions on the thread of a server's event loop (SocketLoop). It may
+// outlive the loop, because a callback that holds it may run after the server has stopped.
 // Threads: any.
 class LoopPoster {
  public:

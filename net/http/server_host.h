@@ -19,7 +19,8 @@ class ServerHost {
     ServerLimits limits;
     const TlsFiles* tls = nullptr;  // nullptr: no TLS. Outlives this
     bool takes_plain = false;       // also accepts connections without TLS; the first byte decides
-    // The budget that the services charge for responses; null: none. See write_timeout().
+    // The memory budget against which the server's responses are counted; null: none. While at
+    // least half of it is used, write_timeout() is at most kStalledReaderTimeout.
     std::shared_ptr<const Budget> responses = {};
   };
   explicit ServerHost(const Options& options)
@@ -49,7 +50,8 @@ class ServerHost {
   virtual void CountEnd() = 0;
   virtual void CountTimeout() = 0;
 
-  // Takes a slot for one connection, which GiveConnection releases. False: no slot is free.
+  // Counts a new connection against ServerLimits::max_connections, until GiveConnection is called.
+  // False: the limit is reached.
   bool TakeConnection() {
     const bool taken = connections_.Take(1).ok();
     CountConnection(taken);
@@ -65,7 +67,8 @@ class ServerHost {
   void GiveBodyBytes(std::size_t bytes) { body_bytes_.Give(bytes); }
   std::size_t body_bytes() const { return body_bytes_.used(); }
 
-  // The number of requests that other threads hold. The server waits for them before it stops.
+  // The number of requests that threads other than the event loops are still working on. The server
+  // waits for them before it stops.
   std::atomic<std::size_t>& under_way() { return under_way_; }
   // While the server drains, a connection takes no further request after its response.
   bool draining() const { return draining_; }

@@ -24,11 +24,13 @@ struct ServerLimits {
   // connection, and shrinks while connections are scarce (IdlePatience).
   Duration idle_timeout = std::chrono::seconds(650);
   Duration least_idle_timeout = std::chrono::seconds(5);
-  // For a write that makes no progress; in a streamed body, for each 256 KiB.
+  // The connection is closed if a write to the client makes no progress for this long. Of a large
+  // or streamed body, the client must take at least 256 KiB in this time.
   Duration write_timeout = std::chrono::seconds(30);
 };
 
-// While memory for responses is short, a client of any protocol may stop reading for so long.
+// While a server is short of memory for responses, it drops a client that has not read its response
+// for this long. This holds for every protocol.
 inline constexpr Duration kStalledReaderTimeout = std::chrono::seconds(5);
 
 // How long a connection may be idle while `connections` are open. It is idle_timeout up to three

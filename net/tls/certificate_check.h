@@ -38,13 +38,14 @@ struct CertificateReport {
   // The validity of the CA certificate that expires first in our certificate's chain. Without such
   // a chain, that of the trusted CA that expires last. The expiry of other trusted CAs is ignored.
   std::optional<Validity> authority;
-  // Why the certificate does not fit its role, whatever the date. Each names the file.
+  // Why the certificate is unfit for its use as a server, a client, or a node (CertificateRole),
+  // whatever the date. Each message names the file.
   std::vector<std::string> faults;
 };
 
-// Reports the validity periods of the certificates, and why they do not fit the role. `now` is used
-// only to choose between a CA certificate and its renewed version. INVALID_ARGUMENT: a file is not
-// PEM.
+// Reports the validity periods of the certificates, and why they are unfit for the use that `role`
+// states: as a server, a client, or a node. `now` is used only to choose between a CA certificate
+// and its renewed version. INVALID_ARGUMENT: a file is not PEM.
 StatusOr<CertificateReport> InspectCertificates(const PemFiles& files, const CertificateRole& role,
                                                 WallTime now);
 

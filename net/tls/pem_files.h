@@ -17,7 +17,7 @@ struct TlsPaths {
   friend bool operator==(const TlsPaths&, const TlsPaths&) = default;
 };
 
-// The content of these files at one moment. A file without a path is empty.
+// The content of the files in `paths` at one moment. If a path is empty, so is its content.
 struct PemFiles {
   TlsPaths paths;
   std::string certificate = {};

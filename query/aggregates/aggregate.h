@@ -88,8 +88,8 @@ class LongSum {
   // Returns the sum of squared deviations from the mean. This object is the sum of the squares of
   // `count` values, and `sum` is their plain sum.
   double DistancesTo(const LongSum& sum, std::uint64_t count) const;
-  // Likewise for a sum of products: returns the sum of the products of both factors' deviations
-  // from their means. `a` and `b` are the plain sums of the factors.
+  // Returns the sum of (x - mean of x) * (y - mean of y) over `count` pairs. This object is the sum
+  // of x * y, `a` is the sum of x, and `b` is the sum of y.
   double Centered(const LongSum& a, const LongSum& b, std::uint64_t count) const;
   void Encode(Bytes* out) const;
   void Decode(Decoder* decoder);
@@ -111,8 +111,8 @@ class AggregateState {
   // Adds the argument's value in one row; for count(*), pass any value but null. Returns false and
   // skips a value of the wrong type, such as a string for a sum.
   bool Add(AggregateKind kind, const Value& value);
-  // Adds `count` numbers to a sum or an average, given their totals. `doubles`: null if all of the
-  // numbers are integers.
+  // Adds `count` numbers at once to the state of sum() or avg(). `integers` is the sum of the
+  // integers among them, and `doubles` the sum of the others; null if all are integers.
   void AddSums(std::uint64_t count, Int128 integers, const LongSum* doubles);
   // Returns the count and the total of a sum or an average. nullopt: doubles or intervals were
   // added.

@@ -18,7 +18,8 @@ namespace carillon::sql {
 // leaves the groups incomplete.
 using Checkpoint = std::function<Status()>;
 
-// One aggregate of all groups, in an array of the type that suits it. Pure; one caller at a time.
+// The states of one aggregate function, such as sum(x), for all groups of a GROUP BY. They are kept
+// in an array whose element type suits the function. Pure; one caller at a time.
 class AggregateColumn {
  public:
   // Assigns rows to GROUP BY groups through classes, which are sets of rows with equal keys: row i
@@ -57,7 +58,8 @@ class AggregateColumn {
   // A string in the result points into the column or into `scratch`.
   virtual Value Result(std::size_t group, Scratch* scratch) const = 0;
   virtual bool HasEstimate() const { return false; }
-  // From now on, large sets of distinct values are sketches.
+  // Saves memory in count(DISTINCT): from now on, a group with many distinct values keeps a
+  // HyperLogLog sketch of them, and its count is an estimate.
   virtual void Shrink() {}
 };
 

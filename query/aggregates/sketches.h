@@ -18,8 +18,8 @@
 // the values. Pure; one caller at a time. Bytes: docs/FORMATS.md, "Partial results".
 namespace carillon::sql {
 
-// How many different values there were. It keeps a hash of each value, and is exact, until it is
-// shrunk to a HyperLogLog sketch of 16 KiB, whose standard error is 0.81 %.
+// Counts distinct values. It keeps a hash of each value, and is exact, until it is shrunk to a
+// HyperLogLog sketch of 16 KiB, whose standard error is 0.81 %.
 class DistinctCounter {
  public:
   // A counter with at most this many hashes stays exact.
@@ -80,8 +80,8 @@ class Quantiles {
 
   void Add(double value);  // finite
   void Merge(const Quantiles& other);
-  // Returns the quantile `fraction` (0 to 1), interpolated as by percentile_cont. Requires: count()
-  // > 0.
+  // Returns the quantile `fraction` (0 to 1), interpolated as by percentile_cont.
+  // Requires: count() > 0.
   double At(double fraction) const;
   std::uint64_t count() const { return count_; }
   bool is_estimate() const { return count_ > kExact && least_ != greatest_; }

@@ -12,8 +12,9 @@
 
 namespace carillon::sql {
 
-// How often each value occurred: the state of aggregates that need all values. Its memory grows
-// with the different values. Pure; one caller at a time. Bytes: docs/FORMATS.md, "Partial results".
+// Counts how often each value occurred. It is the state of aggregates that need all values, such as
+// mode(). Its memory grows with the number of distinct values. Pure; one caller at a time.
+// Encoding: docs/FORMATS.md, "Partial results".
 class Tally {
  public:
   using Entry = std::pair<Value, std::uint64_t>;

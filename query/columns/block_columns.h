@@ -18,9 +18,9 @@ namespace carillon::sql {
 // The numbers of some rows of a block, ascending.
 using RowSpan = std::span<const std::uint32_t>;
 
-// The columns of a query in one block of a column file. It reads a column when it is first needed,
-// and of a dictionary only the pages of the rows at hand. Errors: those of ColumnValues. One caller
-// at a time.
+// Gives a query access to the columns that it needs in one block of a column file. It reads a
+// column when it is first needed, and of a column's dictionary only the pages that the requested
+// rows use. Errors: those of ColumnValues. One caller at a time.
 class BlockColumns {
  public:
   // The slots that an expression reads. A slot is the index of one of the query's input columns.
@@ -48,8 +48,8 @@ class BlockColumns {
   // and all functions that take a slot, except FieldOf, require that.
   bool Has(const Expression& expression) const;
   Inputs InputsOf(const Expression& expression) const;
-  // Why the block has no values for a slot. kLeftOut: the block was built without a needed column.
-  // kImpossible: no column can hold the values.
+  // Why the block has no values for the query's input column number `slot`. kNothing: it has them.
+  // kLeftOut: the block was built without a needed column. kImpossible: no column can hold them.
   enum class Lack : std::uint8_t { kNothing, kLeftOut, kImpossible };
   Lack LackOf(std::uint32_t slot) const;
   // Checks which of the query's fields occur in `rows`, for the warning about fields that no event
@@ -66,24 +66,28 @@ class BlockColumns {
   // matching row. Works even if the block stores only the column's filters, such as Bloom filters,
   // and not its values. Null: there is no column to search.
   StatusOr<ColumnValues*> FiltersOf(std::uint32_t slot);
-  // Reads only the column's head. nullopt: the slot is not stored as numbers or times.
+  // Returns the scale and the bounds of the query's input column number `slot`, and reads only the
+  // column's header for that. nullopt: the column is not stored as numbers or times.
   StatusOr<std::optional<Numbers>> NumbersOf(std::uint32_t slot);
   // Returns the stored integer of input column `slot` for each row of the block. NumbersOf returns
   // the scale that maps these integers to values. Requires: NumbersOf(slot) has a value.
   StatusOr<std::span<const std::uint64_t>> LoadNumbers(std::uint32_t slot);
-  // The time of each row of the block, as a number of time_scale().
+  // Returns the event time of each row of the block, as an integer that time_scale() maps to a
+  // timestamp.
   StatusOr<std::span<const std::uint64_t>> LoadTimes();
   NumberScale time_scale() const;
 
   // Reads the values of the input columns `inputs` in `rows`. Call it before Classify or Fill.
   Status Load(const Inputs& inputs, RowSpan rows);
-  // Reads all that any later call for `expression` could read.
+  // Loads all rows of every column that `expression` uses, so that later calls for it read nothing
+  // from the file.
   Status LoadAll(const Expression& expression);
   RowClasses Classify(const Inputs& inputs, RowSpan rows) const;
   // Returns the input row for Evaluate, in which the columns of `inputs` have their values from the
   // block's row `row`. The result is valid until the next call.
   std::span<const Value> Fill(const Inputs& inputs, std::uint32_t row);
-  // Returns the slot's value in each of `rows`, which may have any order.
+  // Returns the value of the query's input column number `slot` in each of `rows`, which need not
+  // be sorted.
   std::vector<Value> ValuesOf(std::uint32_t slot, std::span<const std::uint32_t> rows) const;
 
   // The index of the row's chunk in the block. Requires: LoadChunks.

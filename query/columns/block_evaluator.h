@@ -12,11 +12,12 @@
 
 namespace carillon::sql {
 
-// Computes expressions for many rows of a block at once, with the results of Evaluate. It calls
-// Evaluate once for each class of equal rows, and compares numbers with constants as integers.
+// Computes expressions for many rows of a block at once, with the same results as Evaluate gives
+// row by row. It calls Evaluate only once for rows with equal inputs, and compares numbers with
+// constants as integers.
 //
 // A warning states how many rows it concerns, and the caller may still discard results and scan
-// some chunks as JSON, which would count their rows twice. So the evaluator only notes the rows
+// some chunks as JSON, which would count their rows twice. So the evaluator only records the rows
 // that raise a warning, and ReportWarnings evaluates them again.
 //
 // Requires: BlockColumns::Has is true for every expression. Errors: those of BlockColumns and
@@ -38,7 +39,8 @@ class BlockEvaluator {
   // nullopt: the result does not fit into `*room`.
   StatusOr<std::optional<ValueVector>> Compute(const Expression& expression, RowSpan rows,
                                                std::size_t* room);
-  // As Compute, but the values only show whether `expression` is null.
+  // Evaluates `expression` in `rows` for a caller that only needs to know where it is null: other
+  // values may be replaced by true. Subtracts the result's bytes from `*room`; nullopt: no room.
   StatusOr<std::optional<ValueVector>> ComputePresence(const Expression& expression, RowSpan rows,
                                                        std::size_t* room);
 
@@ -46,12 +48,15 @@ class BlockEvaluator {
   // the column. Otherwise returns null.
   StatusOr<ColumnValues*> DictionaryOf(const Expression& expression);
 
-  // The number of notes. A note records the rows in which an expression raised warnings.
+  // The number of notes. A note records an expression and the rows in which it raised warnings,
+  // until ReportWarnings adds these to the query's result.
   std::size_t notes() const { return notes_.size(); }
   std::size_t BytesOfNotes() const;
-  // Drops the warnings that were noted since notes() was `size`.
+  // Forgets the warnings that were recorded since notes() returned `size`, so that ReportWarnings
+  // does not report them.
   void DropNotes(std::size_t size) { notes_.resize(size); }
-  // Adds the noted warnings to the partial result. Skips rows of `except_chunks`, which is sorted.
+  // Adds the warnings that the evaluations so far have raised to the query's partial result. Skips
+  // the rows of `except_chunks`, which are sorted indexes of the block's chunks.
   Status ReportWarnings(std::span<const std::uint32_t> except_chunks);
 
  private:
@@ -98,8 +103,9 @@ class BlockEvaluator {
   StatusOr<std::optional<ValueVector>> ComputeSlot(const Expression& slot, RowSpan rows,
                                                    std::size_t* room);
 
-  // Groups `rows` into classes with equal inputs, and evaluates `expression` once for each class.
-  // Calls `visit(value, warns)` with each result, until `visit` returns false.
+  // Groups `rows` into classes: rows with equal values in all columns that `expression` reads.
+  // Evaluates `expression` once for each class, and calls `visit(value, warns)` with the result and
+  // whether it raised a warning, until `visit` returns false.
   template <typename Visit>
   StatusOr<RowClasses> ForEachClass(const Expression& expression, RowSpan rows, const Visit& visit);
   Status AddNote(const Expression& expression, std::vector<std::uint32_t> rows);

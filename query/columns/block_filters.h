@@ -29,14 +29,17 @@ Bytes EncodeValueFilter(std::span<const Word> words, std::size_t bits_per_word);
 // filter, which rules out nothing, if a useful one needs more than `max_bytes`, or if the entries
 // are not all plain strings.
 Bytes EncodeTrigramFilter(std::span<const Word> words, std::size_t max_bytes);
-// Whether both filters have possible sizes.
+// Whether the sizes of the page's Bloom filter and trigram bitmap are valid: a whole number of
+// Bloom filter blocks, and 0 or a power of two.
 bool IsWellFormed(const PageFilter& filter);
 
 // The values or substrings that a condition on one field searches for. Supports =, IN, LIKE, ILIKE,
 // and regular expressions, patterns also over lower() and upper(), and OR of all these.
 class WordSearch {
  public:
-  // nullopt: the condition has another form, or demands nothing that can be searched for.
+  // Returns the values or substrings that `condition` searches one field for. nullopt: it does not
+  // compare one field with constants by =, IN, a pattern match, or an OR of these; or a pattern has
+  // no fixed substring, as in LIKE '%'.
   static std::optional<WordSearch> Of(const Expression& condition);
 
   std::uint32_t slot() const { return slot_; }  // of the field

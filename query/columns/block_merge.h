@@ -14,8 +14,8 @@ struct BlockInMemory {
   Bytes bytes;
 };
 
-// Returns the paths in `used` that need a field which the block has left out. DATA_LOSS: the block
-// is damaged.
+// Returns those of `used`, the field paths that queries read, that need a column which the block
+// was built without. DATA_LOSS: the block is damaged.
 StatusOr<std::vector<FieldPath>> FindLeftOut(const BlockInMemory& made,
                                              std::span<const FieldPath> used);
 

@@ -52,8 +52,8 @@ struct ColumnBlock {
   std::vector<ChunkKey> names;  // each distinct dc, cell, type, and subtype; other members are 0
   FilePart times;               // kNumbers: microseconds since the begin of the event's second
   FilePart table;               // of its fields
-  // A dictionary-encoded column with one row for each chunk. The row holds the text of the chunk's
-  // events if that has at most kTinyChunkBytes. The block may lack this column (size 0).
+  // A dictionary-encoded column with one row for each chunk. The row holds the chunk's events as
+  // NDJSON text if they take at most kTinyChunkBytes. The block may lack this column (size 0).
   FilePart texts = {};
   // The block has a format before version 4. It lacks the text of small chunks (`texts`), the
   // RowMarks that tell JSON null from a missing field, and columns for fields that hold objects.
@@ -84,7 +84,7 @@ FilePart AppendPart(ByteSpan part, std::uint64_t offset, Bytes* bytes);
 // Encodes the list of a block's fields and of their columns' positions. The block begins at
 // `offset` of its file. The positions are relative, so they stay valid if the block is moved.
 Bytes EncodeFieldTable(const BlockFields& fields, std::uint64_t offset);
-// Errors: those of `read`, and DATA_LOSS for a malformed table.
+// Reads the list of the block's fields. Errors: those of `read`, and DATA_LOSS if it is malformed.
 StatusOr<BlockFields> ReadFields(const ColumnBlock& block, const ReadPart& read);
 
 // Where a block stores a field that a query reads.
@@ -102,9 +102,9 @@ struct FieldPlace {
 };
 FieldPlace Find(const BlockFields& fields, const FieldPath& path);
 
-// Normalizes a path: the names in lower case, each followed by an underscore, which also replaces
-// dots. If a query's path can refer to a field, or to something inside it, the field's outline is a
-// prefix of the path's outline.
+// Returns the *outline* of a field path: its names in lower case, each followed by an underscore,
+// which also replaces dots. {"Http", "a.b"} gives "http_a_b_". If a query's path can refer to a
+// field, or to something inside it, the field's outline is a prefix of the path's outline.
 std::string OutlineOf(const std::vector<std::string>& names);
 
 struct ColumnFile {

@@ -17,7 +17,8 @@ namespace carillon::sql {
 // that repeat a value in many fields exceed that. Beyond the limit, the largest columns keep only
 // their search filters, and then the largest filters are dropped.
 //
-// Memory: the different values of a block, 8 bytes for each value, and the tiny chunks.
+// Memory: the distinct values of a block, 8 bytes for each value, and the events of the chunks with
+// at most kTinyChunkBytes.
 class ColumnMaker {
  public:
   // A block is full once it reaches one of these limits.
@@ -31,8 +32,8 @@ class ColumnMaker {
   static constexpr std::size_t kMaxRawBytes = std::size_t{32} << 20;
 
   ColumnMaker();
-  // Reads only the fields that the paths in `only` can refer to. Skipping the other fields is
-  // several times faster, and Find reports them as kLeftOut.
+  // Builds columns only for the fields that the paths in `only` can refer to, which is several
+  // times faster. In the finished block, Find (column_file.h) reports the others as kLeftOut.
   explicit ColumnMaker(std::span<const FieldPath> only);
   ~ColumnMaker();
   ColumnMaker(ColumnMaker&&) noexcept;
@@ -49,7 +50,8 @@ class ColumnMaker {
   std::size_t events() const;  // of the block at hand
 
   // Returns a block of the chunks that were added since the last call. Appends its bytes to `file`,
-  // whose end is at `offset` of the column file. No field that `used` needs is left out.
+  // whose end is at `offset` of the column file. `used`: the field paths that queries read. Their
+  // fields always get a column, whatever its size.
   ColumnBlock Finish(std::uint64_t offset, Bytes* file, std::span<const FieldPath> used = {});
 
  private:

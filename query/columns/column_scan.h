@@ -11,9 +11,9 @@
 
 namespace carillon::sql {
 
-// Adds the events of chunks to a partial result, as Scan does, from a column file. It applies one
-// condition after another to the rows that are left, and reads a column only if a row needs it.
-// One caller at a time.
+// Runs a query on the blocks of a column file, and adds their events to a partial result, as the
+// class Scan does for NDJSON chunks. It applies one WHERE condition after another to the rows that
+// are left, and reads a column only if a row needs it. One caller at a time.
 class ColumnScan {
  public:
   // `query` and `partial` outlive it.
@@ -26,16 +26,17 @@ class ColumnScan {
   StatusOr<std::vector<std::uint32_t>> Add(const ColumnBlock& block,
                                            std::span<const std::uint32_t> chunks);
 
-  // The number of events scanned. Leaves out the chunks that the query excludes by their keys
-  // (MayCount), and those that Add returned for the caller to read.
+  // The number of events scanned. Leaves out the chunks whose keys show that no event of theirs can
+  // match the query (MayCount), and those that Add returned for the caller to read.
   std::uint64_t events() const { return events_; }
 
-  // A field of the query, or the event, that has no column in a block.
+  // An input of the query, either a field or the whole event, for which a block has no column.
   struct Lacking {
     std::uint32_t slot = 0;
     bool is_left_out = false;  // true: left out of this block; false: no column can hold it
   };
-  // The missing columns that made the last call of Add return chunks.
+  // The columns that the block lacked in the last call of Add. Because of them, Add returned chunks
+  // for the caller to read as JSON.
   const std::vector<Lacking>& lacking() const { return lacking_; }
 
  private:

@@ -25,10 +25,12 @@ struct FilePart {
 // Returns the bytes of a part, whose CRC it has checked.
 using ReadPart = std::function<StatusOr<Bytes>(const FilePart&)>;
 
-// Maps the unsigned numbers of a column to values. A greater number is a greater value; 0 is null.
+// Maps the unsigned integers that a numeric column stores to the values that they stand for. A
+// greater integer is a greater value; 0 is null.
 struct Scaling {
   static constexpr std::uint8_t kMaxScale = 9;
-  // A special value of `scale`: the numbers are the bits of doubles, in an order-preserving form.
+  // A special value of `scale`: the column's stored integers are not scaled decimals, but the bits
+  // of doubles, transformed so that they sort like the doubles.
   static constexpr std::uint8_t kBinary = 255;
   static constexpr std::int64_t kPowers[kMaxScale + 1] = {
       1, 10, 100, 1'000, 10'000, 100'000, 1'000'000, 10'000'000, 100'000'000, 1'000'000'000};
@@ -38,7 +40,8 @@ struct Scaling {
   std::int64_t least = 0;
   std::uint64_t step = 1;
 
-  // The value times 10^scale. Requires: `number` is not 0, and `scale` is not kBinary.
+  // Returns the value that the stored integer `number` stands for, times 10^scale: 1250 for 12.5
+  // with scale 2. Requires: `number` is not 0 (null), and `scale` is not kBinary.
   std::int64_t Scaled(std::uint64_t number) const {
     return static_cast<std::int64_t>(static_cast<std::uint64_t>(least) + step * (number - 1));
   }
@@ -64,7 +67,7 @@ struct Scaling {
 };
 
 // The values of a field in the rows of a block, exactly as EventReader returns them. Open reads
-// only the column's head. The Load functions read and decode the rest, each piece at most once.
+// only the column's header. The Load functions read and decode the rest, and read nothing twice.
 //
 // Errors: those of `read`, and DATA_LOSS for malformed bytes. One caller at a time.
 class ColumnValues {
@@ -102,9 +105,9 @@ class ColumnValues {
   // Loads the codes or numbers of all rows, but only the dictionary pages that `rows` use.
   Status Load(std::span<const std::uint32_t> rows);
 
-  // The rows for which the condition of `search` may be true or raise a warning, ascending. The
-  // caller evaluates the condition for them; they are loaded. Pages that the filters rule out are
-  // not read, and if no word matches, neither are the codes.
+  // Returns the rows for which the condition of `search` may be true or raise a warning, ascending,
+  // and loads them so that the caller can evaluate the condition. Skips the dictionary pages that
+  // their Bloom or trigram filters rule out. If no entry matches, the rows' codes are not read.
   StatusOr<std::vector<std::uint32_t>> Find(const WordSearch& search);
   // Returns the codes of the dictionary entries for which the condition of `search` may be true or
   // raise a warning, unordered. Does not load the rows. Requires: a dictionary-encoded column.
@@ -120,7 +123,7 @@ class ColumnValues {
   // or if events spell one value in two ways: 1 and 1.0.
   std::size_t word_count() const { return word_count_; }  // with null; known after Open
   std::span<const std::uint32_t> codes() const { return codes_; }
-  // Requires: the word is loaded.
+  // Returns the dictionary entry with this code. Requires: its dictionary page is loaded.
   Value word(std::uint32_t code) const {
     if (code == 0) return Value::Null();
     return pages_[(code - 1) >> page_bits_].words.At((code - 1) & ((1U << page_bits_) - 1));

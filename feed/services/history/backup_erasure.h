@@ -11,21 +11,23 @@ namespace carillon {
 struct BackupErasure {
   std::string bucket;  // also the removed buckets of this name
   EpochRange range;
-  // Dictionaries hold fragments of events. If set, the erasure also compresses the deleted and
-  // expired chunks again, without a dictionary. Other chunks without matches stay as they are: the
-  // cluster may still list them, and a backup must have the same bytes as the cluster.
+  // Compression dictionaries hold fragments of events. If this is set, the erasure also compresses
+  // the backup's deleted and expired chunks again, without a dictionary. Other chunks without
+  // matching events stay as they are: the cluster may still list them, and a backup must have the
+  // same bytes as the cluster.
   bool drops_dictionaries = false;
 };
 
 // Divides an erasure from a backup into units of work (parts), one for each hour. They also cover
 // the chunks that are saved only so that a deletion can be undone.
 //
-// A chunk with matching events keeps its key and its times. One new catalog file gives it a value
-// without those events, or no value, and from then on no reader sees them. A prune of the hour then
-// removes the old values.
+// A chunk with matching events keeps its key and its times. One new catalog file points it to new
+// bytes without those events, or to none, and from then on no reader sees them. Pruning the hour
+// (backup::Prune) then removes the old bytes.
 //
 // `repository` outlives the parts. NOT_FOUND: the backup has no such bucket. INVALID_ARGUMENT: the
-// bucket holds no events. Memory of a part: as Prune.
+// bucket holds no events. Memory of a part: the catalog entries of one hour, and two files of
+// chunks (packs).
 StatusOr<std::vector<ErasurePart>> PartsOfBackup(backup::Repository* repository,
                                                  const BackupErasure& erasure);
 

@@ -15,8 +15,8 @@ struct DestinationSurvey {
   // the backup has files with chunks (packs) of the bucket.
   std::map<std::string, bool> backups;
   std::vector<std::string> exported;  // the files of the bucket's events, from exports and archives
-  // Directories that cannot be listed, and files that look like events but that no export has
-  // named so. Each with its reason.
+  // Directories that cannot be listed, and NDJSON or Parquet files whose names do not follow an
+  // export's naming scheme. Each entry has the path and the reason.
   std::vector<std::string> skipped;
   std::vector<std::string> foreign;  // the files of other programs
 };

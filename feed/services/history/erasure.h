@@ -12,9 +12,10 @@
 #include "base/process/environment.h"
 #include "query/events/event_filter.h"
 
-// Erases the events that meet a condition from backups and exports. A destination is divided into
-// parts. A preview examines all parts, and the erasure rewrites those in which it has found work.
-// Nothing records the progress: after a kill, the next preview finds what is left.
+// Erases the events that meet a condition from backups and exports. The files of a destination are
+// divided into parts: hours of a backup, or time windows of an export. A preview examines all
+// parts, and the erasure then rewrites those with something to erase. Nothing records the progress:
+// if the process is killed, the next preview finds what is left.
 namespace carillon {
 
 struct ErasureCondition {
@@ -41,8 +42,9 @@ struct ErasureTally {
   std::uint64_t unfinished_packs = 0;  // too young to be removed, and not examined
   std::set<std::string> warnings;      // of the condition
   std::vector<std::string> failures;   // what may still hold matches, and why
-  // A warning for each field that the condition names but no examined event has. The key is the
-  // start of the warning, which names the field. nullopt: no event was examined.
+  // A warning for each field that the erasure's SQL condition names but no examined event has. The
+  // map's key is the warning up to its first ';', which names the field. nullopt: no event was
+  // examined.
   std::optional<std::map<std::string, std::string>> unknown_fields = {};
 
   std::uint64_t matches() const;
@@ -65,7 +67,8 @@ class EventEraser {
   // Sets the tally's `unknown_fields`. Call it after the last Match.
   void NoteUnknownFields();
   ErasureTally* tally() const { return tally_; }
-  // Call it just before the write that replaces events. ABORTED: a newer erasure has taken over.
+  // Checks that this erasure still holds the destination's lock (ErasureTurn). Call it just before
+  // the write that replaces events. ABORTED: a newer erasure has taken the lock.
   Status CheckTurn() const { return check_turn_(); }
 
  private:
@@ -76,8 +79,8 @@ class EventEraser {
 
 struct ErasurePart {
   std::string prefix;  // of the names of the files with its events
-  // Looks for matching events in this part's files. With `erases`, it also rewrites the files
-  // without them.
+  // Looks for events that match the erasure's condition in the files of one hour of a backup, or of
+  // one time window of an export. With `erases`, it also rewrites the files without those events.
   std::function<Status(EventEraser* eraser, bool erases)> run;
 };
 
@@ -88,8 +91,9 @@ struct ErasureRun {
   CheckErasureTurn check_turn = [] { return OkStatus(); };
   std::function<void(std::size_t done)> progress = [](std::size_t) {};  // one call at a time
 };
-// Runs `parts`, and removes from the vector those that had nothing to erase. The error of a part
-// goes to ErasureTally::failures. The other parts go on, unless a newer erasure has taken over.
+// Runs `parts`, each of which examines or rewrites one hour of a backup or one time window of an
+// export. Removes from the vector those that had nothing to erase. The error of a part goes to
+// ErasureTally::failures, and the other parts go on, unless a newer erasure has taken over.
 ErasureTally RunErasure(const ErasureCondition& condition, const ErasureRun& run,
                         std::vector<ErasurePart>* parts);
 

@@ -9,8 +9,9 @@
 #include "base/status.h"
 #include "carillon/v1/catalog.pb.h"
 
-// A copier learns of a deletion from the source's lists, and those end at the source's ttl. If the
-// target keeps its events longer, it must be told which deletions to repeat. Pure.
+// A replication learns of a deletion by listing the source's seconds, which works only within the
+// source's ttl. If the target keeps events longer, its admin must repeat there the deletions of
+// older seconds. These functions find such deletions. Pure.
 namespace carillon {
 
 using Deletions = google::protobuf::RepeatedPtrField<v1::Deletion>;
@@ -30,15 +31,16 @@ struct DeletionsOfClusters {
 // Finds the source's deletions that the target's admin must repeat, because they cover seconds that
 // only the target has. Updates `deletions_to_repeat`, `upstream_deletions`, and
 // `deletions_examined_to` of a replication's status.
-// A deletion leaves the list when later deletions in the target, with the same filters or with some
-// of them, have succeeded for all its seconds.
+// A deletion leaves `deletions_to_repeat` when later deletions in the target, with the same filters
+// or with some of them, have succeeded for all its seconds.
 // A status without `max_lag_seconds` is that of a one-time copy, which cannot tell what earlier
-// copies have deleted. So it names every deletion of seconds that have since expired in the source,
-// until a repeat covers the first of those seconds.
+// copies have deleted. So it lists every deletion of seconds that have since expired in the source,
+// until a deletion in the target covers the first of those seconds.
 // Requires: `clusters` was read after `status->current_at()`. Errors: those of `has_events`.
 Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* status);
 
-// What the admin of the target has to do, in one line.
+// Returns one line that tells the admin of a replication's target cluster how to repeat there the
+// source's `deletion`.
 std::string DescribeDeletionToRepeat(const v1::Copy& status, const v1::Deletion& deletion);
 
 }  // namespace carillon

@@ -21,12 +21,14 @@ struct LinkOptions {
   std::uint64_t bytes_per_second = 0;
   std::uint64_t max_lag_seconds = 60;
   std::string source_name = {};  // its endpoints, for the status
-  // Adds advice to the error of the first call to the source.
+  // Adds advice for the user to an error from asking the source for its cluster id, which is the
+  // first request that a replication sends there.
   std::function<Status(const Status&)> explain_source_failure = std::identity();
 };
 
 // The two clusters of a replication, and the checks that keep it from losing events.
-// Threads: one caller at a time; each side may have a caller of its own.
+// Threads: one caller at a time; the objects that SourceSide and TargetSide return may each be used
+// by a thread of their own.
 class ReplicationLink {
  public:
   // All pointers outlive it.
@@ -42,9 +44,9 @@ class ReplicationLink {
   Status Report(const v1::Copy& status) const { return target_.catalog->ReportCopy(status); }
   // The target's status of this replication. nullopt: it is not set up.
   StatusOr<std::optional<v1::Copy>> FindStatus() const { return FindReplication(target_); }
-  // The status of a replication that begins now; it is not stored. FAILED_PRECONDITION: the bucket
-  // cannot be replicated, or the source's bucket was once removed, and copying that would delete
-  // events of the target.
+  // Returns the initial status of a replication that begins now, without storing it.
+  // FAILED_PRECONDITION: the bucket is a system bucket or a view; or the source's bucket was once
+  // removed, and replicating that removal would delete events in the target.
   StatusOr<v1::Copy> MakeStatus();
   // FAILED_PRECONDITION: the dc has live writers in the target.
   Status CheckNotWrittenHere();
@@ -54,7 +56,8 @@ class ReplicationLink {
   // Returns a warning that --dc may be wrong, if a sample of the source's seconds lacks this
   // replication's dc but has other dcs that nothing replicates. Empty: there is no such sign.
   StatusOr<std::string> DescribeMissingDc();
-  // The dcs of the source's last 90 seconds that are replicated into neither of the two clusters.
+  // Returns the dcs that occur in the last 90 seconds of the source's bucket, and for which neither
+  // the source nor the target has a replication.
   StatusOr<std::set<std::string>> FindUnreplicatedDcs();
   // Lists in `status` the source's deletions that the target's admin must repeat, because they
   // cover seconds that only the target has. Cost: little, unless the target has the longer ttl.

@@ -28,10 +28,11 @@ class ReplicationService {
 
   // Replicates until the user stops it, and reports its status to the target. True: a cluster was
   // unreachable at the start, or was replaced; call it again with new connections. Errors: the
-  // replication cannot be set up, forms a circle, or has lost its source's bucket.
+  // replication cannot be set up, it would copy the dc back into the cluster where it is written,
+  // or the source's bucket was removed.
   StatusOr<bool> Serve(ReplicationLink* link);
-  // Copies what is missing. It seals nothing and stores no status, so it may run in either
-  // direction. CANCELLED: the user has stopped it.
+  // Copies what the target lacks, in one pass. It seals nothing and stores no status, so it may
+  // also copy a dc back into the cluster where it is written. CANCELLED: the user has stopped it.
   StatusOr<PassResult> CopyOnce(ReplicationLink* link) const;
 
  private:

@@ -35,11 +35,11 @@ struct ReplicationProgress {
 //                 or else those that it must compare before it can seal further, or else hours
 //                 whose tokens (digests of their commits) have changed
 //
-// It is a writer of the dc in the target. It seals the source's watermark there when it has copied
-// all seconds up to it, each from a list that was made after the watermark had passed that second.
+// In the target it acts as a writer of the dc. It seals up to the source's watermark once it has
+// copied all those seconds, each from a listing made after the watermark had passed that second.
 // Design: docs/design/0023-copier.md.
 //
-// It reaches the outside only through its sides and its clock, so the simulator runs it.
+// It uses only `source`, `target`, and `clock` for I/O and time, so the simulator can run it.
 // Threads: one caller at a time.
 class Replicator {
  public:
@@ -50,21 +50,24 @@ class Replicator {
   // Seconds up to this age are copied first, as new seconds. Older ones belong to the backlog.
   static constexpr std::uint64_t kNewSeconds = 10;
 
-  // The sides and the clock outlive it.
+  // `source`, `target`, and `clock` outlive the replicator.
   Replicator(CopySide* source, CopySide* target, const Clock* clock, ReplicationOptions options);
 
   // Works for about a second at most, and returns how long to wait before the next call. After an
   // error, call it again. The errors are those of Copier.
   StatusOr<Duration> Step();
-  // Seals what has become complete, or repeats the seal, so that the target goes on waiting for the
-  // dc. Call it after each Step, also after a failed one. It does not need the source.
+  // Seals in the target the seconds that are now completely copied. While the source has live
+  // writers, it also repeats its last seal from time to time, so that the replicator stays a live
+  // writer in the target and holds back the dc's watermark.
+  // Call it after each Step, also after a failed one. It sends no request to the source.
   Status Seal();
 
   ReplicationProgress progress() const;
   const CopyTotals& totals() const { return copier_.totals(); }
 
  private:
-  // A range that is being copied, a page at a time.
+  // The progress of copying one range of seconds, which is listed and compared a page at a time.
+  // The replicator has one for the newest seconds, and one for the older ones.
   struct Lane {
     EpochRange rest = {};  // not compared yet
     std::optional<PendingCopy> plan = {};
@@ -80,15 +83,16 @@ class Replicator {
   Status ReadTokens();
   Status ReadChanges();
   Status CopyNewSeconds();
-  // Copies one slice of the backlog. False: the backlog is empty.
+  // Copies one small batch of the backlog: the older seconds that the target may still lack. False:
+  // there are none.
   StatusOr<bool> CopyBacklog();
   void ChooseBacklog();
   Status Advance(Lane* lane);
   Status ApplySlice(PendingCopy* plan);
   // The target is known to have all of the source's data for the seconds before this one.
   Epoch VerifiedLimit() const;
-  // The seconds older than kNewSeconds that must still be compared before the target can be sealed
-  // past them.
+  // The seconds that are more than kNewSeconds old and complete in the source, but not yet known to
+  // be equal in the target. The replicator cannot seal them there until it has compared them.
   EpochSet Unverified() const;
   bool IsCurrent() const;
   std::uint64_t NowSeconds() const { return WallSeconds(clock_->WallNow()); }
