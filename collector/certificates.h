@@ -12,15 +12,17 @@
 
 namespace carillon {
 
-// The certificates of a collector: `tls_certificate` for its ports, and `certs` for the cluster.
-// Both are optional. A collector starts with an expired one and reports it, since it can still
-// deliver its spool, or fill it.
+// The TLS certificates of a collector. The setting `tls_certificate` names the one for its
+// listening ports, and `certs` those with which it connects to the cluster. Both are optional. A
+// collector starts even with an expired certificate and reports it, since it can still send its
+// spool to the cluster, or accept events into the spool.
 class CollectorCertificates {
  public:
   // INVALID_ARGUMENT, FAILED_PRECONDITION: a file is missing or unusable.
   static StatusOr<std::unique_ptr<CollectorCertificates>> Open(const CollectorConfig& config);
-  // For `config check`. Fails as Open does, and also if clients would refuse `tls_certificate`.
-  // Logs the warnings.
+  // Implements `carillon-collector config check` for the certificates. Fails as Open does, and also
+  // if clients would refuse the certificate in the setting `tls_certificate`. Logs other problems
+  // of the certificates, such as a near expiry.
   static Status Check(const CollectorConfig& config);
 
   // nullptr: the ports have no TLS.

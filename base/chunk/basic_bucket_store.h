@@ -50,7 +50,8 @@ class BasicBucketStore {
  public:
   virtual ~BasicBucketStore() = default;
 
-  // Returns one page.
+  // Lists the manifests of the seconds in `range`. Returns only the first page of the listing;
+  // SecondsAnswer::next_from says where the next page begins.
   StatusOr<SecondsAnswer> ListSeconds(const std::string& bucket, const EpochRange& range,
                                       const ListFilter& filter);
   // Fetches the values of `chunks`, in order. Each value matches the size and checksum in its
@@ -59,7 +60,8 @@ class BasicBucketStore {
                                                  const std::vector<ChunkInfo>& chunks) = 0;
   virtual Status PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) = 0;
   // Puts a chunk that is to replace `predecessor`. Unlike PutChunk, a node's store accepts it even
-  // if its second is hidden because the ttl was shortened (BucketStore::ReplacesHiddenChunks).
+  // if a shortened ttl hides its second from readers while the data is still on disk
+  // (BucketStore::ReplacesHiddenChunks).
   virtual Status PutSuccessor(const std::string& bucket, const ChunkKey& /*predecessor*/,
                               const ChunkKey& key, Bytes value) {
     return PutChunk(bucket, key, std::move(value));

@@ -18,15 +18,16 @@
 // implementation behind the node's deletion jobs, the client's functions, and `carillon load`.
 //
 // A chunk's *successor* is the chunk that replaces it; a *remainder* is a successor with the events
-// that a deletion left. The successor's key is fixed by NextChunkNumber. A key keeps the first
-// bytes that it gets, so the first put wins among concurrent deletions (*rivals*). Removing a whole
-// chunk removes that key too. Design: docs/design/0015-removal.md.
+// that a deletion left. The successor's key is derived from the chunk's key by NextChunkNumber, so
+// concurrent deletions (*rivals*) put their successors under the same key. A key keeps the first
+// bytes that it gets, so the first put wins. Removing a whole chunk also removes the key of its
+// successor. Design: docs/design/0015-removal.md.
 namespace carillon {
 
 // Lists seconds as BasicBucketStore::ListSeconds does, for a caller that deletes. A removal that
 // only some replicas have (an unconfirmed one) could be lost, and the deleted events would return.
 // So this function commits each such removal again, with the chunk that replaces the removed one.
-// Only a node's store reports such removals.
+// Such removals are reported only if `store` runs inside a node, not over a client.
 StatusOr<SecondsAnswer> ListAndConfirm(BasicBucketStore* store, const std::string& bucket,
                                        const EpochRange& range, const ListFilter& filter);
 
@@ -37,7 +38,9 @@ struct DeletionMutations {
   bool leaves_successors = false;  // removing a whole chunk ignores what replaces it meanwhile
   // Breaks the guarantee that an event that was not deleted is stored exactly once.
   bool keeps_predecessor = false;  // a commit adds the remainder, and removes nothing
-  // Breaks the guarantee that two concurrent deletions both take effect.
+  // Breaks the guarantee that two concurrent deletions both take effect. With this bug, a deletion
+  // accepts the replacement chunk that the other one (its rival) stored, although that chunk still
+  // has the events that it should delete.
   bool trusts_rival = false;  // a rival's remainder is committed, and not filtered again
   friend bool operator==(const DeletionMutations&, const DeletionMutations&) = default;
 };
@@ -56,7 +59,7 @@ struct DeletedCounts {
 // concurrent deletion replaces them. Writes nothing but removals, so it also works on a full disk.
 // After an error, call it again. `is_closed`: the bucket accepts no chunks, so none can be replaced
 // meanwhile. Requires: `seconds` are ordered by time. Cost: a commit for each second or 250 chunks,
-// and a list of their range.
+// and one listing of the time range of `seconds`, to detect concurrent changes.
 StatusOr<DeletedCounts> RemoveWholeChunks(BasicBucketStore* store, const std::string& bucket,
                                           std::span<const Second> seconds, bool is_closed = false,
                                           DeletionMutations mutations = {});
@@ -88,7 +91,8 @@ class ChunkRewrite {
   // Without `value`, Run fetches them. FAILED_PRECONDITION: the new lines do not fit in one chunk.
   // Other errors: those of ChunkOpener::Open and of the Rule.
   Status Add(const ChunkInfo& chunk, std::optional<ByteSpan> value = {});
-  // From now on, a chunk that needs a dictionary is replaced even if the rule changes nothing.
+  // From now on, a chunk that was compressed with a dictionary is replaced by one compressed
+  // without it, even if the Rule leaves its lines unchanged.
   void DropDictionaries() { drops_dictionaries_ = true; }
   // Whether Run has nothing to do.
   bool empty() const { return items_.empty(); }

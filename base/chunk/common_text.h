@@ -16,9 +16,9 @@ inline constexpr std::size_t kMinCommonLines = 8;
 inline constexpr std::size_t kSampleParts = 16;
 inline constexpr std::size_t kMinCommonParts = 8;
 
-// The most useful common phrases of `lines`, one after another, in at most `max_bytes`. A phrase
-// consists of whole words; a number, an id, an IP address, and a mail address are one word each.
-// Pure. Cost: about 20 ms for 128 KiB.
+// Builds the content of a dictionary: the most useful of the phrases that many of `lines` share,
+// concatenated, in at most `max_bytes`. A phrase consists of whole words; a number, an id, an IP
+// address, and a mail address are one word each. Pure. Cost: about 20 ms for 128 KiB.
 Bytes CommonText(std::span<const ByteSpan> lines, std::size_t max_bytes);
 
 }  // namespace carillon

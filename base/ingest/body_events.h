@@ -9,8 +9,9 @@
 
 namespace carillon {
 
-// Receives a JSON value, or the reason why a line is not JSON. `line` counts from 1, and is where
-// the value begins. The value is valid during the call. An error ends the body.
+// Receives a JSON value of a request body, or the reason why a line is not JSON. `line` counts from
+// 1, and is where the value begins. The value is valid during the call. If the visitor returns an
+// error, the rest of the body is not visited.
 using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonValue>& value)>;
 
 // Calls `visit` for each JSON value of a request body: the elements of one array, or values one

@@ -11,7 +11,8 @@ namespace carillon {
 
 enum class StreamFormat : std::uint8_t { kGzip, kZlib, kBareDeflate, kZstd };
 
-// The largest window that the zstd program accepts by default: 128 MiB.
+// The base-2 logarithm of the largest compression window that the `zstd` command accepts by
+// default, which is 128 MiB.
 inline constexpr int kZstdFileWindowLog = 27;
 
 // Decompresses a stream piece by piece. Several gzip members or zstd frames in a row are one
@@ -32,7 +33,8 @@ class Decompressor {
   // DATA_LOSS: damaged input; the message is the library's reason. Requires: size > 0.
   StatusOr<std::size_t> Read(std::string_view* input, char* to, std::size_t size);
 
-  // Whether the input so far ends with the end of a member or frame, and all of it has been read.
+  // Whether the input so far ends exactly at the end of a gzip member, a zstd frame, or a zlib or
+  // deflate stream, and Read has returned all of its output.
   bool is_complete() const { return is_complete_; }
 
  private:

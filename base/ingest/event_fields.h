@@ -7,13 +7,14 @@
 
 #include "base/ingest/json_document.h"
 
-// The names and spellings of an event's time, id, and origin; event_level.h has those of its level.
-// Every way in uses these rules, so the same line means the same everywhere. Pure. Threads: any.
+// The field names and formats of an event's time, id, and origin; event_level.h has those of its
+// level. Every path by which events are ingested uses these rules, so the same line means the same
+// everywhere. Pure. Threads: any.
 namespace carillon {
 
-// The priority of `name` among the known names of time fields; an event's time comes from its field
-// with the lowest rank. Only letters and digits are compared, in any case, so "event_time" is
-// "eventTime". nullopt: no such name.
+// The priority of `name` among the known names of time fields; a lower rank is preferred when an
+// event has several. Only letters and digits are compared, ignoring case, so "event_time" is
+// "eventTime". nullopt: `name` is not a known name of a time field.
 std::optional<std::size_t> RankOfTimeName(std::string_view name);
 
 // The members that hold the time if a time field is an object.
@@ -40,7 +41,8 @@ struct TimeField {
 };
 
 // The field that holds an event's time; nullopt: none does. `timestamp`, `@timestamp`, and `time`
-// come first. Programs use these and the other names for durations and days too, so:
+// are preferred to the other known names, such as `ts` and `date`. Programs also use such names for
+// durations and calendar days, so a field counts only if its value is plausible:
 //
 //   timestamp         takes any time
 //   @timestamp, time  take no number below 100,000,000

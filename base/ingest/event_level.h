@@ -25,19 +25,21 @@ enum class EventLevel : std::uint8_t { kDebug, kInfo, kWarning, kError };
 // "debug", "info", "warning", "error".
 std::string_view NameOfLevel(EventLevel level);
 
-// nullopt: the event has no level, or one of an unknown spelling.
-// Cost: a pass over the members for each field that is tried; for showing events, not for intake.
+// Returns the event's log level. nullopt: the event has none, or one of an unknown spelling. Cost:
+// a pass over the event's JSON members for each field name that is tried. So use it to display
+// events, not while ingesting them.
 std::optional<EventLevel> LevelOfEvent(JsonValue event);
-// Whether the event has a field for its level at its top, whatever the value. Cost: one pass over
-// the members.
+// Whether the event has a top-level field for its log level, whatever the value. Cost: one pass
+// over the event's JSON members.
 bool HasLevelField(JsonValue event);
 // Whether the level is kError, or the HTTP status is 5xx.
 bool IsErrorEvent(JsonValue event);
 
-// LevelOfEvent as an SQL expression: a NameOfLevel, or null.
+// LevelOfEvent as an SQL expression, whose value is "debug", "info", "warning", "error", or null.
 const std::string& EventLevelSql();
-// IsErrorEvent as an SQL condition. It is null for an event with neither a level nor a status.
-// Both expressions name fields that most buckets lack, so the caller drops warnings about those.
+// IsErrorEvent as an SQL condition. It is null for an event with neither a level nor an HTTP
+// status. This expression and EventLevelSql name fields that most buckets lack, so the caller must
+// drop the query's warnings about those fields.
 const std::string& ErrorEventSql();
 
 }  // namespace carillon

@@ -62,9 +62,9 @@ struct EventFiling {
   std::string_view subtype;
 };
 
-// Appends `line`, which is an event in one line, without its closing brace. Then appends those of
-// `timestamp`, `type`, and a non-empty `subtype` that the event lacks. The caller may add members,
-// each after a comma, and closes the object.
+// Appends `line`, a JSON event on one line, to `out` without its closing brace. If the event lacks
+// `timestamp`, `type`, or `subtype`, appends that member with the value from `filing` (but no empty
+// `subtype`). The caller may add JSON members, each after a comma, and closes the object.
 void AppendOpenEvent(std::string_view line, const NativeFields& fields, const EventFiling& filing,
                      std::string* out);
 

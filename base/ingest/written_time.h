@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-// The spellings of dates and times. This file only takes a text apart; TimeReader checks the parts
-// and supplies those that are missing. Pure.
+// Splits a written date and time, such as "24/Dec/2026 14:05", into its fields (year, month, hour,
+// and so on). TimeReader then validates the fields and supplies those that are missing. Pure.
 namespace carillon {
 
 enum class DateOrder : std::uint8_t { kDayFirst, kMonthFirst, kYearFirst };
@@ -36,7 +36,8 @@ struct WrittenTime {
   std::string_view zone_name;  // a part of the text; only without an offset
 };
 
-// The longest time that `text` begins with; nullopt: none.
+// Parses the longest prefix of `text` that is a timestamp; nullopt: there is none. The table shows
+// the accepted forms; "clock" means the time of day.
 //
 //   date   2026-12-24  2026/12/24  20261224  24.12.2026  12/24/26  24/Dec/2026  Thu, 24 Dec 2026
 //          Dec 24, 2026; and only before a clock: Dec 24  12-24  261224

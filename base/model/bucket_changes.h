@@ -17,7 +17,7 @@ inline std::uint64_t ChunkKeyHash(const ChunkKey& key) {
   return Hash64(ToString(key));
 }
 
-// ChunkKeyHash of chunks, by their second.
+// The chunks that writers added to a bucket: for each second, the ChunkKeyHash of each new chunk.
 using AddedChunks = std::map<Epoch, std::set<std::uint64_t>>;
 
 // What has changed in one bucket since a cursor: the response of ListChanges (feed.proto).

@@ -5,8 +5,9 @@
 #include "base/ids.h"
 #include "base/status.h"
 
-// The error for a write whose second is in the future by the receiver's clock. One of the two
-// clocks is wrong, and the receiver cannot tell which. The error ends when its clock catches up.
+// The error for a write whose second is in the future by the receiver's clock. Either the sender's
+// or the receiver's clock is wrong, and the receiver cannot tell which. The write is no longer
+// refused once the receiver's clock catches up.
 //
 // Pure; threads: any.
 namespace carillon {

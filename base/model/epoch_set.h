@@ -35,10 +35,11 @@ class EpochSet {
 
   bool empty() const { return ranges_.empty(); }
   bool Overlaps(const EpochRange& range) const { return FirstIn(range).has_value(); }
-  // The oldest and the newest range of the set, cut to `within`. nullopt: there is none.
+  // FirstIn returns the set's oldest range that overlaps `within`, and LastIn its newest, cut to
+  // `within`. nullopt: no range overlaps it.
   std::optional<EpochRange> FirstIn(const EpochRange& within) const;
   std::optional<EpochRange> LastIn(const EpochRange& within) const;
-  // Ascending.
+  // The set's ranges of seconds, oldest first.
   std::vector<EpochRange> ranges() const;
 
   friend bool operator==(const EpochSet&, const EpochSet&) = default;

@@ -10,9 +10,10 @@ namespace carillon {
 // reason is the JSON member `reason` of the error response.
 inline constexpr char kReasonTrailer[] = "carillon-reason";
 
-// A stable name for a refused write whose code has several meanings (docs/using/SENDING.md, "Errors
-// of a node"); empty for all other errors. Only code and message travel between nodes, so the
-// reason is read from the message. Pure.
+// Returns a stable name, such as "CHUNK_REMOVED", for the cause of a refused write whose status
+// code has several meanings (docs/using/SENDING.md, "Errors of a node"); empty for all other
+// errors. Only a status's code and message travel between nodes, so the cause is read from the
+// message. Pure.
 std::string_view ErrorReasonOf(const Status& status);
 
 // The substrings by which ErrorReasonOf recognizes an error message. Programs written for released

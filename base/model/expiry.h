@@ -65,7 +65,7 @@ inline bool IsLongerTtl(std::uint64_t ttl_seconds, std::uint64_t before_seconds)
 }
 
 // The warning that a longer ttl applies only to new events, because the cluster's upgrade to
-// kLevel5 is not finished.
+// version 0.5 (kLevel5) is not finished.
 inline std::string WarningOfLongerTtl(std::string_view bucket, std::uint64_t ttl_seconds) {
   return fmt::format(
       "the stored events of {} keep their original ttl; only new events get {}, because the "

@@ -8,10 +8,11 @@
 #include "base/model/chunk_info.h"
 #include "base/model/event_origin.h"
 
-// Deleting some events of a chunk stores the others under a derived key. A chunk that restores
-// deleted events gets the same kind of key. A *restore mark* tells the two apart: a removal entry
-// in the manifest for a key that no chunk has, committed with the restoring chunk or before it.
-// Like any removal, the mark is listed, copied, and saved, and outlives the chunk.
+// Deleting some events of a chunk stores the others under a key that is derived from the chunk's. A
+// chunk that brings deleted events back (RestoreChunk) gets the same kind of key. A *restore mark*
+// tells the two apart: a removal entry in the manifest for a key that no chunk has (RestoreMarkOf),
+// committed with the restoring chunk or before it. Like any removal, the mark appears in listings,
+// replications, and backups, and outlives the chunk.
 namespace carillon {
 
 inline ChunkKey RestoreMarkOf(ChunkKey chunk) {
@@ -22,9 +23,9 @@ inline ChunkKey RestoreMarkOf(ChunkKey chunk) {
   return chunk;
 }
 
-// Whether `chunk` replaces `earlier`, directly or in several steps, and one of the steps restored
-// deleted events. `chunk` may then have events that `earlier` lacks. `removed`: the removed keys in
-// the manifest of their second.
+// Whether `chunk` replaces `earlier`, directly or through a chain of replacements, and one of these
+// replacements brought deleted events back. `chunk` may then have events that `earlier` lacks.
+// `removed`: the removed keys in the manifest of the two chunks' second.
 inline bool IsRestoredSince(const ChunkKey& chunk, const ChunkKey& earlier,
                             const std::set<ChunkKey>& removed) {
   if (!IsRemainderOf(chunk, earlier)) return false;

@@ -8,9 +8,9 @@
 
 namespace carillon {
 
-// Adds `second` to `digest`, a running hash of the seconds before it. The result depends on the
-// order of the seconds and on each revision. The keys under which views store their results contain
-// this hash.
+// Returns the running hash `digest` of a sequence of seconds, extended by `second`. The result
+// depends on the order of the seconds and on the revision of each. Materialized views include this
+// hash in the keys of their stored results.
 std::uint64_t DigestWith(std::uint64_t digest, const Second& second);
 
 // A hash of a second's listed chunks and removals; never 0. Unlike the revision, it ignores the

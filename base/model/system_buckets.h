@@ -5,8 +5,9 @@
 
 #include "base/model/bucket.h"
 
-// The buckets in which the cluster keeps its own data. Their names are reserved, but earlier
-// versions let users take them: a bucket with such a name and another ttl is a user's. Pure.
+// The buckets in which the cluster keeps its own data (*system buckets*). Their names are reserved,
+// but earlier versions let users create buckets with these names. Such a bucket counts as a user's
+// if its ttl is not the one that the cluster would give it (IsSystemTtl). Pure.
 namespace carillon {
 
 // The names of some buckets that store definitions. Two more system buckets are named elsewhere:
@@ -19,10 +20,12 @@ inline constexpr char kSavedItemsBucket[] = "saved-items";
 inline constexpr char kAlertStateBucket[] = "alert-state";
 inline constexpr std::uint64_t kAlertStateTtlSeconds = std::uint64_t{3} * 86'400;
 inline constexpr char kJobsBucket[] = "jobs";
-// Users of 0.2.0 could have a bucket `jobs` without a ttl, and write to it without being its admin.
-// This unusual max_chunk_bytes tells the system's bucket from theirs.
+// The max_chunk_bytes with which the cluster creates its own bucket `jobs`. In version 0.2.0, users
+// could create a bucket of that name, also without a ttl, and write to it without the `admin`
+// permission. This unusual value tells the cluster's bucket from such a user's bucket.
 inline constexpr std::uint32_t kJobsMaxChunkBytes = 1'048'573;
-// The reports of replications and backups. Only nodes write it.
+// The system bucket that stores the status reports of replications and backups. Only nodes write to
+// it.
 inline constexpr char kCopyStatusBucket[] = "copy-status";
 inline constexpr std::uint64_t kCopyStatusTtlSeconds = std::uint64_t{15} * 86'400;
 // "claims-3600s" holds the event ids that collectors have seen in the last 3600 seconds.
@@ -40,7 +43,7 @@ constexpr bool SteersNodes(std::string_view bucket) {
   return HasDefinitions(bucket) || bucket == kCopyStatusBucket || bucket == kAlertStateBucket;
 }
 
-// Whether the name is reserved.
+// Whether `name` is reserved for one of the buckets in which the cluster keeps its own data.
 constexpr bool IsSystemBucket(std::string_view name) {
   const bool is_claims =
       name.starts_with(kClaimsBucketPrefix) && name.ends_with('s') &&
@@ -48,7 +51,7 @@ constexpr bool IsSystemBucket(std::string_view name) {
   return SteersNodes(name) || name == "dictionaries" || is_claims;
 }
 
-// Whether the system would create the bucket `name` with this ttl.
+// Whether `ttl_seconds` is the ttl that the cluster gives its own bucket `name` when it creates it.
 inline bool IsSystemTtl(std::string_view name, std::uint64_t ttl_seconds) {
   if (HasDefinitions(name)) return ttl_seconds == 0;
   if (name == "dictionaries") return ttl_seconds == 0 || ttl_seconds == kMaxTtlSeconds;
@@ -57,7 +60,8 @@ inline bool IsSystemTtl(std::string_view name, std::uint64_t ttl_seconds) {
   return name == fmt::format("{}{}s", kClaimsBucketPrefix, ttl_seconds);
 }
 
-// Whether an existing bucket is the system's, as far as its properties show.
+// Whether an existing bucket is one in which the cluster keeps its own data, rather than a user's
+// bucket of the same name, as far as its properties show.
 inline bool IsSystemBucket(std::string_view name, const BucketProperties& properties) {
   if (name == kJobsBucket && properties.max_chunk_bytes != kJobsMaxChunkBytes) return false;
   return IsSystemTtl(name, properties.ttl_seconds);

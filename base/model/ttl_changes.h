@@ -10,8 +10,9 @@
 
 #include "base/ids.h"
 
-// How a longer ttl reaches the records that are already stored. Times are seconds since 1970. A ttl
-// or a time of expiry of 0 means forever. Pure. Design: docs/design/0028-changing-a-ttl.md.
+// Applies an increase of a bucket's ttl to the records that are already stored. Times are seconds
+// since 1970. A ttl or a time of expiry of 0 means forever. Pure. Design:
+// docs/design/0028-changing-a-ttl.md.
 namespace carillon {
 
 struct TtlChange {
@@ -24,10 +25,11 @@ struct TtlChange {
 // since. A bucket whose ttl was never increased has no entry.
 using TtlChanges = std::map<std::string, std::vector<TtlChange>, std::less<>>;
 
-// The most changes that one bucket's history keeps. A further change drops the oldest.
+// The most ttl changes that TtlChanges keeps for one bucket. A further change drops the oldest.
 inline constexpr std::size_t kMaxTtlChanges = 64;
-// When a ttl in the history is replaced, it still protects the stored records for up to this long.
-// So an admin who shortens the ttl by mistake has a day to restore it without losing events.
+// After a bucket's ttl is changed, its previous ttl, if that is in TtlChanges, still keeps stored
+// records from expiring for up to this long. So an admin who shortens the ttl by mistake has a day
+// to restore it without losing events.
 inline constexpr std::uint64_t kTtlUndoSeconds = 86'400;
 
 // Appends `change` to the history of `bucket`, whose ttl was `before_seconds`. Does nothing if the

@@ -58,11 +58,12 @@ class Lease {
   Lease& operator=(Lease&& other) noexcept;
   ~Lease();
 
-  // Errors: the budget's refusal; the size then stays as it was. Shrinking never fails.
+  // Sets the amount that the lease holds. If the budget has no room, returns its error
+  // (Budget::Options::refusal), and the size stays as it was. Shrinking never fails.
   Status Resize(std::size_t size);
-  // Grows the lease to at least `size`, or returns the budget's refusal. A size above half of the
-  // budget's limit is charged as that half, so that an item of any size can be held while the
-  // budget is nearly unused.
+  // Grows the lease to at least `size`, or returns the budget's error (Budget::Options::refusal). A
+  // size above half of the budget's limit is charged as that half, so that an item of any size can
+  // be held while the budget is nearly unused.
   Status Cover(std::size_t size);
 
   std::size_t size() const { return size_; }
@@ -73,8 +74,9 @@ class Lease {
   std::size_t size_ = 0;
 };
 
-// Returns the same bytes, charged to `budget` until the last reference to them is gone. Errors and
-// large sizes: as Lease::Cover.
+// Returns the same bytes, whose size is charged to `budget` until the last reference to them is
+// gone. At most half of the budget's limit is charged. If the charge does not fit, returns the
+// budget's error (Budget::Options::refusal).
 StatusOr<SharedBytes> Charge(std::shared_ptr<Budget> budget, SharedBytes bytes);
 
 }  // namespace carillon

@@ -44,7 +44,7 @@ class Mailbox {
     return !wake_.wait_for(lock, time, [this] { return closed_; });
   }
 
-  // Returns the messages that nobody took.
+  // Closes the mailbox, so that Post and Wait fail. Returns the messages that were still queued.
   std::vector<Message> Close() {
     const std::lock_guard lock(mutex_);
     closed_ = true;
@@ -66,8 +66,8 @@ class Mailbox {
 //     while (auto messages = thread_.Wait(TimeToDeadline())) { ... }
 //   }
 //
-// Messages may be posted before Start. A thread that does something every so often needs none:
-// MailboxThread<> and Pause. Threads: any, at once; Start and Stop one caller.
+// Messages may be posted before Start. A thread that only works periodically needs no messages: use
+// MailboxThread<> and call Pause in its loop. Threads: any, at once; Start and Stop one caller.
 template <typename Message = std::monostate>
 class MailboxThread {
  public:

@@ -14,7 +14,8 @@ constexpr std::string_view TakeUntil(std::string_view* text, char separator) {
   return taken;
 }
 
-// The first line, without its newline. A carriage return stays.
+// Removes the first line from `*text`, and returns it without its newline. A carriage return before
+// the newline stays in the result.
 constexpr std::string_view TakeLine(std::string_view* text) {
   return TakeUntil(text, '\n');
 }

@@ -25,7 +25,8 @@ std::optional<std::chrono::microseconds> ParseDuration(std::string_view text,
 // INVALID_ARGUMENT: `text` is not a duration, or not a whole number of units.
 StatusOr<std::uint64_t> ParseDurationIn(std::string_view text, std::chrono::microseconds unit);
 
-// The unit that the name of a key ends in: a second for "idle_seconds". nullopt: it names none.
+// The time unit with which the name of a setting ends: one second for "idle_seconds". nullopt: the
+// name does not end with a unit.
 std::optional<std::chrono::microseconds> TimeUnitOfKey(std::string_view name);
 
 }  // namespace carillon

@@ -39,7 +39,7 @@ CARILLON_JOB_CALLS(CARILLON_JOB)
 template <typename Request>
 using ResponseOf = typename CallOf<Request>::Response;
 
-// A request with only its field `name`.
+// Returns a protobuf request in which only the field `name` is set.
 template <typename Request>
 Request RequestFor(const std::string& name) {
   Request request;
@@ -74,7 +74,8 @@ class AdminCalls {
     return response;
   }
 
-  // As Call, for a change. Returns the version of the cluster state that the change created.
+  // Sends an RPC that changes the cluster state, with the retries and errors of Call. Returns the
+  // version of the cluster state that the change created.
   template <typename Request>
   StatusOr<StateVersion> Change(const Request& request) {
     ASSIGN_OR_RETURN(const auto response, Call(request));
@@ -82,7 +83,8 @@ class AdminCalls {
   }
 
  protected:
-  // The transport: gRPC, or that of the simulator. Send returns the endpoint that has answered.
+  // Sends one RPC, by gRPC or over the simulator's network, and returns the endpoint that answered.
+  // `once`: the RPC must not be repeated.
   virtual StatusOr<std::string> Send(const char* method, bool once,
                                      const google::protobuf::MessageLite& request,
                                      google::protobuf::MessageLite* response) = 0;

@@ -5,7 +5,8 @@
 
 namespace carillon {
 
-// Client::TakeBatches by gRPC, on any node.
+// Implements Client::TakeBatches: sends a consumer's request for batches (`order`) by gRPC to any
+// node.
 StatusOr<BatchAnswer> CallTakeBatches(UnaryCalls* calls, const BatchOrder& order);
 
 }  // namespace carillon

@@ -7,7 +7,8 @@
 
 namespace carillon {
 
-// Tries one node after another, as ClientOptions says, until one returns a complete response.
+// Runs an SQL query. Tries one node after another, with the retry settings in `options`, until one
+// returns its response to the end.
 StatusOr<SqlAnswer> AskSql(RingView* view, const ClientOptions& options,
                            const SqlQuestion& question, const SqlProgressCallback& progress);
 

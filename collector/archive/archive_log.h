@@ -27,6 +27,8 @@ struct ArchivedChunk {
 
 // A log in the spool with the committed chunks that are not in an archive file yet.
 //
+// Keep adds a chunk, and Done marks it as archived. So each chunk goes through these states:
+//
 //   Keep --> waiting --Done--> done --no chunk of its segment waits--> removed
 //
 // The state `done` is kept only in memory. After a restart all chunks of the log wait again, and
@@ -37,10 +39,10 @@ class ArchiveLog final : public ChunkArchive {
  public:
   static constexpr std::size_t kMaxChunks = 1'000'000;
 
-  // Set `spare_bytes`, a limit for the log's size, if the cluster stores the events too. A full log
-  // then never delays sending to the cluster: beyond that size it keeps chunks without their
-  // values, and beyond kMaxChunks it skips them. With nullopt, nothing is left out. Errors: those
-  // of SpoolLog::Open.
+  // `spare_bytes` limits the log's size. Set it if the events go to the cluster as well as to the
+  // archive, so that a full log never delays sending to the cluster. Beyond that size the log notes
+  // each new chunk but drops its events, and beyond kMaxChunks it skips new chunks entirely. With
+  // nullopt, nothing is dropped. Errors: those of SpoolLog::Open.
   static StatusOr<std::unique_ptr<ArchiveLog>> Open(SpoolLogOptions options,
                                                     std::optional<std::uint64_t> spare_bytes);
 
@@ -54,7 +56,8 @@ class ArchiveLog final : public ChunkArchive {
   // damaged, or were not stored because the log was full. NOT_FOUND: the record has been removed.
   StatusOr<SharedBytes> ReadValue(std::uint64_t number) const;
   void Done(std::span<const std::uint64_t> numbers);
-  // Closes the current segment, and removes the segments before the first waiting chunk.
+  // Frees disk space: closes the log's current segment file, and removes the segments that precede
+  // the first chunk that is not archived yet.
   Status Trim();
   // Whether the log has a chunk of `bucket` in `range` on the disk, archived or not.
   bool Holds(const std::string& bucket, const EpochRange& range) const;

@@ -55,8 +55,9 @@ class Archiver {
   ArchiveLog* log() { return log_.get(); }
   ArchiverStats stats() const;
 
-  // Writes all waiting chunks, including the current window, and stops. The caller must not add
-  // chunks meanwhile. DEADLINE_EXCEEDED: some chunks remain for the next Open.
+  // Writes all chunks that are not archived yet, even those of the time window that has not ended,
+  // and stops the archiver. The caller must not add chunks meanwhile. DEADLINE_EXCEEDED: this took
+  // longer than `grace`; the remaining chunks are archived after the next Open.
   Status Drain(Duration grace);
 
  private:

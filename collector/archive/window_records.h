@@ -17,9 +17,10 @@ struct ArchiveWindow {
   std::string bucket;
   std::uint64_t first = 0;   // its first second
   std::uint64_t length = 0;  // seconds
-  // Distinguishes the records (lists of archive files) of one window. It is 0 for the first. If
-  // that record was deleted or damaged, it is the time when the new record was begun, so that new
-  // archive files get names that differ from the earlier ones.
+  // Each time window has a record on disk that lists its archive files, and `part` distinguishes
+  // several records of one window. It is 0 for the first. If that record was deleted or damaged, it
+  // is the time when the new record was begun, so that new archive files get names that differ from
+  // the earlier ones.
   std::uint64_t part = 0;
 
   std::uint64_t limit() const { return first + length; }
@@ -34,7 +35,7 @@ struct ArchiveWindow {
 // "Archive"). Threads: one caller at a time. Errors: those of FileSystem.
 class WindowRecords {
  public:
-  // `directory` exists.
+  // The records are stored as files in `directory`, which must exist.
   WindowRecords(FileSystem* files, std::string directory)
       : files_(files), directory_(std::move(directory)) {}
 

@@ -24,14 +24,17 @@ struct WindowWriterOptions {
   Destination* destination = nullptr;
   std::uint64_t window = 600;  // seconds
   std::string source;          // part of the file names; unique among all writers
-  // A chunk's events as NDJSON. DATA_LOSS, NOT_FOUND: they are lost. Others: try again later.
+  // Decompresses a chunk's `value` into its events, as NDJSON. After DATA_LOSS or NOT_FOUND the
+  // events count as lost, and the archive file is written without them. After any other error the
+  // file is tried again later.
   std::function<StatusOr<Bytes>(const std::string& bucket, const ChunkKey& key, ByteSpan value)>
       decode;
 };
 
-// Writes archived chunks to files, window by window. It records a file's chunks before it writes
-// the file, and records the finished file before it releases the chunks. After a crash it therefore
-// writes the same files under the same names, and no event is in two files.
+// Writes the chunks that wait in the ArchiveLog to archive files, one time window after another.
+// Before it writes a file, it records on disk which chunks the file will hold; it records that the
+// file is finished before it lets the log drop those chunks. After a crash it therefore writes the
+// same files under the same names, and no event is in two files.
 //
 // Threads: one caller at a time; any thread may read the counters. Memory: one file, 32 MiB of
 // chunks.
@@ -59,8 +62,9 @@ class WindowWriter {
   };
   using Chunks = std::map<std::string, Waiting>;  // by key, so by time
 
-  // Resumes interrupted work. Takes out of `chunks` those that the record of a `known` time window
-  // of `bucket` already assigns to a file, and writes the files that are not finished.
+  // Resumes interrupted work. Each time window in `known` has a record on disk that assigns chunks
+  // to archive files. Takes the chunks of `bucket` that are already assigned out of `chunks`, and
+  // writes those of their files that are not finished.
   Status GoOn(const std::string& bucket, const std::vector<ArchiveWindow>& known, Chunks* chunks);
   Status WriteNew(const ArchiveWindow& window, const Chunks& chunks, Epoch until);
   Status MakeFiles(const ArchiveWindow& window, GroupWindow* record, const Chunks& chunks);

@@ -21,10 +21,13 @@ class ForwardRepeats {
  public:
   static constexpr std::size_t kMaxLost = 4096;
 
-  // `chance`: a random number, so that two processes do not assign the same numbers.
+  // `chance` is the first number that Take assigns to a received Fluent chunk. Pass a random value,
+  // so that two processes do not assign the same numbers.
   explicit ForwardRepeats(std::uint64_t chance) : next_(chance) {}
 
-  // Returns the number for a received chunk. `content`: equal for equal chunks of one client.
+  // Returns the number by which a received Fluent chunk is deduplicated: that of an unacknowledged
+  // chunk with the same `content` (the chunk is then a retry), or else a new one. `content` is a
+  // hash that must be equal for equal chunks of one client.
   std::uint64_t Take(const Hash128Value& content);
   // Records that the chunk with `number` was not acknowledged, so that its retry gets that number.
   void HandleLost(const Hash128Value& content, std::uint64_t number);
@@ -35,7 +38,8 @@ class ForwardRepeats {
     std::uint64_t number = 0;
   };
   std::uint64_t next_;
-  // Oldest first. It is short except after a network failure, so a linear search is fast enough.
+  // The Fluent chunks that were not acknowledged and await a retry, oldest first. The list is short
+  // except after a network failure, so a linear search is fast enough.
   std::deque<Lost> lost_;
 };
 

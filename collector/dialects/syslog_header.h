@@ -20,7 +20,8 @@ struct SyslogHeader {
 // typical of JSON or of "name=value" pairs.
 bool IsSyslogName(std::string_view word);
 
-// Parses the header, and removes it from the front of `text`. The known forms are:
+// Parses the header of a syslog message that does not follow RFC 5424 (the fields after "<PRI>",
+// such as time and host), and removes it from the front of `text`. The known forms are:
 //
 //   Oct 11 22:14:15 host ...              RFC 3164
 //   2023-11-14T22:13:20+00:00 host ...    rsyslog, RFC 3339

@@ -13,7 +13,7 @@ namespace carillon {
 // Answers HTTP requests. It serves the collector's own pages, and passes other requests to their
 // protocol (Dialect) and then to the Reception, which checks their events and spools them.
 //
-// Threads: as HttpService.
+// Threads: only the thread of its event loop, except where HttpService notes otherwise.
 class HttpHandler final : public HttpService {
  public:
   HttpHandler(SocketLoop* loop, EdgeHost* host) : HttpService(loop, host), host_(host) {}

@@ -11,9 +11,10 @@ namespace carillon {
 // kMaxRequestEvents limits the number of events in a record too.
 inline constexpr std::size_t kMaxPartBytes = std::size_t{15} << 20;
 
-// Stores a request of any size, in parts if it is too large for the intake. Calls `done` once, as
-// Intake::Keep does: with OK if all parts are stored, or else with the error of the first failed
-// part. Other parts may be stored nevertheless; the client resends the whole request.
+// Spools a request of any size through `intake`, split into parts if it exceeds kMaxPartBytes or
+// kMaxRequestEvents. Calls `done` once, as Intake::Keep does: with OK if all parts are stored, or
+// else with the error of the first failed part. Other parts may be stored nevertheless; the client
+// resends the whole request.
 void KeepInParts(Intake* intake, const IntakeRequest& request, std::function<void(Status)> done);
 
 }  // namespace carillon

@@ -11,7 +11,7 @@ namespace carillon {
 // Aruba's, and most other devices. UDP has no backpressure. Messages that a quota or a full spool
 // refuses are dropped, counted, and logged, as are those that overflow the socket's buffer.
 //
-// Threads: its loop's, except Open.
+// Threads: only the thread of the event loop that polls the socket, except for Open.
 class SyslogDatagrams final : public LoopMember,
                               public std::enable_shared_from_this<SyslogDatagrams> {
  public:

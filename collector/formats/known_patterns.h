@@ -3,7 +3,8 @@
 #include <array>
 #include <string_view>
 
-// The formats of log lines that need no option. LinePattern describes the expressions.
+// The built-in patterns for common log formats, which the user need not configure. The syntax of
+// their regular expressions is described at LinePattern.
 namespace carillon {
 
 struct KnownPattern {

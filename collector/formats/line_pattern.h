@@ -45,10 +45,10 @@ enum class LineFit : std::uint8_t {
 };
 
 // A regular expression (RE2) that matches from the start of a line. Each named group becomes a
-// field, unless it is empty or "-". A value that is a valid number becomes a number; in a known
-// pattern, only if the group is in kNumberGroups. Some names have a meaning:
+// field, unless it is empty or "-". A value that is a valid number becomes a number; in a built-in
+// pattern, only if the group is in kNumberGroups. Some group names have a special meaning:
 //
-//   time      the time; behind the group `date`, if there is one
+//   time      the event's time; the text of a group `date`, if there is one, is put before it
 //   message   always a string
 //   pairs     key=value pairs as in logfmt, each of which becomes a field
 //   rest      text that has no better name
@@ -60,10 +60,10 @@ enum class LineFit : std::uint8_t {
 // Cheap to copy. Threads: any. Cost: linear in the line.
 class LinePattern {
  public:
-  // The name of a known pattern, or an expression with a named group or %{TIME}.
-  // INVALID_ARGUMENT: neither.
+  // Compiles `text`, which is the name of a built-in pattern, or a regular expression with a named
+  // group or %{TIME}. INVALID_ARGUMENT: it is neither.
   static StatusOr<LinePattern> Parse(std::string_view text);
-  // The known pattern that fits these lines of a file best; nullopt: none fits.
+  // The built-in pattern that best fits these lines of a file; nullopt: none fits.
   static std::optional<LinePattern> Choose(std::span<const std::string_view> lines,
                                            const TimeFormat& format);
   // The names of the built-in patterns, as a list for messages: "access, alb, ...".
@@ -77,7 +77,7 @@ class LinePattern {
 
   // The name of the built-in pattern; empty for a user's own expression.
   std::string_view name() const;
-  // The type of its events: "access" or "log".
+  // The event type for the lines that this pattern parses: "access" or "log".
   std::string_view type() const;
 
  private:

@@ -15,7 +15,8 @@ class LocalZone {
   // time zone database ("Europe/Berlin"), which this call reads. INVALID_ARGUMENT: neither.
   static StatusOr<LocalZone> Parse(std::string_view text);
 
-  // Seconds since 1970. The two differ only for a time that a change of the clocks repeats or
+  // The UTC times, in seconds since 1970, that a local time may mean. `early` and `late` differ
+  // only for a local time that a change of the clocks, such as for daylight saving, repeats or
   // skips.
   struct Instants {
     std::int64_t early = 0;

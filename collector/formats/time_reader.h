@@ -24,7 +24,9 @@ struct TimeFormat {
   std::optional<int> year = std::nullopt;         // of the first time that names none
 };
 
-// "auto", "unix", "unix_ms", "rfc3339", "clf", "excel", "strptime:PATTERN". INVALID_ARGUMENT.
+// Parses the name of a time format: "auto", "unix", "unix_ms", "rfc3339", "clf" (Common Log
+// Format), "excel", or "strptime:PATTERN". INVALID_ARGUMENT: any other text, or a PATTERN with %I
+// but no %p.
 StatusOr<TimeFormat> ParseTimeFormat(std::string_view text);
 // Parses "dmy", "mdy", or "ymd". INVALID_ARGUMENT: any other text.
 StatusOr<DateOrder> ParseDateOrder(std::string_view text);
@@ -40,17 +42,20 @@ class TimeReader {
  public:
   explicit TimeReader(TimeFormat format);
 
-  // A time without a year gets the last year that does not put it after `seconds` since 1970, the
-  // time when the file was last written. Without this call or TimeFormat::year, it is refused.
+  // Sets the time when the input file was last written, in seconds since 1970. A timestamp without
+  // a year then gets the latest year that does not put its date more than a day after that time.
+  // Without this call or TimeFormat::year, Read refuses such a timestamp.
   void set_written(std::int64_t seconds) { written_ = seconds; }
 
-  // Shows the reader a time of the file in advance: 24/12/2026 decides what 01/02/2026 means.
+  // Infers the file's order of day, month, and year from `text`, one of its timestamps; call it
+  // before Read. For example, 24/12/2026 shows that 01/02/2026 is the 1st of February.
   void Learn(std::string_view text);
   // Whether the order of day, month, and year in `text` depends on the file's other times.
   bool IsUnordered(std::string_view text) const;
   // Whether the date in `text` is still ambiguous, given the times passed to Learn.
   bool IsAmbiguous(std::string_view text) const;
-  // Whether `text` is spelled like a time. A number must be one of the years 2000 to 2099.
+  // Whether `text` is spelled like a time. A plain number counts only if, read as a timestamp, it
+  // falls in the years 2000 to 2099.
   bool IsTime(std::string_view text) const;
 
   // Parses a time into microseconds since 1970. kAuto accepts the forms that ScanWholeTime knows,
@@ -59,7 +64,7 @@ class TimeReader {
   StatusOr<std::int64_t> Read(std::string_view text);
   StatusOr<std::int64_t> ReadInteger(std::int64_t number);
 
-  // Whether the last time that was read names no zone.
+  // Whether the last timestamp that was parsed had no time zone of its own.
   bool was_local() const { return was_local_; }
   // The date order that Learn has inferred, such as "day first"; empty if it is undecided.
   std::string_view learnt_order() const;
