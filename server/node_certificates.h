@@ -42,7 +42,8 @@ class NodeCertificates {
   bool has_gossip_key_ = false;
 };
 
-// `gossip_key`, or else the file gossip.key among the certificates, if there is one.
+// The path of the gossip key file: the setting `gossip_key`, or else gossip.key in the directory of
+// the certificates if that file exists. Empty: there is none.
 std::string GossipKeyOf(const ServerConfig& config);
 
 }  // namespace carillon

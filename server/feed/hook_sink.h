@@ -29,8 +29,9 @@ class HookSink final : public Sink {
 
   static FollowerSpec SpecOf(const Hook& hook);
 
-  // Sets the time ranges that users have asked to deliver again, by the chunk keys of the stored
-  // requests. Any thread may call it. It takes effect in the next call of Follow.
+  // Sets the time ranges that users have asked to deliver again. Each such request is stored as a
+  // chunk, whose key is the key in `replays`. Any thread may call it. It takes effect in the next
+  // call of Follow.
   void SetReplays(std::map<ChunkKey, EpochRange> replays);
 
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;

@@ -9,12 +9,15 @@
 
 namespace carillon {
 
-// Removes from a system bucket the records and checkpoints that nobody needs: those of followers
-// that were removed or replaced, and those of seconds whose events have expired. It works a few
-// seconds after it is loaded, and then daily. Cost: one list of the system bucket.
+// Cleans up a system bucket in which followers (such as hooks or views) store their checkpoints and
+// their records of delivered seconds. It removes those of followers that were removed or replaced,
+// and those of seconds whose events have expired. It works a few seconds after Load, and then
+// daily. Cost: one listing of the system bucket.
 class RecordJanitor final : public Sink {
  public:
-  // The follower of each definition that this version can read, by the definition's key.
+  // Returns a FollowerSpec, with the source bucket and the checkpoint key, for each definition
+  // (such as a hook or a view) that this version can read. The map's key is the definition's chunk
+  // key.
   using Specs = std::function<StatusOr<std::map<ChunkKey, FollowerSpec>>()>;
   struct Kind {
     std::string bucket;

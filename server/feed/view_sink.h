@@ -21,7 +21,7 @@ class ViewComputer {
     ListedSeconds listed;  // what it was made from
   };
   virtual ~ViewComputer() = default;
-  // Computes the groups of the events in `range`.
+  // Computes the view's GROUP BY aggregation over the events in `range`.
   virtual StatusOr<Part> Make(const MaintainedView& view, const EpochRange& range) = 0;
   // Merges stored pieces, which are the partial results of hours or days.
   virtual StatusOr<Bytes> Merge(const MaintainedView& view,
@@ -29,19 +29,21 @@ class ViewComputer {
 };
 
 // Keeps one view up to date. It stores a partial result (a *piece*) for each hour that has ended
-// and has events, newest first, and a merged piece for each day of such hours. Pieces depend only
-// on the lists of chunks, so a node may stop at any point.
+// and has events, newest first, and a merged piece for each day of such hours. A piece depends only
+// on the chunks that the manifests list, so a node may stop at any point.
 //
 // A piece that is outdated and cannot be replaced is removed. An hour's piece stays unchanged once
-// some of its events have expired. For each hour, the view's checkpoint records the digest that is
-// in the chunk key of the stored piece. Design: docs/design/0017-views.md.
+// some of its events have expired. For each hour, the view's checkpoint records a digest that
+// identifies the stored piece, and is also in that piece's chunk key. Design:
+// docs/design/0017-views.md.
 class ViewSink final : public Sink {
  public:
   // `store` and `computer` outlive it.
   ViewSink(BucketStore* store, ViewComputer* computer, MaintainedView view);
 
-  // Describes the view as a follower. `cell` goes into the chunk key of the view's checkpoint. It
-  // differs from the cell of every earlier view of this name, so their checkpoints stay apart.
+  // Returns the settings with which the cluster runs the view: its name, its source bucket, and the
+  // chunk key of its checkpoint. `cell` becomes the cell label in that key. It differs from the
+  // cell of every earlier view of this name, so their checkpoints stay apart.
   static FollowerSpec SpecOf(const MaintainedView& view, const std::string& cell);
 
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
@@ -52,7 +54,8 @@ class ViewSink final : public Sink {
 
  private:
   struct State {
-    // For each hour whose stored partial result is up to date: the digest in that result's key.
+    // For each hour whose stored partial result is up to date: the digest that identifies that
+    // result, and is also in the key of the chunk that stores it. 0: the hour has no stored result.
     std::map<std::uint64_t, std::uint64_t> notes;
     // The stored results of hours or days that must be checked even if no event changes, each with
     // the Unix time of its check.
@@ -67,8 +70,9 @@ class ViewSink final : public Sink {
     bool has_warned = false;
   };
 
-  // The start of the oldest hour that can still be computed from events, and the start of the
-  // oldest piece that the view's bucket can still store.
+  // FirstHour: the start of the oldest hour that can still be computed from events. FirstStored:
+  // the start of the oldest hour whose partial result is within the ttl of the bucket that stores
+  // the view's results.
   std::uint64_t FirstHour() const;
   std::uint64_t FirstStored() const;
   Status Audit();

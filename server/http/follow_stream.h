@@ -12,15 +12,15 @@
 
 namespace carillon {
 
-// Streams events as they are committed, for as long as the client reads; a Tail decides what to
-// list. The first piece is empty, so the client gets the response head at once. Chunks that cannot
-// be read are skipped.
+// Streams events as they are committed, for as long as the client reads; a Tail (feed/tail.h)
+// decides which seconds to list. The first call of Next returns no bytes, so the client gets the
+// response head at once. Chunks that cannot be read are skipped.
 //
 // After kMaxSilence it sends a space, so that no proxy cuts the response. JSON allows spaces before
 // the next event, whereas an empty line would break a reader that parses every line.
 //
 // Nothing is listed while the client has not read the pending data. Memory: a page of keys, the
-// buffers of EventStream, and a Tail of kMaxRemembered chunks.
+// buffers of EventStream, and the Tail's record of up to kMaxRemembered chunks that it has seen.
 class FollowStream final : public BodyStream {
  public:
   static constexpr std::size_t kMaxRemembered = 100'000;
@@ -30,7 +30,8 @@ class FollowStream final : public BodyStream {
     // The stream begins at `range.first`, and ends after `max_events` events; 0: it never ends.
     ReadRangeInput range;
     EventLines lines = {};
-    // The Tail's notices go to the client as {"notice":"..."}, and not to the log.
+    // If set, warnings that events may be missing from the stream (Tail::TakeNotices) go to the
+    // client as {"notice":"..."}, and not to the log.
     bool with_notices = false;
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
   };

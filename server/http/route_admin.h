@@ -6,14 +6,15 @@
 #include "server/http/problem_json.h"
 #include "server/http/router.h"
 
-// How routes change the ring and the buckets.
+// Helpers for the HTTP routes that change the ring and the buckets.
 namespace carillon {
 
 inline NodeAdmin AdminOf(const RouteContext& context, const HttpRequest& request) {
   return {context.core->node(), context.clock, context.catalog, request.visit.caller};
 }
 
-// A callback that replies {"version":N}, with the version that a change has made.
+// A callback for a change of the cluster state. It replies {"version":N}, where N is the version of
+// the cluster state after the change, or with the error.
 inline NodeAdmin::Done ReplyWithVersion(Reply reply) {
   return [reply = std::move(reply)](const Answer& answer) {
     if (!answer.status.ok()) return reply(Problem(answer.status));

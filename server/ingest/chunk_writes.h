@@ -14,10 +14,9 @@ namespace carillon {
 // Stores and commits the chunks of one request, in rounds of calls that run at once. No chunk is
 // committed before all are stored, so most failures leave nothing visible.
 //
-//   to put --stored--> to commit --committed--> done
-//    |  ^                  |
-//    |  +--to compare      +--removed or expired, also at the put--> done
-//    +--other bytes--^
+// Each chunk is put and then committed. If the put finds other bytes under the key, those are read
+// and compared, and the put is repeated with them if they hold the same events. A chunk needs no
+// further call once its put or commit finds it removed or expired.
 //
 // An earlier attempt of the request may have stored any of the chunks. A chunk that was deleted
 // since counts as delivered, so a retry never undoes a deletion. If a key holds the same events in
@@ -29,7 +28,7 @@ class ChunkWrites {
   static constexpr std::size_t kMaxRoundCalls = 128;
   static constexpr std::size_t kMaxRoundBytes = std::size_t{4} << 20;
 
-  // A put, a get, or a commit.
+  // One operation on the cluster: a chunk to put, the key of a chunk to get, or a commit.
   using Call = std::variant<PostedChunk, ChunkKey, Commit>;
   struct Result {
     Status status = {};
@@ -39,13 +38,14 @@ class ChunkWrites {
   // Requires: `chunks` are ordered by key, and have one dc.
   ChunkWrites(std::string bucket, std::vector<PostedChunk> chunks);
 
-  // Returns the next calls, which the caller runs concurrently. Empty: every chunk is committed or
-  // removed.
+  // Returns the next puts, gets, or commits, which the caller runs concurrently. Empty: every chunk
+  // is committed or removed.
   std::vector<Call> NextRound();
 
-  // Takes the results of the last round, in its order, and returns the pause before the next one.
-  // An error ends the request. With `may_wait`, a call is retried instead in two cases: a busy node
-  // or a quota refuses it after some chunk has been stored, or a commit fails with UNAVAILABLE.
+  // Takes the results of the calls that NextRound returned, in the same order, and returns the
+  // pause before the next NextRound. An error ends the request. With `may_wait`, a call is retried
+  // instead in two cases: a busy node or a quota refuses it after some chunk has been stored, or a
+  // commit fails with UNAVAILABLE.
   StatusOr<Duration> Handle(const std::vector<Result>& results, bool may_wait);
 
   // The events in chunks that an earlier attempt stored, and that a deletion has removed or

@@ -26,9 +26,9 @@ struct PostTarget {
   std::string subtype = {};    // likewise
 };
 
-// The inputs, besides the request, that determine its chunks. The first attempt stores them in the
-// record that reserves its Idempotency-Key (the claim, as its ClaimOwner), so that every retry uses
-// the same values.
+// The inputs, besides the request itself, that determine which chunks a POST /v1/events yields. The
+// first attempt stores them, encoded as a ClaimOwner, in the record that reserves its
+// Idempotency-Key, so that every retry uses the same values.
 struct PostTerms {
   std::uint64_t arrival_ms = 0;             // since 1970; 46 bits
   std::uint32_t max_chunk_bytes = 0;        // 24 bits
@@ -53,8 +53,8 @@ ClaimId ClaimIdOfPost(std::string_view bucket, std::string_view idempotency_key,
 ClaimOwner OwnerOfTerms(const PostTerms& terms);
 PostTerms TermsOfOwner(const ClaimOwner& owner);
 
-// The number of a request's chunk. `ordinal` counts its chunks of one second, type, and subtype.
-// Requires: ordinal < 2^30.
+// The number in the key of a chunk that a POST /v1/events yields. `ordinal`: the chunk's position
+// among the request's chunks of the same second, type, and subtype. Requires: ordinal < 2^30.
 std::uint64_t PostedChunkNumber(std::string_view idempotency_key, std::uint64_t fingerprint,
                                 std::uint64_t ordinal, ByteSpan lines);
 

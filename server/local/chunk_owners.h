@@ -33,11 +33,11 @@ class ChunkOwners {
   // such bucket.
   bool IsOurs(const std::string& bucket, const ChunkKey& key) const;
 
-  // The index of the chunk's primary, even while that node is down. The primary keeps the column
-  // files that are built from the chunk.
+  // The index of the chunk's primary in ClusterState::members, even while that node is down. The
+  // primary keeps the column files that are built from the chunk.
   std::size_t PrimaryOf(const std::string& bucket, const ChunkKey& key) const;
-  // For each node's index: a hash of the partitions of which that node is the primary. Empty: there
-  // is no such bucket. Cost: O(partitions).
+  // For each node, by its index in ClusterState::members: a hash of the partitions of which that
+  // node is the primary. Empty: there is no such bucket. Cost: O(partitions).
   using Shares = std::map<std::size_t, std::uint64_t>;
   Shares SharesOf(const std::string& bucket) const;
 

@@ -14,7 +14,7 @@ class LocalStore final : public BucketStore {
   // `node` and `clock` outlive it.
   LocalStore(NodeLoop* node, const Clock* clock) : node_(node), clock_(clock) {}
 
-  // What this node sees of the ring now. Cost: O(members).
+  // A snapshot of the ring and of the nodes that this node believes to be up. Cost: O(nodes).
   ChunkOwners Owners() const;
 
   const Clock& clock() const override { return *clock_; }

@@ -28,10 +28,11 @@ class CachedValue {
 
   // The newest value; null: none yet. Starts a refresh if the value is old.
   Value Newest();
-  // As Newest, but waits for the first value. `done` may run before this returns, and must not
-  // block.
+  // Passes the cached value to `done`, and starts a refresh if the value is old. If there is no
+  // value yet, `done` is called after the first computation. `done` may run before this returns,
+  // and must not block.
   void Ask(Done done);
-  // Waiting callers get null.
+  // Stops the background thread. Callbacks of Ask that still wait for a value are called with null.
   void Stop();
 
  private:

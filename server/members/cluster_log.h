@@ -33,11 +33,12 @@ class ClusterLog {
   };
   using Lines = std::vector<Line>;
 
-  // Starts from `state`, with all members alive and no problem.
+  // Takes `state` as the starting point for comparisons, and assumes that all its nodes are alive
+  // and that the cluster has no problem.
   explicit ClusterLog(const ClusterState& state);
 
-  // Returns the lines for what has changed since the last call. Commits are found in
-  // `view.history`. A commit that is missing there is logged only if its partitions still move.
+  // Returns the log lines for what has changed since the last call. Commits of ring plans are found
+  // in `view.history`. A plan that is missing there is logged only if its partitions still move.
   Lines Observe(const ClusterView& view, const ClusterProblems& problems, Instant now);
 
  private:

@@ -12,9 +12,9 @@
 
 namespace carillon {
 
-// The status reports of collectors. Each collector polls the nodes in turn for the tenants, and
-// sends its status with that request. A report is the JSON object of the collector's /status, and
-// its `name` identifies the collector. Threads: any.
+// The status reports of collectors. Each collector regularly asks a node for the list of tenants,
+// rotating among the nodes, and sends its own status with that request. A report is the JSON object
+// of the collector's /status, and its `name` identifies the collector. Threads: any.
 class CollectorReports {
  public:
   static constexpr std::size_t kMaxReportBytes = std::size_t{16} << 10;
@@ -30,7 +30,8 @@ class CollectorReports {
   // line with its age in ms.
   std::string Encode(Instant now, std::size_t max_bytes) const;
 
-  // The `problems` of the collectors that have reported lately, each of the kind "collector".
+  // The problems that collectors have listed in status reports of the last 30 s. Each becomes a
+  // problem of the cluster with the kind "collector".
   ClusterProblems Problems(Instant now) const;
 
  private:

@@ -17,13 +17,15 @@ namespace carillon {
 // Threads: any. The index is scanned on a thread of its own, and only while there is damage.
 class DamageSurvey {
  public:
-  // The time allowed for repairing damage: the other replicas have been asked three times by then.
+  // The time that the node gets to repair damaged records before the damage is reported as lasting
+  // (`has_lasted`). By then it has asked the other replicas for the data three times.
   static constexpr Duration kTimeToRepair = std::chrono::minutes(3);
 
   // `store` outlives Stop.
   explicit DamageSurvey(const Store* store);
 
-  // Returns the last result without waiting. Starts another survey if that may be outdated.
+  // Returns the result of the last scan for damaged data, without waiting. Starts another scan in
+  // the background if that result may be outdated.
   DamageFacts Poll();
   void Stop() { surveys_.Stop(); }
 

@@ -20,9 +20,10 @@
 
 namespace carillon {
 
-// Collects the nodes' reports about themselves, one JSON object for each subject. A report is
-// requested with a frame (CallMethod::kDescribeMember). A node of an older version refuses that,
-// and so has no report.
+// Collects the nodes' reports about themselves. A node has one JSON report for each subject, such
+// as its status (kNode) or its partition transfers (kTransfers). A report is requested with a call
+// between nodes (CallMethod::kDescribeMember). A node of an older version refuses that, and so has
+// no report.
 //
 // Threads: any. Callbacks must not block, and may run before the call returns.
 class MemberReports {
@@ -54,7 +55,8 @@ class MemberReports {
   CollectorReports* collectors() { return &collectors_; }
 
   using Done = std::function<void(StatusOr<std::string>)>;
-  // The report of this node. UNIMPLEMENTED: no such subject.
+  // Passes this node's report on `subject`, such as kNode or kTransfers, to `done`. UNIMPLEMENTED:
+  // no such subject.
   void Describe(std::string_view subject, Done done);
 
   using Reports = std::vector<StatusOr<std::string>>;
@@ -113,7 +115,8 @@ class MemberReports {
 // Explains to a user why a node's report is missing.
 std::string WhyNothing(const Status& status);
 
-// Decodes the reports of kTransfers, and adds the bytes that each member still has to receive.
+// Decodes the nodes' reports on their partition transfers (MemberReports::kTransfers), and adds the
+// bytes that each node still has to receive.
 std::vector<MemberTransfers> TransfersOf(const ClusterState& state,
                                          const MemberReports::Reports& reports);
 

@@ -14,7 +14,8 @@ namespace carillon {
 // Measures the rate of a counter. Threads: any.
 class GrowthRate {
  public:
-  // The increase per second since an earlier call, 4 to 60 s ago. nullopt: there was no such call.
+  // Takes the counter's current value `total`, and returns its increase per second since an earlier
+  // call, 4 to 60 s ago. nullopt: there was no such call.
   std::optional<double> PerSecond(double total, Instant now);
 
  private:

@@ -58,8 +58,8 @@ struct RefuseToStart {  // the last step
 using StartStep = std::variant<InspectDirectories, WriteIdentity, SaveFirstState, RequestJoin,
                                OpenNode, RefuseToStart>;
 
-// Rules that can be broken, one at a time, to prove that the simulator notices (`first-start` in
-// tests/sim/cluster). Only tests set any.
+// Switches for deliberate bugs in a node's start. Tests set one at a time, to prove that the
+// simulator finds the bug (`first-start` in tests/sim/cluster). Only tests set any.
 struct StartMutations {
   bool founds_over_identity = false;  // a node without its cluster state founds a ring of its own
   bool asks_unnamed = false;          // requests to join before the node's id is on disk
@@ -78,15 +78,17 @@ struct NodeStartOptions {
 };
 
 // Decides how a node starts: it opens the node in its directories, joins a ring, founds a ring, or
-// refuses to start.
+// refuses to start. Below, "state" and "IDENTITY" in a sequence mean saving the cluster state and
+// the file with the ids of node and cluster, and "ask" means asking a node to let this one join.
 //
 //   all is new, nobody to ask:  state -> IDENTITY -> open
 //   all is new, --join:         IDENTITY without a cluster -> ask -> state -> IDENTITY -> open
 //   IDENTITY and state:         open
-//   IDENTITY, no state:         ask with --join if its votes are not lost; else refuse
+//   IDENTITY, no state:         ask with --join, unless a disk with its votes may be lost;
+//                               else refuse
 //
 // So a start that is interrupted at any point is resumed by the next one with the same arguments,
-// under the same node id. A ring is founded only if every directory is new and no member was named,
+// under the same node id. A ring is founded only if every directory is new and --join is not given,
 // or if an admin requests it (`told_to_found`).
 //
 // Pure. One owner at a time; one step is under way at a time.

@@ -10,17 +10,19 @@
 
 namespace carillon {
 
-// Collects the changes of a bucket that the feed reports during a call to the cluster.
+// Collects the seconds of a bucket that the change feed reports as changed while this node reads
+// digests or manifests from the cluster. The result of that read may be outdated for these seconds.
 struct ChangeWatch {
   EpochSet changed;
   bool has_gap = false;  // any second may have changed
 };
 
-// Holds a ChangeWatch for each call to the cluster that is in progress, and adds the changes that
-// the change feed reports to all of them. Pure. One caller at a time.
+// Holds a ChangeWatch for each read of digests or manifests that is in progress, and adds the
+// changes that the change feed reports to all of them. Pure. One caller at a time.
 class ChangeWatches {
  public:
-  // The watch ends when the caller drops it.
+  // Returns a new ChangeWatch, which collects the changes passed to Notify until the caller drops
+  // the pointer.
   std::shared_ptr<const ChangeWatch> Start();
   void Notify(const ChangeWatch& change);
 
@@ -51,8 +53,8 @@ class HourTokenCache {
   // answer is partial, the tokens reflect every acknowledged commit. Cost: one Poll of the change
   // feed, and computing the digests of the hours that have changed.
   StatusOr<HoursAnswer> Read(const std::string& bucket, const EpochRange& range);
-  // As Read, but bypasses the cache and asks the nodes for their digests, so the tokens also
-  // reflect repairs and lost data.
+  // Returns the digest of the manifests (token) of each hour that `range` overlaps. Unlike Read, it
+  // bypasses the cache and asks the nodes, so the tokens also reflect repairs and lost data.
   StatusOr<HoursAnswer> Refresh(const std::string& bucket, const EpochRange& range);
 
   void Forget(const std::string& bucket);

@@ -42,8 +42,9 @@ struct QueryRequest {
   // Checks that the caller may read the query's bucket, or else the view that the SQL names (empty:
   // none). Null allows everything.
   std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};
-  // Is called when the query begins to wait for a list of seconds or for a node's result, and again
-  // when the wait has `ended`. A wait for chunks is reported only at its end. May be null.
+  // For tracing. Is called when the query begins to wait for a listing of manifests or for a node's
+  // result, and again when the wait has `ended`. A wait for chunks is reported only at its end. May
+  // be null.
   std::function<void(const std::string& what, Instant began, std::optional<Instant> ended)> waits =
       {};
   std::shared_ptr<const sql::TypeTable> type_table = {};  // set by the service
@@ -52,7 +53,8 @@ struct QueryRequest {
   // `shared_sql` as its text (from sql::EncodeSource, or the SELECT of a view).
   std::shared_ptr<const sql::Query> plan = {};
   std::string shared_sql = {};
-  // Limits the warning that no event has a field to these fields; nullopt: any field of the query.
+  // A query warns if it names a field that no event has. If set, only these fields can cause that
+  // warning; nullopt: any field of the query.
   std::optional<std::vector<sql::FieldPath>> checked_fields = {};
   // If set, no second before this epoch is read, so the SQL needs no lower time bound.
   std::optional<std::uint64_t> since = {};
@@ -121,8 +123,9 @@ struct NodeContext {
 // yields the CPU to waiting queries (ComputeTurns), and then calls `is_cancelled`.
 sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_cancelled);
 
-// Encodes a partial result for other nodes. Until the upgrade of the cluster is finished, it drops
-// from `partial` and from the bytes what older versions cannot read.
+// Encodes a query's partial result for other nodes. Until the upgrade of the cluster is finished,
+// it uses an encoding that older versions can read, and drops the warnings about missing fields,
+// also from `partial` itself.
 Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Partial* partial);
 
 // Answers queries over the whole cluster: lists the chunks of the time range, has a node that
@@ -153,7 +156,8 @@ class QueryService {
   // Cancels the work that Compute does for another node's query. `id`: ComputeIdOf its request.
   void CancelCompute(ByteSpan id);
 
-  // Starts to make column files and counts. Requires: the node has started.
+  // Starts building column files and the stored event counts that answer counting queries.
+  // Requires: the node has started.
   void StartBackgroundWork();
 
   void Stop();

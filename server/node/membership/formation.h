@@ -29,7 +29,7 @@ enum class DirectoryStage {
 };
 DirectoryStage StageOf(const std::vector<DirectoryFacts>& directories);
 
-// The result of probing one address.
+// The result of asking one address of the setting `join` whether its node belongs to a cluster.
 struct SeedAnswer {
   enum class Kind { kSilent, kNoCluster, kInCluster };
   Kind kind = Kind::kSilent;
@@ -47,9 +47,9 @@ struct FormationStep {
   Kind kind = Kind::kAwaitSeeds;
   std::vector<std::size_t> seeds = {};  // indexes into the answers
 };
-// Decides from the probes' results whether a node without a cluster joins one, creates one, or
-// waits. Requires: `answers` has one entry for each address of the setting `join`, in order, and
-// all answer probes that the process `self` sent.
+// Decides whether a node without a cluster joins one, creates one, or waits. The node has asked
+// each address of the setting `join` whether it belongs to a cluster. Requires: `answers` has one
+// entry for each address, in order, and all are replies to this process, whose random id is `self`.
 FormationStep NextFormationStep(const Uuid& self, const std::vector<SeedAnswer>& answers);
 
 // Whether a new cluster's first ring plan has copied every partition to its replicas. A cluster

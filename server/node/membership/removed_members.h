@@ -20,8 +20,10 @@ class RemovedMembers {
   // Handles a ring change. Returns true if the change declares a node permanently lost, or drops a
   // node that has not handed off its data.
   bool HandleNewState(const ClusterState& before, const ClusterState& after, Instant now);
-  // One entry for each node that left the ring without a handoff within the last kRemembered: its
-  // rack, or "" if its commits are not known to be on w of the current racks (list_coverage.h).
+  // One entry for each node that left the ring without a handoff within the last kRemembered. The
+  // entry is the node's rack, or "" if the commits that the node acknowledged are not known to have
+  // copies in `w` of the current racks. It serves to decide if a listing is partial
+  // (list_coverage.h).
   std::vector<std::string> RacksAt(Instant now) const;
 
  private:

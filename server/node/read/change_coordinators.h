@@ -10,7 +10,8 @@
 // every live node once, and continues without the nodes that are late. Pure. One owner at a time.
 namespace carillon {
 
-// Answers a ListChangesInput from the members' change logs. It reads no disk.
+// Answers a request for the seconds that have changed (ListChangesInput) from the nodes' in-memory
+// logs of their manifest writes (ChangeLog). It reads no disk.
 class ChangesCoordinator {
  public:
   static constexpr Duration kPatience = std::chrono::milliseconds(300);
@@ -41,7 +42,8 @@ class ChangesCoordinator {
 // includes each node's digest, so that a write to any of them changes it.
 class HoursCoordinator {
  public:
-  // How long to wait for a node: kPatience if the other replies are enough, otherwise kLongestWait.
+  // How long to wait for a node's digests: kPatience if the nodes that have replied are sure to
+  // have every acknowledged commit between them, otherwise kLongestWait.
   static constexpr Duration kPatience = std::chrono::milliseconds(500);
   static constexpr Duration kLongestWait = std::chrono::seconds(10);
 

@@ -10,29 +10,30 @@
 
 namespace carillon {
 
-// Reads one page of seconds and says which of them are complete.
+// Reads the manifests for one page of a listing, and says which of the page's seconds are complete.
 //
 // A second is complete if every live writer had sealed it before its manifest was read, so the page
-// has every commit that the seals cover (watermarks.h). If the answers bring newer seals, the
-// seconds that those seals make complete are read once more. So is the first second, if the answers
-// bring the first seals of a dc: the page then has the dc's watermark, even if none of its seconds
-// is sealed. A partial page is not read again, so its watermarks are those that the node knew
-// before, and may be older or missing.
+// has every commit that the seals cover (watermarks.h). If the replicas reply with seals that this
+// node did not know, the seconds that those seals make complete are read once more. So is the first
+// second, if the replies have the first seals of a dc: the page then has the dc's watermark, even
+// if none of its seconds is sealed. A partial page is not read again, so its watermarks are those
+// that the node knew before, and may be older or missing.
 //
-//   Start --> reading --no news, or partial--> done
-//                \--news--> reading those seconds again --> done
+//   Start --> reading --no new seals, or partial--> done
+//                \--new seals--> reading those seconds again --> done
 //
 // Pure. One owner at a time. Memory: the page.
 class PageReads {
  public:
-  // Requires: the bucket exists. Call it first, and again to restart.
+  // Starts reading the manifests of `range`. Call it before any other method, and again to restart
+  // the read. Requires: the bucket exists.
   void Start(const std::string& bucket, EpochRange range, const std::string& dc,
              std::size_t max_chunks, Outbox* out);
   void Handle(ScanDone done, Outbox* out);
   void HandleTime(Outbox* out);
 
   bool done() const { return done_; }
-  // These are valid once the page is done. `stale_ring`: a replica reported that the read used an
+  // These are valid once done() is true. `stale_ring`: a replica reported that the read used an
   // outdated ring. `version`: of the cluster state that the read used. `partial`: too few replicas
   // answered.
   bool stale_ring() const { return reads_.stale_ring(); }
@@ -42,7 +43,8 @@ class PageReads {
   const std::vector<ChunkKey>& unconfirmed() const { return reads_.unconfirmed(); }
   std::vector<Second> TakeSeconds() { return std::move(seconds_); }
   std::optional<Epoch> next_from() const { return next_from_; }
-  // By dc: all seconds up to the mark are complete, including those outside the page.
+  // The watermark of each dc: all seconds up to it are complete, including those outside the range
+  // that was read.
   const Watermarks::Marks& marks() const { return marks_; }
 
  private:

@@ -35,7 +35,8 @@ class ChunkRepairs {
     Status status;  // of the write; ALREADY_EXISTS: the replica keeps its other bytes
   };
 
-  // Starts copying the chunks that `orders` name, in addition to the repairs in progress.
+  // Starts copying the chunks in `orders` to the replicas that need them, in addition to the
+  // repairs in progress.
   void Add(const std::string& bucket, std::vector<Order> orders, Outbox* out);
   // These take the result of a read or write. They ignore one that this object did not start.
   void Handle(ReadDone done, Outbox* out);

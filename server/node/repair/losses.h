@@ -17,7 +17,8 @@ struct LostRange {
   std::uint16_t first_position = 0;  // on the ring
   std::uint16_t last_position = 0xffff;
 };
-// The data that may be missing from a response of the store.
+// The ranges of the ring in which this node's store has lost data of `bucket`, so that a read from
+// the store may be incomplete.
 struct LostHere {
   std::string bucket;
   std::vector<LostRange> ranges;  // empty: nothing
@@ -41,7 +42,8 @@ class Losses {
   // Records a successful pull of a whole partition from `source`. `known`: the number of the newest
   // data loss (newest()) when the pull began.
   void HandlePulled(PartitionId partition, const NodeId& source, std::uint64_t known);
-  // Call it when the partitions are renumbered.
+  // Forgets from which replicas each partition was pulled. Call it when the partitions are
+  // renumbered.
   void Forget() { pulled_.clear(); }
 
   // The partitions in `lost` of which `self` is a replica, and that it has not recovered;

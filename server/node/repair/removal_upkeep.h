@@ -15,8 +15,9 @@ namespace carillon {
 // store lists each removal in its manifests (Store::OpenRemovals) until this class *closes* it,
 // that is, reports it as carried out.
 //
-//   idle --kPause--> asking the store --> asking the homes --> removing what some still have -->
-//   closing these, and asking for more --> idle
+// After a pause of kPause, it gets a batch of open removals from the store, and asks the replicas
+// about those chunks. It removes the chunks that a replica may still have, closes the batch, and
+// asks the store for the next one.
 //
 // Lives as long as the node. Pure. One owner at a time. Memory: ListRemovals::kMost keys.
 class RemovalUpkeep {

@@ -24,7 +24,8 @@ class ChangeLog {
   static constexpr std::size_t kMaxAdded = 65'536;
 
   void Begin(OperationId write, const CommitWrite& lines);
-  // Ends a write, whether it succeeded or failed. Ignores other operations.
+  // Records that a manifest write passed to Begin has finished, whether it succeeded or failed.
+  // Ignores a write that was not passed to Begin.
   void End(const WriteDone& write);
 
   // Returns the seconds of the writes that ended since `request.since`, or are in progress. `boot`

@@ -15,14 +15,15 @@ namespace carillon {
 // Removes chunks of one bucket from their replicas by writing an empty value, which wins against
 // any other (ChunkWrite). It is for chunks whose manifest already has their removal.
 //
-// Each chunk is one ReplicaWrites, so a fallback takes the write for a replica that is down. At
-// most kAtOnce chunks wait for their quorum at once.
+// Each chunk gets an ordinary quorum write (ReplicaWrites), so a fallback takes the write for a
+// replica that is down. At most kAtOnce chunks wait for their quorum at once.
 //
 // It also waits briefly for the remaining replicas, so that a read by key from any of them finds
 // the chunk removed.
 //
-//   Start --> waiting --w homes of each have it--> met --the rest answered--> settled
-//                  \--too few for one of them--> lost, or stale
+// verdict() is kWaiting after Start, and kMet once each chunk's write has its quorum. It is kLost
+// if a write cannot reach its quorum, and kStale if a replica knows a newer ring. settled() is true
+// once no write is in progress.
 //
 // Pure. One owner at a time. Memory: O(chunks).
 class ChunkRemovals {
@@ -30,7 +31,8 @@ class ChunkRemovals {
   using Verdict = ReplicaWrites::Verdict;
   static constexpr std::size_t kAtOnce = 64;
 
-  // Call it first, and again to restart. Requires: the bucket exists.
+  // Starts removing `chunks`. Call it before any other method, and again to restart. Requires: the
+  // bucket exists.
   void Start(const std::string& bucket, const std::vector<ChunkKey>& chunks, Outbox* out);
   // Takes the result of a write to a replica. Ignores a write that this object did not start.
   void Handle(const WriteDone& done, Outbox* out);

@@ -36,10 +36,10 @@ class ColumnBuilder {
   ColumnBuilder(LocalStore* buckets, const Store* store, ColumnFiles* files, const Threads& threads)
       : buckets_(buckets), store_(store), files_(files), threads_(threads), opener_(buckets) {}
 
-  // Lists the chunks of the hour that `step` names, and updates the hour's column files to match.
-  // `stored`: the digest of the node's data for the hour, taken before this call. `used`: the
-  // fields that new blocks must keep, besides the bucket's pinned fields. Errors: those of the list
-  // and of the disks.
+  // Lists the chunks of the hour `step.hour`, and updates the hour's column files to match.
+  // `stored`: the digest of the node's data for the hour, taken before this call. `used`: the event
+  // fields that must get columns in new blocks, besides those in the bucket's `pinned_fields`.
+  // Errors: those of the listing and of the disks.
   StatusOr<ColumnUpkeep::Look> LookAt(const ColumnUpkeep::Step& step, const Digest& stored,
                                       std::vector<sql::FieldPath> used);
 

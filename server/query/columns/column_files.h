@@ -58,8 +58,9 @@ class ColumnFiles {
 
   // The bytes of each hour's files.
   std::map<HourName, std::uint64_t> List() const;
-  // The bytes that all files may take: `percent` of the disks at most, and few enough to leave
-  // `min_free` of a disk free, below which the node refuses new data.
+  // The bytes that all column files together may take: at most `percent` of the disks, and few
+  // enough to leave the fraction `min_free` of each disk free, below which the node refuses new
+  // data.
   std::uint64_t RoomFor(std::uint64_t percent, double min_free) const;
 
   // Writes a new file of an hour. One caller at a time. After an error only the destructor may be

@@ -12,10 +12,10 @@
 
 namespace carillon {
 
-// Makes column files from the chunks whose primary this node is. One task, with a higher priority
-// than queries, takes the urgent steps of ColumnUpkeep: it removes files, clears them of deleted
-// events, and adds the new chunks of buckets that are being queried. It passes the other steps, one
-// at a time, to a thread of the lowest priority.
+// Makes column files from the chunks whose primary this node is. ColumnUpkeep decides which work is
+// due. One background task, with a higher priority than queries, does the urgent work: it removes
+// files, clears them of deleted events, and adds the new chunks of buckets that are being queried.
+// It passes all other updates, one at a time, to a thread of the lowest priority.
 class ColumnKeeper {
  public:
   struct Options {
@@ -32,7 +32,8 @@ class ColumnKeeper {
   void Start();
   void Stop();
 
-  // How long the oldest stored change has waited for its columns. Any thread may call it.
+  // The age in seconds of the oldest change in this node's store that its column files do not
+  // reflect yet. Any thread may call it.
   std::uint64_t LagSeconds() const;
 
  private:

@@ -9,10 +9,12 @@
 
 // What goes into the next column file of an hour. Pure. Design: docs/design/0016-queries.md.
 //
-// A file with too few events for a good block is *small*. Small files spare queries from parsing
-// the JSON of the newest events, and are rebuilt from their chunks once they fill a block. Other
-// blocks are made once, and are copied into one file when the hour is over. A *busy* hour gets a
-// file every few seconds; these are never rebuilt, and are copied together when they are many.
+// A column file consists of blocks, each with the columns of many events. A file with fewer than
+// kSmallEvents events is *small*. Small files spare queries from parsing the JSON of the newest
+// events, and are rebuilt from their chunks once they fill a block. Other blocks are made once, and
+// are copied into one file when the hour is over. An hour that receives events fast (a *busy* hour)
+// gets a file every few seconds; these are never rebuilt, and are copied into one file when they
+// are many.
 namespace carillon {
 
 struct ColumnAmount {
@@ -39,7 +41,8 @@ struct ColumnPlan {
   // nodes. A file takes at least one disk block, but saves queries a fixed cost for each chunk.
   static constexpr std::uint64_t kLeastBytes = 16 << 10;
   static constexpr std::uint64_t kLeastChunks = 32;
-  // In a busy hour, kMaxLightFiles files below kLightBytes are merged into one.
+  // An hour that receives events fast (IsBusy) gets a column file every few seconds. Once it has
+  // kMaxLightFiles files smaller than kLightBytes, those are merged into one.
   static constexpr std::size_t kMaxLightFiles = 16;
   static constexpr std::uint64_t kLightBytes = 32 << 20;
 
@@ -64,9 +67,10 @@ std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
                                          const ColumnAmount& lacking, ColumnGoal goal,
                                          const HourTraits& hour);
 
-// Whether the blocks of `chunks` get all fields, or only those in use. They get all fields if that
-// costs at most about 5 % of a core, averaged over the chunks' time span, or over the whole hour
-// once it has ended. Requires: the chunks are of one hour, and ordered by key.
+// Whether the column blocks built from `chunks` get a column for every event field, or only for the
+// fields that queries use. They get all fields if that costs at most about 5 % of a core, averaged
+// over the chunks' time span, or over the whole hour once it has ended. Requires: the chunks are of
+// one hour, and ordered by key.
 bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal);
 
 // Whether a node receives events too fast to build columns for all fields. It has received
@@ -74,8 +78,9 @@ bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal);
 // be a burst, so they count only if the bucket `was_busy` before.
 bool IsBusy(std::uint64_t raw_bytes, std::uint64_t seconds, bool was_busy = false);
 
-// Cuts `chunks` into at most `count` runs that fill about equally many of the plan's blocks. Only
-// the last run ends with a block that is not full. Requires: count > 0.
+// Splits `chunks` into at most `count` consecutive slices. Each slice fills about the same number
+// of blocks of the column file that `plan` describes. Only the last slice ends with a block that is
+// not full. Requires: count > 0.
 std::vector<std::vector<ChunkInfo>> SliceByBlocks(std::vector<ChunkInfo> chunks,
                                                   const ColumnPlan& plan, std::size_t count);
 

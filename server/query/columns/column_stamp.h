@@ -20,8 +20,8 @@ struct AskedHour {
 };
 
 struct ColumnStamp {
-  // Present if the column files hold exactly this node's share of the chunks in a listing of the
-  // hour.
+  // Present if the column files hold exactly those chunks of the hour whose primary this node is,
+  // according to a listing of the hour's manifests.
   struct Listed {
     Hash128Value token;            // of the hour, both before and after the list
     std::uint64_t share = 0;       // identifies the node's partitions; see ChunkOwners::Shares
@@ -36,10 +36,12 @@ struct ColumnStamp {
 };
 
 Bytes Encode(const ColumnStamp& stamp);
-// nullopt: the file has no stamp, as while its hour grows.
+// Decodes a column file's record of the data that its hour's files were built from. nullopt: the
+// file has no such record, as while its hour still receives events.
 std::optional<ColumnStamp> DecodeColumnStamp(ByteSpan bytes);
 
-// One chunk's term in the digest of a set of chunks. `key_hash`: Hash64 of the key's text.
+// The digest of one chunk. The digest of a set of chunks is the sum of these. `key_hash`: Hash64 of
+// the chunk key's text.
 Digest DigestOfChunk(std::uint64_t key_hash, std::uint32_t value_crc);
 
 enum class StampMatch : std::uint8_t {
@@ -47,10 +49,10 @@ enum class StampMatch : std::uint8_t {
   kOutdated,  // a query must list the hour until the stamp is renewed
   kExpiring,  // a chunk has expired or is about to, so the stamp cannot match
 };
-// Decides whether a query can use an hour's column files without listing it. `wanted` has what the
-// stamp must match: the hash of the hour's data when the query began (`token`), the hash of this
-// node's primary partitions (`share`), and the digest of the chunks that the files hold now. `now`:
-// seconds since 1970.
+// Decides whether a query can use an hour's column files without listing its manifests. `stamp`
+// records which data the files were built from, and must match `wanted`: the hash of the hour's
+// data when the query began (`token`), the hash of this node's primary partitions (`share`), and
+// the digest of the chunks that the files hold now. `now`: seconds since 1970.
 StampMatch MatchStamp(const std::optional<ColumnStamp>& stamp, const ColumnStamp::Listed& wanted,
                       std::uint64_t now);
 

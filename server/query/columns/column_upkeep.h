@@ -26,8 +26,9 @@ namespace carillon {
 //   removal, a ring change, or a query that found late chunks without columns.
 // * Hours whose files may hold removed chunks come first, and then the newest hours. If space runs
 //   out, the files of the oldest hours are removed.
-// * An hour's files are removed when its first entry expires. The hour is then *expiring*. It gets
-//   files again only if a look finds its first expiry far away, as after the ttl was raised.
+// * An hour's files are removed as soon as any of the node's data of that hour expires. The hour is
+//   then *expiring*. It gets files again only if a look finds that the next expiry is far away, as
+//   after the ttl was raised.
 class ColumnUpkeep {
  public:
   // The digest of the node's stored data for each hour.
@@ -44,7 +45,7 @@ class ColumnUpkeep {
     std::uint64_t must_outlast = 0;  // no files if an entry expires by this second
   };
 
-  // In seconds.
+  // The following durations are in seconds.
   static constexpr std::uint64_t kDelay = 60;  // an hour is *over* this long after its end
   // The column files of an hour that has ended are merged after this long without changes.
   static constexpr std::uint64_t kQuiet = 5;
@@ -63,26 +64,31 @@ class ColumnUpkeep {
   // `may_grow` is false, no column files are built for an hour until it has ended.
   void HandleHours(const Hours& hours, std::uint64_t now, bool may_grow = true);
   // Records that `hour` already has column files, which were completed when the digest of its data
-  // was `state`. `expires_at`: when its first entry expires; 0: never, or not known.
+  // was `state`. `expires_at`: the earliest expiry among the node's data of that hour; 0: never, or
+  // not known.
   void HandleFile(const HourName& hour, const Digest& state, std::uint64_t expires_at = 0);
   // Records that chunks of `bucket` were deleted, so its column files must be checked for deleted
   // events. Call it after the HandleHours whose digests reflect the deletion.
   void HandleRemoval(const std::string& bucket);
-  // Records that a query found the hour's column files outdated: their stamp (column_stamp.h) did
-  // not match, which writes on other nodes also cause, or late chunks had no columns.
+  // Records that a query found the hour's column files outdated. Either their record of the data
+  // that they were built from (ColumnStamp) did not match, which writes on other nodes also cause,
+  // or the files lacked late chunks.
   void HandleOutdated(const HourName& hour);
   // Records a ring change, after which this node may be the primary of different chunks.
   void HandleRingChange();
 
-  // Returns the next step; nullopt: none is due. `files`: the bytes of each hour's files. `room`:
-  // the limit on their sum. `may_run`: selects the steps that the caller can take; null: all.
+  // Returns the next step, which updates or removes one hour's column files; nullopt: none is due.
+  // `files`: the bytes of each hour's files. `room`: the limit on their sum. `may_run`: selects the
+  // steps that the caller can take; null: all.
   using StepFilter = std::function<bool(const Step&)>;
   std::optional<Step> Next(const std::map<HourName, std::uint64_t>& files, std::uint64_t room,
                            std::uint64_t now, const StepFilter& may_run = {});
-  // Records that an update of the hour's files (a look) runs in the background. Next skips the hour
-  // until HandleLooked. Requires: no other look runs in the background.
+  // Records that an update of the hour's column files runs in the background. Next() returns no
+  // work for that hour until HandleLooked reports the result. Requires: no other update runs in the
+  // background.
   void HandleStarted(const HourName& hour) { running_ = Running{.hour = hour}; }
-  // The first second after `now` in which time alone can make another step due.
+  // The first second after `now` at which an update or removal of column files can become due
+  // merely because time has passed.
   std::uint64_t NextDeadline(std::uint64_t now) const;
   // Whether an hour receives events so fast that its newest seconds need an update every
   // kFreshRest.
@@ -101,8 +107,9 @@ class ColumnUpkeep {
     bool is_busy = false;
     std::uint64_t expires_at = 0;  // when the hour's first entry expires; 0: never, or not known
   };
-  // Records the result of updating an hour's files. `state`: the hour's digest when the step began.
-  // The pause before the next update counts from `began`, so none follows a long step.
+  // Records the result `look` of updating an hour's column files. `state`: the hour's digest when
+  // the update began. The pause before the hour's next update counts from `began`, so there is no
+  // pause after an update that took long.
   void HandleLooked(const Step& step, const Digest& state, const Look& look, std::uint64_t began);
 
   // The Unix time since which the oldest stored change has waited to get into the column files.
@@ -123,8 +130,8 @@ class ColumnUpkeep {
     ColumnGoal reached = ColumnGoal::kCheck;
     std::uint64_t rests_until = 0;
     std::uint64_t looked_since = 0;  // when the last look began, if it reached its goal
-    // When the last update of the hour's files began, even one of only the newest seconds. 0: that
-    // update did not reach its goal, or there was none.
+    // When the last update of the hour's files began, even one of only the newest seconds. 0: there
+    // was none, it failed, or it removed files because of removed or expiring chunks.
     std::uint64_t fresh_since = 0;
     std::uint64_t expires_at = 0;                 // as Look::expires_at
     std::optional<std::uint64_t> expiry_look_at;  // set while the hour is expiring
@@ -133,7 +140,8 @@ class ColumnUpkeep {
     bool needs_whole_look = true;  // also while the hour is busy
     bool needs_none = false;
   };
-  // The hour being updated in the background, and the notifications that this update may miss.
+  // The hour whose column files are being updated in the background, and whether chunks were
+  // removed or the files became outdated since that update began. The update may miss such changes.
   struct Running {
     HourName hour;
     bool has_removals = false;
@@ -143,7 +151,8 @@ class ColumnUpkeep {
                              std::uint64_t now) const;
   static bool NeedsPurge(const Known& known, bool has_files);
   static bool ExtendsByNewest(const HourName& hour, const Known& known, std::uint64_t now);
-  // The goal of the next update that lists the whole hour; nullopt: no such update is due.
+  // What the next update that lists all chunks of the hour must do, such as add new chunks or merge
+  // the column files; nullopt: no such update is due.
   std::optional<ColumnGoal> GoalOf(const HourName& hour, const Known& known, bool has_files,
                                    std::uint64_t now) const;
 

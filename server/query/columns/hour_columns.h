@@ -41,7 +41,8 @@ class OpenColumnFile {
 
   // DATA_LOSS: damaged. UNAVAILABLE: the disk fails.
   StatusOr<Bytes> Read(const sql::FilePart& part) const;
-  // All bytes of a block, to be copied. The CRCs of its parts are not checked.
+  // Reads all bytes of a block, for copying it to another column file. Unlike Read, it checks no
+  // CRC.
   StatusOr<Bytes> ReadBlock(const sql::ColumnBlock& block) const;
 
  private:

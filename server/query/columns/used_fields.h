@@ -26,8 +26,9 @@ class UsedFields {
   // for kKeepSeconds.
   std::vector<sql::FieldPath> Of(const std::string& bucket, std::uint64_t now);
 
-  // All uses as bytes (docs/FORMATS.md, "Fields in use"). nullopt: since the last call no field is
-  // new or forgotten, and none was used in a later hour.
+  // Encodes the fields of all buckets, each with the time of its last use by a query
+  // (docs/FORMATS.md, "Fields in use"). nullopt: since the last call, no field was added or
+  // forgotten, and no field's last use has moved to another hour.
   std::optional<Bytes> TakeChanges();
   // Loads bytes that TakeChanges returned, which does not count as a change. Ignores damaged bytes.
   void Restore(ByteSpan bytes);

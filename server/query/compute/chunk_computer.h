@@ -26,13 +26,14 @@ class ColumnFiles;
 // Set when the client cancels or disconnects.
 using CancelFlag = std::shared_ptr<std::atomic<bool>>;
 
-// A query's innermost SELECT over some chunks.
+// The work that one node does for a query: running its innermost SELECT over the given chunks.
 struct ComputeTask {
   std::shared_ptr<const sql::Query> query;  // the whole query, which owns the innermost SELECT
   std::string bucket;
   std::vector<ChunkInfo> chunks;  // by epoch
   std::int64_t now_us = 0;        // the query's now()
-  // The limits of each thread. All threads call `poll` concurrently, and its error ends the task.
+  // The limits for each thread that works on this task. These threads call `limits.poll`
+  // concurrently, and an error from it ends the task.
   sql::Limits limits;
   std::vector<AskedHour> hours = {};  // as ComputeRequest::hours
   std::uint64_t share = 0;
@@ -68,7 +69,8 @@ class ChunkComputer {
   // Ends running tasks soon, and refuses later ones.
   void Stop();
 
-  // Lets other CPU-bound work of queries take turns with the tasks.
+  // The limiter of how many threads compute at once. Other CPU-bound work of queries uses it too,
+  // and so shares the processors with this object's tasks in time slices.
   ComputeTurns* turns() { return &turns_; }
 
  private:

@@ -17,24 +17,27 @@
 // of a call between nodes (CallMethod::kComputeChunks; docs/FORMATS.md, "Node to node"). Pure.
 namespace carillon {
 
-// Below kLevel4, this mark precedes the SQL of a query that version 0.3 may compute differently.
-// Version 0.3 refuses a request with the mark, and this version refuses such a query without it.
-// The coordinator then reads the chunks itself, so one version computes the whole result.
+// Until the cluster's upgrade to version 0.4 is finished (kLevel4), these bytes precede the SQL of
+// a query that version 0.3 may compute differently. Version 0.3 refuses a request with this mark,
+// and this version refuses such a query without it. The coordinator then reads the chunks itself,
+// so one version computes the whole result.
 inline constexpr std::string_view kVersion4Mark("\0\4", 2);
 // This mark precedes the SQL of a query that version 0.4 refuses or computes differently
 // (sql::DiffersInVersion4), so that an older node refuses the request. It is sent at every upgrade
 // level of the cluster, instead of kVersion4Mark.
 inline constexpr std::string_view kVersion5Mark("\0\5", 2);
 
-// Has the original SQL and the value of now(), from which both nodes derive the same plan.
+// Asks a node to compute its part of a query. It has the original SQL and the value of now(), from
+// which the sender and the receiver derive the same plan.
 struct ComputeRequest {
   std::string sql;
   std::int64_t now_us = 0;
   std::vector<sql::Value> parameters;  // their strings are not owned
   std::string bucket;
   std::vector<ChunkInfo> chunks;  // key, size, and CRC, as their manifest lists them
-  // Instead of `chunks`: whole hours that the node computes from its column files, if those are
-  // current (ColumnStamp). Sent only once the cluster is upgraded to level 3.
+  // Instead of `chunks`: whole hours that the node computes from its column files, if those are up
+  // to date (ColumnStamp). Sent only once the cluster's upgrade to version 0.3 is finished
+  // (kLevel3).
   std::vector<AskedHour> hours = {};
   std::uint64_t share = 0;  // of the member that is asked, as of ChunkOwners::Shares
 };
@@ -46,7 +49,7 @@ struct ComputeCounts {
   std::uint64_t unreadable = 0;  // lines that are no JSON objects
   std::uint64_t kept = 0;        // events whose results were cached
   // The fields for which the query had to read events, because a block of a column file had no
-  // column for them. Sent only once the cluster is upgraded to level 4.
+  // column for them. Sent only once the cluster's upgrade to version 0.4 is finished (kLevel4).
   std::set<std::string> without_column = {};
 
   void Add(const ComputeCounts& other) {
@@ -59,7 +62,8 @@ struct ComputeCounts {
   }
 };
 
-// The hours of a request that a member has computed.
+// Which of the whole hours that a ComputeRequest asked for (its `hours`) the node could compute
+// from its column files.
 struct ComputedHours {
   std::vector<std::uint64_t> hours;  // those whose stamp matched; nothing of the others is computed
   std::uint64_t events = 0;          // in those hours, within the query's time range

@@ -30,8 +30,9 @@ struct ComputePiece {
 // is in no column file.
 std::uint64_t StartOfPiece(std::uint64_t epoch, const sql::TimeRange& times, std::int64_t now_us);
 
-// CutChunks divides listed chunks, sorted by epoch, into pieces. `find` returns the column files of
-// an hour, or null.
+// CutChunks divides `chunks`, which are sorted by epoch, into units of work whose results are
+// cached (pieces): a block of a column file, or a short span of time. `find` returns the column
+// files of an hour, or null.
 using FindColumns = std::function<std::shared_ptr<const HourColumns>(std::uint64_t hour)>;
 std::vector<ComputePiece> CutChunks(const std::vector<ChunkInfo>& chunks,
                                     const sql::TimeRange& times, std::int64_t now_us,

@@ -9,9 +9,10 @@
 
 namespace carillon {
 
-// Lets a fixed number of threads compute at once, and rotates among all that want to. A short query
-// thus waits for one round, not for the end of a long one, and any number of queries leave the
-// node's other threads the same share of the processors. Threads: any, at once.
+// Lets a fixed number of threads compute at once, and rotates among all that want to, in time
+// slices of kSlice. A short query thus waits only for one slice of each thread ahead of it, not for
+// the end of a long query. Any number of queries leave the node's other threads the same share of
+// the processors. Threads: any, at once.
 class ComputeTurns {
  public:
   static constexpr Duration kSlice = std::chrono::milliseconds(5);
@@ -19,8 +20,9 @@ class ComputeTurns {
   // `clock` outlives it.
   ComputeTurns(std::size_t turns, const Clock* clock) : clock_(clock), free_(turns) {}
 
-  // The calling thread computes while this exists. The constructor waits for its turn. Requires:
-  // the thread has no turn yet, and holds no lock across Yield that a thread with a turn may want.
+  // The right to compute: only a limited number of threads hold a Turn at once, and the constructor
+  // waits until one is free. Requires: the thread holds no Turn yet, and holds no lock across Yield
+  // that another thread with a Turn may want.
   class Turn {
    public:
     explicit Turn(ComputeTurns* turns);
@@ -34,8 +36,8 @@ class ComputeTurns {
     Instant began_;
   };
 
-  // If the calling thread has had a turn for kSlice, lets all that wait go first. Otherwise costs a
-  // look at the clock, at most.
+  // If the calling thread has computed for kSlice under a Turn, it pauses and queues behind all
+  // threads that wait to compute. Otherwise the call costs at most one reading of the clock.
   static void Yield();
 
   std::size_t waiting() const;

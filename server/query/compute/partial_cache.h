@@ -13,8 +13,8 @@
 
 namespace carillon {
 
-// Caches the partial results of queries for pieces of time, and evicts the least recently used.
-// Threads: any, at once.
+// Caches the partial results of queries, each for one span of time or for one block of a column
+// file, and evicts the least recently used. Threads: any, at once.
 class PartialCache {
  public:
   struct Part {
@@ -26,9 +26,9 @@ class PartialCache {
 
   explicit PartialCache(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
-  // Null: not here.
+  // Returns the cached partial result; null: it is not in the cache.
   std::shared_ptr<const Part> Find(const Key& key);
-  // Ignores a part that is larger than an eighth of the cache.
+  // Caches the partial result `part`, unless it is larger than an eighth of the cache.
   void Keep(const Key& key, Part part);
   std::size_t max_bytes() const { return max_bytes_; }
 

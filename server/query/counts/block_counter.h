@@ -21,15 +21,16 @@ class BlockReader {
   virtual Status Read(const CountBlock& block, const EpochRange& range, EpochSet* left) = 0;
 };
 
-// Answers a query that only counts. It sums the time steps that the query does not distinguish, so
-// the cost grows only with the number of groups in the result. Pure. One caller at a time.
+// Uses stored counts by second or minute to answer a query that only counts events. It adds up the
+// seconds or minutes that the query treats alike, such as those of one hour when it groups by hour.
+// So the cost grows only with the number of groups in the result. Pure. One caller at a time.
 class BlockCounter final : public BlockReader {
  public:
   // Whether the stored event counts can answer `source`: it only counts, and uses nothing but the
   // second, dc, type, and subtype of events.
   static bool CanAnswer(const sql::Query& source);
 
-  // Requires: CanAnswer. Both outlive it.
+  // Requires: CanAnswer(*source). `source` and `partial` outlive this object.
   BlockCounter(const sql::Query* source, sql::Partial* partial);
 
   bool TakesMinute(std::uint64_t first) override;
@@ -38,7 +39,8 @@ class BlockCounter final : public BlockReader {
   std::uint64_t events() const { return events_; }  // of the steps that it took
 
  private:
-  // A part of the query that depends on the second and on nothing else.
+  // An expression in the query whose value depends only on an event's second, such as its time
+  // rounded down to the hour.
   struct Term {
     const sql::Expression* expression = nullptr;
     bool is_monotonic = false;  // if it is equal at two seconds, it is constant between them

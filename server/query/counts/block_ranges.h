@@ -9,8 +9,8 @@
 // Arithmetic on the seconds that blocks of counts cover. Pure.
 namespace carillon {
 
-// The resolution in seconds of a block of counts that covers a minute, and of one that covers an
-// hour.
+// A block of event counts has 60 time steps. These are the seconds in one step: 1 if the block
+// covers a minute, and 60 if it covers an hour.
 inline constexpr std::uint64_t kStepOfMinutes = 1;
 inline constexpr std::uint64_t kStepOfHours = 60;
 

@@ -35,17 +35,19 @@ struct BucketSizes {
   bool partial = false;  // too few nodes respond, or not all hours are counted yet
 };
 
-// Whether a commit has left out the number of a chunk's events, so that it must be read.
+// Whether the chunk's manifest entry lacks its number of events, because the writer left it out of
+// the commit. To count its events, a query must then read the chunk.
 inline bool LacksCount(const ChunkInfo& chunk) {
   return chunk.events == 0;
 }
 
-// Encodes one block. One caller at a time.
+// Encodes a block of event counts: 60 time steps of `step` seconds each, from the epoch `first`.
+// One caller at a time.
 class CountBlockBuilder {
  public:
   CountBlockBuilder(std::uint64_t first, std::uint64_t step) : first_(first), step_(step) {}
 
-  // Requires: the second lies in the block.
+  // Adds the event counts of the chunks of `second`. Requires: it lies in the block's time range.
   void Add(const Second& second);
   Bytes Finish() const;
 
@@ -62,7 +64,7 @@ class CountBlockBuilder {
   std::array<Step, kBlockSteps> steps_;
 };
 
-// A decoded block. It points into the bytes, which outlive it.
+// A decoded block of event counts. It points into the bytes passed to Decode, which outlive it.
 struct CountBlock {
   struct Series {
     std::string_view dc;
@@ -86,7 +88,8 @@ struct CountBlock {
   EpochRange RangeOf(std::size_t first_step, std::size_t limit_step) const {
     return {.first = Epoch(first + first_step * step), .limit = Epoch(first + limit_step * step)};
   }
-  // The events of some steps, by series.
+  // The number of events in the block's time steps [first_step, limit_step), for each entry of
+  // `series` (a dc, type, and subtype).
   std::vector<std::uint64_t> EventsOf(std::size_t first_step, std::size_t limit_step) const;
 };
 

@@ -37,8 +37,8 @@ class CountCache {
     Instant made_at;
   };
   using Entries = std::map<std::uint64_t, Entry>;  // by their first seconds
-  // The time at which a call began, on the monotonic clock and as Unix time, and the bucket's ttl
-  // at that time.
+  // The time at which a read or a build of event counts began, on the monotonic clock and as Unix
+  // time, and the bucket's ttl at that time.
   struct Moment {
     Instant at;
     std::uint64_t epoch = 0;
@@ -46,20 +46,24 @@ class CountCache {
   };
 
   void HandleNews(const Feed::News& news);
-  // Starts recording the bucket's changes. Call it before the request to the cluster whose result
-  // goes to Compare or Add, so that concurrent commits are not missed.
+  // Starts recording which seconds of the bucket change. Call it before reading the hour digests
+  // for Compare, or listing the manifests for Add, so that commits during that read are not missed.
   std::shared_ptr<const ChangeWatch> StartWatch(const std::string& bucket);
 
-  // The time since Compare last validated the bucket's blocks against the hour tokens. nullopt: no
-  // block is valid until the next Compare.
+  // The time since Compare last validated the bucket's cached counts against the digests of the
+  // hours' manifests (tokens). nullopt: no cached count is valid until the next Compare.
   std::optional<Duration> AgeOfTokens(const std::string& bucket, const Moment& now);
-  // Whether a query has called Find since the last Compare.
+  // Whether a query has read the bucket's cached counts (Find) since they were last validated
+  // against the digests of the manifests (Compare).
   bool WasRead(const std::string& bucket);
-  // Drops the cached blocks that do not match `tokens`, the current digests of all hours of the
-  // bucket. False: the change feed missed changes in the meantime.
+  // Validates the bucket's cached event counts against `tokens`, the current digest of each hour's
+  // manifests. Drops the hours that do not match, unless known late changes or expiry explain it.
+  // False: nothing was validated, because `watch` shows that changes may have been missed while
+  // `tokens` were read.
   bool Compare(const std::string& bucket, const HourTokens& tokens, const ChangeWatch& watch,
                const Moment& now);
-  // All seconds that may have chunks. Requires: a Compare has succeeded.
+  // All seconds of the bucket that may have chunks: the hours that had a digest at the last
+  // Compare, and the seconds that have changed since. Requires: a Compare has succeeded.
   EpochSet Occupied(const std::string& bucket);
 
   // Returns the validated blocks of counts that overlap `range`, except those of which more than
@@ -68,8 +72,9 @@ class CountCache {
   // Erases from `hours` those whose counts need not be built: the cached block is up to date or was
   // built recently, or the hour is too old to fit in the cache.
   void EraseCached(const std::string& bucket, Instant now, EpochSet* hours);
-  // Caches the newly built blocks `made`. An hour's block inherits the ttl of the block that it
-  // replaces, if that is shorter, because the stored events may still expire by the shorter ttl.
+  // Caches `made`, newly built blocks of event counts. Each block records the ttl by which its
+  // events expire. An hour's block inherits the ttl of the block that it replaces, if that is
+  // shorter, because the stored events may still expire by the shorter ttl.
   void Add(const std::string& bucket, std::uint64_t step, const ChangeWatch& watch, Entries* made);
 
   // Returns the cached counts of the hours of `day`, except the hours in which the change feed has

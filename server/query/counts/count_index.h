@@ -26,10 +26,11 @@ class CountIndex {
   CountIndex(const CountIndex&) = delete;
   CountIndex& operator=(const CountIndex&) = delete;
 
-  // Passes the current blocks of counts for `range` to `reader`, and builds those that are missing.
-  // Returns the seconds that the blocks do not answer, whose manifests the caller must list. That
-  // is all of `range` if the blocks cannot be validated, as when the cluster's upgrade is
-  // unfinished or too few nodes respond. Errors: those of `reader` and `check`.
+  // Passes the up-to-date event counts of `range` to `reader`, in blocks of an hour or a minute,
+  // and builds the blocks that are missing. Returns the seconds that the blocks do not answer,
+  // whose manifests the caller must list. That is all of `range` if the blocks cannot be validated,
+  // as when the cluster's upgrade is unfinished or too few nodes respond. Errors: those of `reader`
+  // and `check`.
   StatusOr<EpochSet> Read(const std::string& bucket, const EpochRange& range, BlockReader* reader,
                           const Check& check);
 
@@ -45,10 +46,10 @@ class CountIndex {
     kWaiting,   // for blocks that another node has not made yet
     kAdded,     // blocks were added, and more may be missing
   };
-  // Builds or fetches the missing blocks of counts for one day of a bucket: the newest day for
-  // which that is possible, as of the change feed's last Poll. Without `fetch`, this node builds
-  // the blocks of every day itself. If no block is missing and no query on this node reads the
-  // bucket, the only cost is one request an hour for the digests of its manifests.
+  // Builds, or fetches from another node, the missing event counts of one day of a bucket: the
+  // newest day for which that is possible, as of the change feed's last Poll. If `fetch` is empty,
+  // this node builds the counts of every day itself. If no counts are missing and no query on this
+  // node reads the bucket, the only cost is one request an hour for the digests of its manifests.
   Progress AddSome(const std::string& bucket, const Fetch& fetch, const Check& check);
 
   CountCache* cache() { return &cache_; }

@@ -22,8 +22,9 @@ class ListReader final : public SecondsReader {
       : state_(state), compute_(std::move(compute)), filter_(std::move(filter)) {}
 
   StatusOr<EpochSet> Read(const EpochRange& range) override;
-  // Takes the listed seconds of `page`, and lists the following ones up to `limit`. Then runs the
-  // query on their chunks, newest first, until it has the rows that LIMIT asks for.
+  // `page` is the first page of a listing of manifests that ends at `limit`. Lists the remaining
+  // pages, and then runs the query on the chunks of all pages, newest first, until it has the rows
+  // that LIMIT asks for.
   Status ReadFromEnd(SecondsAnswer page, Epoch limit);
 
  private:
@@ -40,13 +41,15 @@ class ListReader final : public SecondsReader {
 // because such rows would count towards the LIMIT.
 class NewestReader final : public SecondsReader {
  public:
-  // Once the query has listed `max_chunks` chunks, Read stops and returns seconds as unread.
+  // Once the query has listed `max_chunks` chunks, Read stops, and returns the seconds that another
+  // reader must still read.
   NewestReader(QueryState* state, ListReader* lists, std::uint64_t max_chunks = UINT64_MAX)
       : state_(state), lists_(lists), max_chunks_(max_chunks) {}
 
-  // Returns the unread seconds. If it reaches `max_chunks` in an hour that has ended, starting over
-  // from column files is cheaper: it clears the query's result and returns all of `range`. So a
-  // reader with `max_chunks` must run before all other readers.
+  // Returns the seconds of `range` that another reader must still read. If it has listed
+  // `max_chunks` chunks and stops in an hour that has ended, starting over from column files is
+  // cheaper: it clears the query's result and returns all of `range`. So a reader with `max_chunks`
+  // must run before all other readers.
   StatusOr<EpochSet> Read(const EpochRange& range) override;
 
  private:
