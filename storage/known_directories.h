@@ -14,11 +14,13 @@ namespace carillon {
 //
 // Format: docs/FORMATS.md, "Data directory". Versions that do not know the file ignore it.
 
-// Adds the `open` directories to the file in each of them. Returns the recorded directories that
-// are not open. A file that is damaged or cannot be written is treated as missing.
+// If a node has several data directories, each has a file that lists them all. Adds the `open`
+// directories (path and id) to those files, and returns the ids of listed directories that are not
+// open. A file that is damaged or cannot be written is treated as missing.
 std::vector<Uuid> NoteDirectories(FileSystem* files,
                                   const std::vector<std::pair<std::string, Uuid>>& open);
-// Rewrites the files to list only the `open` directories.
+// If a node has several data directories, each has a file that lists them all. Rewrites those
+// files to list only the `open` directories.
 Status ForgetOtherDirectories(FileSystem* files,
                               const std::vector<std::pair<std::string, Uuid>>& open);
 

@@ -31,10 +31,11 @@ using SegmentKeys = std::vector<SegmentKey>;
 // Threads: one caller at a time.
 class SegmentKeyScanner {
  public:
-  // `reader` outlives it.
+  // `reader` must outlive this object.
   SegmentKeyScanner(const SegmentReader* reader, std::uint32_t partition_bits);
 
-  // The keys of the next records, until there are at least `least`. Empty: the segment has no more.
+  // Reads further records of the segment until it has at least `least` index keys or reaches the
+  // end, and returns those keys. Empty: the segment has no more.
   SegmentKeys Next(std::size_t least);
   // Call it after the last Next: whether the scanner has read all `records` records of the segment.
   // If not, damage or a read error may hide keys.
@@ -50,8 +51,8 @@ class SegmentKeyScanner {
   bool ended_ = false;
 };
 
-// The keys of one partition that point into `segment`, for a segment that cannot be read.
-// Cost: a scan of the partition.
+// Searches `index` for the keys of `partition` that point into `segment`. Use it when the segment
+// file itself cannot be read. Cost: a scan of the partition.
 StatusOr<SegmentKeys> FindKeysOf(SegmentId segment, const Index& index, PartitionId partition);
 
 // Removes and returns the last `least` keys of `keys`, or all if there are fewer. It takes more if

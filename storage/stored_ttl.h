@@ -8,10 +8,11 @@
 
 namespace carillon {
 
-// The shortest of `ttl_seconds` and the ttls with which the oldest records of `bucket` were
-// written, from the hour of `from` on. 0 means forever. It samples the records of this store that
-// have not expired, and skips a partition that cannot be read.
-// Cost: a few seeks for each partition, until 16 partitions have had a record.
+// Estimates how soon the stored records of `bucket` expire; they may have been written with another
+// ttl than the bucket's current one, `ttl_seconds`. From each partition it samples one unexpired
+// record, the oldest from the hour of `from` on. Returns the shortest of their ttls and
+// `ttl_seconds`; 0 means forever. A partition that cannot be read is skipped. Cost: a few seeks for
+// each partition, until it has sampled 16 records.
 std::uint64_t ShortestStoredTtl(const Store& store, const std::string& bucket, Epoch from,
                                 std::uint64_t ttl_seconds);
 

@@ -12,8 +12,10 @@ namespace carillon {
 // The disk space of each directory that can be queried. Cost: a system call for each.
 std::vector<DirectorySpace> SpaceOfDirectories(const std::vector<std::string>& directories);
 
-// Collects the problems of the node and its store: identity, clock, disks, quotas, and lost data.
-// `options`: those of `store`. Threads: any. Cost: it does not grow with the store.
+// Collects the problems of the node called `name` and its store: the cluster rejects the node (as a
+// duplicate, for example), a wrong clock, disk errors or low space, exceeded quotas, lost data, and
+// partitions that are catching up. `options` are those that `store` was opened with. Threads: any.
+// Cost: it does not grow with the store.
 ClusterProblems ProblemsOfCore(const NodeLoop& loop, const Store& store,
                                const StoreOptions& options, const std::string& name);
 

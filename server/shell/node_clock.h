@@ -9,8 +9,9 @@
 namespace carillon {
 
 // The clock of a node and its store: the machine's clock, minus the error that the node has
-// measured against the other nodes (SetClock). Once they have confirmed the time (SetClock::holds),
-// this clock ignores jumps of the machine's clock by more than MemberClocks::kTolerance.
+// measured against the other nodes (SetClock). Once those nodes have confirmed the time
+// (SetClock::holds), this clock ignores jumps of the machine's clock by more than
+// MemberClocks::kTolerance.
 //
 // Threads: any.
 class NodeClock final : public Clock {

@@ -14,8 +14,8 @@
 namespace carillon {
 
 // Keeps a node from serving clients with users and permissions that became outdated while it did
-// not run: before its start, or while its process was suspended. The gate refuses clients until the
-// node has compared its cluster state with the other voters' (StateCheck).
+// not run: before its start, or while its process was suspended. The node's AccessGate refuses
+// clients until the node has compared its cluster state with the other voters' (StateCheck).
 //
 // A node that reaches no majority serves the users that it knows, so that writes continue.
 // Threads: one caller; a thread of its own notices suspensions.
@@ -27,8 +27,9 @@ class RightsWatch {
   static constexpr Duration kTrustFor = std::chrono::seconds(4);
   static constexpr Duration kAskTimeout = std::chrono::seconds(3);
   // How long the node refuses clients while it waits for unresponsive voters, or for a newer
-  // cluster state that a voter has reported. The wait needs a limit because a node that
-  // force-recover left out never gets that state. A cluster without users waits only kAskTimeout.
+  // cluster state that a voter has reported. The wait needs a limit because a node that was
+  // excluded from the cluster by force-recover never receives that state. In a cluster without
+  // users, the limit is kAskTimeout instead.
   static constexpr Duration kPatience = std::chrono::seconds(10);
 
   // Makes the AccessGate refuse clients until Start, so create the watch before the node's ports
@@ -38,8 +39,8 @@ class RightsWatch {
   RightsWatch(const RightsWatch&) = delete;
   RightsWatch& operator=(const RightsWatch&) = delete;
 
-  // Returns when the AccessGate admits clients again, after kPatience and kAskTimeout at most.
-  // Requires: the node has started, and other nodes can reach it.
+  // Blocks until the node has checked its cluster state with the voters and admits clients, at most
+  // for kPatience plus kAskTimeout. Requires: the node has started, and other nodes can reach it.
   void Start();
 
  private:
@@ -47,7 +48,9 @@ class RightsWatch {
   // Asks the voters whether this node's cluster state is current, and waits for the outcome.
   // Returns kAsking only if the watch is stopping.
   StateCheck::Verdict CheckOnce();
-  // Extends the time until which the AccessGate trusts this node's cluster state, and returns it.
+  // Lets the AccessGate admit clients with this node's current users and permissions until `now`
+  // plus kTrustFor, and returns that deadline. There is no deadline if the cluster has no users, or
+  // this node is the only voter.
   Instant Renew(Instant now);
   void Loop(Instant trusted_until);
   // Sleeps for `time`. Returns false, without further waiting, if the watch is stopping.

@@ -30,7 +30,8 @@ class OtherProgram {
   // Writes `input`, and returns what the program prints before `end`. UNAVAILABLE: the program has
   // ended; the message has the end of its log.
   StatusOr<std::string> Ask(std::string_view input, std::string_view end);
-  // Closes the input, and waits for the program's end. UNAVAILABLE: it failed; as for Ask.
+  // Closes the program's standard input, and waits for it to exit. UNAVAILABLE: the program failed;
+  // the message has the end of its log.
   StatusOr<ProgramResult> Finish();
 
   int pid() const { return pid_; }

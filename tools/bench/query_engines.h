@@ -19,10 +19,12 @@ class QueryEngine {
   virtual const char* name() const = 0;
   virtual SqlDialect dialect() const = 0;
   virtual std::vector<int> pids() const = 0;
-  // The CPU time so far of its processes, and of the programs that have loaded files for it.
+  // The CPU time so far of the engine's processes, and of the programs that have loaded files into
+  // it.
   virtual double CpuSeconds() const = 0;
 
-  // Adds a file of ShopEvents to a table, which the first call creates.
+  // Loads a file of generated web shop events (ShopEvents) into `table`, which the first call
+  // creates.
   virtual Status Load(const std::string& table, const std::string& path) = 0;
   // Creates a table from the NDJSON file `path`, whatever its fields. `time_field` names the field
   // with the event's time, as for `carillon load`; it may be empty.
@@ -39,7 +41,8 @@ class QueryEngine {
   // Whether the engine is writing a file in the background. Its CPU time alone does not show that,
   // because the writing thread may be waiting for a CPU.
   virtual bool IsWriting() const = 0;
-  // The size of all its tables, without chunk indexes and without space that is only reserved.
+  // The size of all of the engine's tables, without chunk indexes and without space that is
+  // reserved but unused.
   virtual StatusOr<double> StoredBytes() = 0;
   virtual StatusOr<TextRows> Ask(const std::string& sql) = 0;
 };

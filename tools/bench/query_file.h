@@ -8,7 +8,8 @@
 
 #include "base/status.h"
 
-// The queries of `carillon bench query --queries`: one text for all programs. Pure.
+// Parses the SQL file of `carillon bench query --queries`, and adapts its queries to each of the
+// compared databases. Pure.
 namespace carillon {
 
 // The statements of a file, each on one line, without comments and semicolons.
@@ -19,8 +20,8 @@ std::vector<std::string> SplitQueries(std::string_view text);
 StatusOr<std::string> VaryQuery(std::string_view sql, std::string_view table,
                                 std::uint64_t variation);
 
-// Spells the fields of `types` as typed paths of ClickHouse's JSON column `event`, which is how it
-// reads them fastest: URL becomes event.URL.:`String`.
+// Rewrites the fields in `sql` as typed paths into ClickHouse's JSON column `event`, the form that
+// ClickHouse reads fastest: URL becomes event.URL.:`String`. `types` maps field names to types.
 std::string WithTypedPaths(std::string_view sql, const std::map<std::string, std::string>& types);
 
 }  // namespace carillon

@@ -9,7 +9,8 @@
 #include "base/ids.h"
 #include "base/status.h"
 
-// The queries of `carillon bench query` over ShopEvents, in the SQL of each program. Pure.
+// The queries that `carillon bench query` runs on generated web shop events (ShopEvents), in the
+// SQL dialect of each compared database. Pure.
 namespace carillon {
 
 enum class SqlDialect : std::uint8_t { kCarillon, kClickHouse, kDuckDb };

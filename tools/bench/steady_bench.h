@@ -8,8 +8,8 @@ namespace carillon {
 inline constexpr char kSteadyBucket[] = "steady";
 inline constexpr std::uint64_t kSteadySubtypes = 10;  // of each type
 
-// The commit of one second of the workload, without a seal: 20 types with 10 subtypes each. Each
-// chunk is a copy of `like` with a key of its own.
+// Builds the commit for one second of `carillon bench steady`, without a seal. It lists 200 chunks:
+// 20 types with 10 subtypes each. Each entry is a copy of `like` with a key of its own.
 Commit SteadySecond(Epoch epoch, const ChunkInfo& like);
 
 }  // namespace carillon

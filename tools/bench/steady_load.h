@@ -55,7 +55,7 @@ struct SteadyLoad {
 //   * readers that read each new second, and half a second later a random earlier one;
 //   * a dashboard that counts the last 15 minutes, and queries a view, every two seconds;
 //   * a dashboard that asks for the top users of the last minute, every ten seconds;
-//   * two more queries of the last minute in turn, one midway between each two top-users queries;
+//   * one of two other queries of the last minute, alternately, 5 s after each top-users query;
 //   * a consumer in a consumer group, which reads one of the twenty event types.
 // The run begins with the second `first`, or with the next one if `first` has already begun.
 // Requires: kSteadyBucket exists.

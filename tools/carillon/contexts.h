@@ -17,9 +17,9 @@ inline constexpr char kContextVariable[] = "CARILLON_CONTEXT";
 // arguments are parsed.
 std::string ContextNamedBy(const std::vector<std::string>& arguments);
 
-// Makes the context the profile of this process and its children. The context need not exist.
-// Unsets the environment variables that name another cluster or its login. INVALID_ARGUMENT: the
-// name is invalid.
+// Makes this process and its children use the named context, a saved file of node addresses and
+// credentials. The context need not exist. Unsets the environment variables that name another
+// cluster or its login. INVALID_ARGUMENT: the name is invalid.
 Status SelectContext(const std::string& name);
 
 // Returns the names of all saved contexts, sorted.

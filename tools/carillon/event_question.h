@@ -7,8 +7,8 @@
 
 namespace carillon {
 
-// Builds the query SELECT `what` over the events of `range` that pass its filter and, unless
-// `where` is empty, meet that condition.
+// Builds the query "SELECT `what`" over the bucket and seconds of `range`. Its WHERE clause has
+// range.filter (dc, cell, type, and subtype), and the SQL condition `where` unless that is empty.
 SqlQuestion AskEvents(std::string_view what, const RangeQuery& range, const std::string& where);
 
 }  // namespace carillon

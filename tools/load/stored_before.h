@@ -17,10 +17,11 @@ namespace carillon {
 
 // Passes on the events of an input, except those that an earlier load of that input has stored.
 //
-// A load derives each chunk's number from the input and the chunk's lines (ChunkNumberOf). At a
-// record where a stored chunk begins, events are buffered until they reach that chunk's size. If
-// they yield the same chunk number, they are already stored, and are skipped. So the earlier load
-// may have stopped anywhere, and the input may have grown.
+// A load derives each chunk's number from the input and the chunk's lines (ChunkNumberOf). The
+// number shows the input record at which a stored chunk begins. From that record on, events are
+// buffered until they reach that chunk's size. If they yield the same chunk number, they are
+// already stored, and are skipped. So the earlier load may have stopped anywhere, and the input may
+// have grown.
 //
 // A chunk from which single events were removed (RemoveEvents) is restored with all of its events.
 //
@@ -30,10 +31,10 @@ namespace carillon {
 // row.
 //
 // One caller at a time. Memory: kMaxHeldBytes, and the metadata of kMaxKnownChunks chunks. Cost:
-// one list for each 10,000 chunks that the bucket has in the range of the events.
+// one list request for each 10,000 chunks that the bucket has in the range of the events.
 class StoredBefore {
  public:
-  // Lists the bucket's chunks in a range, for the events' dc and cell.
+  // Lists the bucket's chunks in a range of seconds, for the dc and cell that the load writes to.
   using List = std::function<StatusOr<SecondsPage>(EpochRange)>;
   // Stores all `lines` of a chunk again, after some of its events were deleted. If the whole chunk
   // has been removed meanwhile, it returns an error for which SaysRemoved is true.
@@ -62,9 +63,10 @@ class StoredBefore {
         confirm_(std::move(confirm)),
         sink_(std::move(sink)) {}
 
-  // Takes the input's next event, and skips it, buffers it, or passes it to the sink. Errors are
-  // those of the callbacks. FAILED_PRECONDITION: an earlier load stored these records as different
-  // JSON, and some were deleted since, so it is unknown which records that chunk covered.
+  // Takes the input's next event, and skips it, buffers it, or passes it to the Sink callback.
+  // Errors are those of the constructor's callbacks. FAILED_PRECONDITION: an earlier load converted
+  // the same input records to different JSON, and some events of its chunk were deleted since, so
+  // it is unknown which records that chunk covered.
   Status Add(std::uint64_t record, const EventPlace& place, const Text& text);
   // Passes the events that are still buffered to the sink. Add may be called again afterwards.
   Status Flush();

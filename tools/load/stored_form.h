@@ -9,9 +9,10 @@
 // file had at the time, and version 0.2.0 read tables and logs by other rules. Pure.
 namespace carillon {
 
-// The number of events at the front of `stored` that an earlier load made from one record; 0: they
-// come from another record. `source` is the record as the file has it, and `event` is the JSON that
-// this load makes of it. The result is above 1 for a log entry that 0.2.0 stored line by line.
+// Checks whether the first events of `stored` are what an earlier load made from one input record,
+// perhaps as different JSON. Returns the number of those events; 0: they come from another record.
+// `source` is the record's text in the file, and `event` is the JSON that this load makes of it.
+// The result is above 1 for a multi-line log entry, which version 0.2.0 stored line by line.
 std::size_t CountStoredForms(std::string_view source, std::string_view event,
                              const std::deque<std::string>& stored);
 

@@ -11,9 +11,10 @@
 #include "tools/load/table_number.h"
 #include "tools/load/table_row.h"
 
-// Tables as spreadsheets and databases write them (RFC 4180): a line of names, then a line a row,
-// values between commas, semicolons, tabs, or bars, in quotes where they need them. The logs of
-// IIS, CloudFront (both W3C), and Zeek are tables too, with their names in a line "#Fields".
+// Reads tables as spreadsheets and databases write them (RFC 4180): a header line with the column
+// names, then one line for each row. Values are separated by commas, semicolons, tabs, or '|', and
+// quoted where necessary. The logs of IIS, CloudFront (both W3C), and Zeek are tables too; a line
+// "#Fields" has their column names.
 namespace carillon {
 
 enum class TableKind : std::uint8_t { kPlain, kW3c, kZeek };
@@ -41,9 +42,10 @@ struct TableChoices {
   std::vector<std::string> string_columns;
 };
 
-// Detects a table at the start of `text`: a header, perhaps below titles, and rows that fit it.
-// Only the names of the columns are set. nullopt: there is no table, or none so far if `text` is
-// not `whole`. Lines end with '\n'. Pure.
+// Detects a CSV-like table at the start of `text`: a header row, perhaps below some title lines,
+// and rows that fit the header. The columns get their names, but no types yet. `whole`: `text` is
+// the entire input. nullopt: there is no table, or none so far if `whole` is false. Lines end with
+// '\n'. Pure.
 std::optional<TableShape> FindTable(std::string_view text, bool whole);
 // For a text that is known to be a CSV-like table: guesses its shape, quoting, and column types.
 TableShape GuessTable(std::string_view text, const TableChoices& choices = {});

@@ -4,7 +4,7 @@
 
 namespace carillon::postgres {
 
-// How a result value is computed from a node's response.
+// How the value of an aggregate is computed from the columns that a node returns for it.
 enum class Shape : int {
   kValue,    // it is one cell
   kAverage,  // two cells, a sum and a count, divided with the precision of numeric

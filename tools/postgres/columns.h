@@ -4,8 +4,9 @@
 
 namespace carillon::postgres {
 
-// Appends a column's expression in the nodes' SQL: time, "event"."page"::text. A value that does
-// not fit the column's type is null in it, so that conditions and rows agree.
+// Appends the expression that reads a column in the nodes' SQL, such as time or
+// "event"."page"::text. The cast turns a value that does not fit the column's type into null, so a
+// condition on a node sees the same value as PostgreSQL gets in the row.
 void AppendColumn(StringInfo sql, Oid table, AttrNumber column);
 
 // Whether the column is the time of events, by which a scan can be sorted.

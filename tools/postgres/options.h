@@ -14,9 +14,10 @@ struct TableOptions {
 };
 
 TableOptions OptionsOfTable(Oid table);
-// The node addresses of a foreign server, with the credentials of a user mapping if there is one:
-// the mapping of `view_owner`, or else that of the current user. If the server has the option
-// `session_mapping`, only the mapping of the session user counts.
+// Returns the node addresses of a foreign server, and the credentials from a user mapping, if any.
+// It uses the mapping of `view_owner`, the owner of the PostgreSQL view being read, if that user
+// has one, and otherwise that of the current user. If the server's option `session_mapping` is
+// true, it uses only the mapping of the session user.
 NodeEndpoint DoorOfServer(Oid server, Oid view_owner = InvalidOid);
 const char* BucketOfServer(Oid server);
 // The column's `field` option: the path of its value in an event, as SQL, such as

@@ -7,10 +7,11 @@ namespace carillon::postgres {
 
 void DefineSettings();
 
-// carillon.push_down: nodes compute what they can. Off: PostgreSQL does, over all rows.
+// The setting carillon.push_down. On: the nodes compute as much of a query as they can. Off:
+// PostgreSQL fetches all rows, and computes the query itself.
 bool PushesDown();
-// carillon.approximate: nodes also compute aggregates that they can only estimate: percentile_cont,
-// and count(DISTINCT x) of many values.
+// The setting carillon.approximate: whether nodes may also compute aggregates that they can only
+// estimate: percentile_cont, and count(DISTINCT x) of many values.
 bool AllowsNear();
 
 }  // namespace carillon::postgres

@@ -18,8 +18,8 @@ struct ColumnType {
 };
 ColumnType ColumnTypeOf(Oid type, int32 modifier);
 
-// The result is allocated in the current memory context. A value that does not fit the type is
-// null.
+// Converts a value from a node's answer to the column's PostgreSQL type. The result is allocated in
+// the current memory context. A value that does not fit the type becomes null.
 Datum ValueOf(const Cell& cell, ColumnType* type, bool* is_null);
 
 // The average of whole numbers from their sum and their count.

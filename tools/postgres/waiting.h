@@ -23,9 +23,9 @@ bool TryAwaitRow(NodeRows* rows, std::string_view* row);
 // As TryAwaitRow, but raises the error of a failed query.
 bool AwaitRow(NodeRows* rows, std::string_view* row);
 
-// Whether the query has failed only because the user may not read its bucket or view. Raises any
-// other error. Used while discovering the tables, which must continue with those that the user may
-// read.
+// Returns true, and raises a WARNING, if the query has failed because the user may not read its
+// bucket or view. Raises any other error. Used while discovering the tables, which must continue
+// with those that the user may read.
 bool WarnIfDenied(const NodeRows& rows);
 
 }  // namespace carillon::postgres

@@ -14,8 +14,8 @@
 namespace carillon::riak {
 
 // Parses a request of Riak's HTTP API. PERMISSION_DENIED: its Origin or Host header suggests that a
-// web page sent it. NOT_FOUND: there is no such route. Other errors: as of RequestAt and
-// Unsupported.
+// web page sent it. NOT_FOUND: there is no such route. UNIMPLEMENTED: the gateway lacks the feature
+// or the Riak bucket. INVALID_ARGUMENT: a malformed key (see RequestAt).
 StatusOr<Request> ParseHttpRequest(const IncomingRequest& http);
 
 struct HttpReply {

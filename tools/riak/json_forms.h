@@ -4,7 +4,8 @@
 
 #include "base/ingest/json_document.h"
 
-// Different spellings of the same JSON. Pure; threads: any.
+// Compares JSON values regardless of their formatting, and rewrites JSON as ASCII. Pure; threads:
+// any.
 namespace carillon::riak {
 
 // Whether `a` and `b` are the same JSON value. Ignores white space, escapes, and the order of

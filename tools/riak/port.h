@@ -10,8 +10,8 @@
 // The services that handle the connections of the gateway's two ports.
 namespace carillon::riak {
 
-// What the service of a port needs. The objects must outlive the socket loop and all tasks given to
-// `run`.
+// The dependencies of the code that serves one TCP port of the Riak gateway. They must outlive the
+// socket loop and all tasks given to `run`.
 struct Port {
   ServerHost* host = nullptr;
   Gateway* gateway = nullptr;

@@ -14,12 +14,13 @@ namespace carillon::riak {
 inline constexpr std::size_t kLengthBytes = 4;
 
 // Parses a request. `message` is a frame without its length prefix. INVALID_ARGUMENT: it is
-// malformed. Other errors: as of RequestAt and Unsupported.
+// malformed. UNIMPLEMENTED: the gateway lacks the requested feature or Riak bucket.
 StatusOr<Request> ParseMessage(ByteSpan message);
 
 // Whether a successful response to the request `message` has only a message code and no fields. If
 // such a request fails, Riak's Java client 1.4 keeps reading the error response until the
-// connection closes, so the gateway must know when a client may be waiting for that.
+// connection closes, so the gateway closes the connection if the client stays silent after such an
+// error.
 bool HasBareResponse(ByteSpan message);
 
 // Encodes `response` as a frame, with its length prefix. A list of keys is sent as one frame for

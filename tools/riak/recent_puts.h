@@ -11,8 +11,8 @@
 
 namespace carillon::riak {
 
-// The counts, sizes, and CRCs of the chunks that were put lately. A commit needs them, and Riak's
-// list of keys does not have them. Pure. One caller at a time.
+// Remembers the event counts, sizes, and CRCs of recently put chunks. A commit needs them, but a
+// Riak client commits by sending only a list of chunk keys. Pure. One caller at a time.
 class RecentPuts {
  public:
   static constexpr Duration kLifetime = std::chrono::minutes(1);

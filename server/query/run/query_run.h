@@ -13,8 +13,9 @@ namespace carillon {
 class StoredGroups;
 struct QueryState;
 
-// Returns the first live replica of `key`. Nodes use it to agree on who does a task that the key
-// stands for, such as counting a day's events. nullopt: no such bucket, or no replica is up.
+// Returns the first live replica of `key`. All nodes choose the same way, so they can assign a
+// task, such as counting a day's events, to one node by deriving a key from the task. nullopt: no
+// such bucket, or no replica is up.
 std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string& bucket,
                                      const ChunkKey& key);
 
@@ -32,14 +33,15 @@ class QueryRun {
 
   StatusOr<QueryAnswer> Answer();
 
-  // What MakePart computes for a view to store: the aggregation state of the events of its `range`
-  // (sql::Partial::Encode), and a summary of the seconds that were listed.
+  // A view's result for one time range, as MakePart computes it for storing: the aggregation state
+  // of the range's events (sql::Partial::Encode), and a digest and count of the seconds it covers.
   struct Part {
     Bytes partial;
     ListedSeconds listed;
   };
   StatusOr<Part> MakePart(const EpochRange& range);
-  // Merges the stored partial results of a view.
+  // Fetches `pieces`, chunks that hold stored aggregation states of `view`, and merges them into
+  // one encoded state.
   StatusOr<Bytes> MergeParts(const std::string& view, const std::vector<ChunkInfo>& pieces);
 
  private:

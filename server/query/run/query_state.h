@@ -36,13 +36,14 @@ struct QueryInput {
   std::uint64_t now = 0;         // seconds since 1970
   bool retries_partial = false;  // fewer than w nodes are down, so a list can be complete
 
-  // Waits for the next chunk of `values`, and returns it. A wait of 10 ms or more is reported to
-  // QueryRequest::waits afterwards.
+  // Waits for the next chunk of `values`, and returns it. If the wait took 10 ms or more, it is
+  // then reported to the callback QueryRequest::waits, for the request's trace.
   StatusOr<SharedBytes> AwaitValue(ValueStream* values) const;
 };
 
-// The state that the SecondsReaders of one attempt to answer a query share: the result so far, and
-// their common helper functions. One caller at a time; calls block while they wait for the cluster.
+// The state of one attempt to answer a query: the result so far, and helper functions. All data
+// sources of the attempt (SecondsReader) share it. One caller at a time; calls block while they
+// wait for the cluster.
 struct QueryState : QueryInput {
   explicit QueryState(QueryInput input);
 
@@ -50,7 +51,8 @@ struct QueryState : QueryInput {
   void ReportProgress() const;
   void ClearPartial() { partial = std::make_unique<sql::Partial>(source, limits); }
 
-  // The range of the query, without seconds that cannot have events.
+  // The seconds that the query's time conditions select, cut off at one day after `now`. The
+  // request's `since` and `as_of` can narrow the range further.
   EpochRange SecondsToRead() const;
   // Whether the query has ORDER BY time DESC and a LIMIT.
   bool WantsNewest() const;
@@ -60,18 +62,20 @@ struct QueryState : QueryInput {
   // Lists one page of the seconds in `range`. `max_chunks` limits the size of the page
   // (ListFilter::max_chunks); 0: the default size.
   StatusOr<SecondsAnswer> ListPage(const EpochRange& range, std::uint32_t max_chunks = 0) const;
-  // Marks the query's answer as partial if `page` is. Sets the answer's `complete_to` from the
-  // page's watermarks, unless it is set already.
+  // Marks the query's answer as partial if `page` is partial. Also sets the answer's `complete_to`,
+  // the newest complete second, from the page's watermarks, unless it is set already.
   void NoteCompleteness(const SecondsAnswer& page);
-  // Reads the bucket's watermark into the answer. Call it before reading the digests of hours or
-  // stored counts, so that those include every second that the answer reports as complete.
+  // Sets the answer's `complete_to` from the bucket's watermark (see NoteCompleteness). Call it
+  // before reading hourly digests of manifests or stored event counts: read afterwards, they
+  // include every second that the answer reports as complete.
   Status ReadWatermark(const EpochRange& range);
   // Fetches chunks from any replica, and runs the query on their events on the calling thread.
   Status FetchAndCompute(const std::vector<ChunkInfo>& chunks);
 
-  // Calls `list` through AwaitList, and retries while its result is partial. While a node is down,
-  // a list is partial if a fallback hands off a partition during it (ManifestReads); a list that
-  // begins afterwards is complete. Handoffs come in bursts, so it retries several times.
+  // Calls `list`, a function that lists seconds, through AwaitList, and retries while its result is
+  // partial. While a node is down, the result is partial if a fallback hands off a partition during
+  // the call (ManifestReads); a call that begins after the handoff gets a complete result. Handoffs
+  // come in bursts, so there are several retries.
   template <typename List>
   auto RetryPartialList(const List& list) const {
     constexpr auto kLongestPause = std::chrono::milliseconds(160);
@@ -97,7 +101,9 @@ struct QueryState : QueryInput {
   ChunkOpener opener;
 };
 
-// One source of a query's data: stored counts, a view, column files, the newest seconds, or lists.
+// One way to read a query's data: from stored event counts, from a view's stored results, from
+// column files (an hour's events, stored by field), or from the chunks that the manifests list,
+// optionally newest first.
 class SecondsReader {
  public:
   virtual ~SecondsReader() = default;

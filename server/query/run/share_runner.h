@@ -34,9 +34,10 @@ class ShareRunner {
 
   // Has the replicas of `chunks` run the query on them. Requires: `chunks` are sorted by epoch.
   Status ComputeChunks(std::vector<ChunkInfo> chunks);
-  // Asks each of `members` to run the query on its column files of `hours`, where those are up to
-  // date. Returns for each hour the number of nodes that did so. A node that does not respond is
-  // left out without a substitute, because no other replica has its column files.
+  // Asks each of the nodes `members` to run the query on its column files (its own events of an
+  // hour, stored by field) for `hours`, where those files are up to date. Returns for each hour the
+  // number of nodes that did so. No other replica is asked in place of a node that does not
+  // respond, because only that node has its column files.
   using MembersByHour = std::map<std::uint64_t, std::size_t>;
   StatusOr<MembersByHour> ComputeHours(const std::vector<AskedHour>& hours,
                                        const ChunkOwners::Shares& members);

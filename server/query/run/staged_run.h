@@ -9,14 +9,15 @@ namespace carillon {
 // check. All share now(), the memory limit, and `cancelled`. The answer is partial if that of any
 // source is, and is complete up to the earliest watermark of the sources.
 //
-// Errors: as of QueryService::Ask. FAILED_PRECONDITION: the upgrade of the cluster is not finished,
-// so other nodes may not understand the sources.
+// Errors: those of QueryService::Ask. FAILED_PRECONDITION: the upgrade of the cluster is not
+// finished, so other nodes may be too old to run those SELECTs.
 StatusOr<QueryAnswer> AnswerInStages(const NodeContext& parts, const QueryRequest& request,
                                      const CancelFlag& cancelled,
                                      const QueryService::Progress& progress);
 
-// Resolves the table `name` in FROM to the event types of the default bucket that have this name,
-// exactly or after PlainName; nullopt: none has. `types` has a row for each of the bucket's types.
+// An event type of the default bucket can be used as a table in FROM. Returns the types that the
+// table `name` stands for: those called `name`, exactly or after conversion to an unquoted SQL name
+// (PlainName). nullopt: there is none. `types` has a row for each of the bucket's types.
 std::optional<sql::TypeTable> TypeTableOf(const std::string& name, const sql::Result& types);
 
 }  // namespace carillon

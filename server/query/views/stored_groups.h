@@ -15,9 +15,9 @@ namespace carillon {
 // Reads a view's stored results, one chunk for each hour or day, for one query. Merging and
 // finalizing the aggregates of months is slow, so the node caches these for the next query:
 //
-//   a day               the view's final rows, if no group has events of two days
-//   all whole days      those rows, aggregated by the query's own GROUP BY
-//   the hours together  their merged groups, with only the aggregates that the query reads
+//   * for each day, the view's final rows, if no GROUP BY key of the view spans two days;
+//   * for all whole days of the query, those rows aggregated by the query's own GROUP BY;
+//   * for the remaining hours, their merged groups, with only the aggregates that the query reads.
 //
 // A cache key is made from the keys of the chunks, and a chunk never changes under its key. Errors:
 // NOT_FOUND, an hour or day was rebuilt since it was listed; INVALID_ARGUMENT, too many groups;
@@ -37,8 +37,8 @@ class StoredGroups {
   // merged into `source`. Requires: this is the only call, `source` is empty, and the pieces do not
   // overlap in time.
   Status Read(const std::vector<ChunkInfo>& pieces, sql::Partial* source);
-  // The results of the days that Read did not merge into its `source`, to be passed to sql::Finish.
-  // They are valid as long as this object lives.
+  // The view's results for whole days that Read kept in this object, instead of merging them into
+  // its argument `source`. Pass them to sql::Finish. They are valid as long as this object lives.
   sql::Finished finished() const;
 
  private:

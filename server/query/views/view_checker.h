@@ -12,17 +12,18 @@
 
 namespace carillon {
 
-// Decides which stored hours and days of a view a query may use: those that are known to match the
-// events, and those whose events have expired. It does not depend on the node that maintains the
-// view.
+// Decides which of a view's stored hourly and daily results a query may use: those that are known
+// to match the events, and those whose events have expired. It works without asking the node that
+// maintains the view.
 //
-// A stored hour matches if it was verified earlier, by this node or in the view's checkpoint, and
-// the hour's token (a digest of its manifests) is unchanged since. Otherwise the hour's manifests
-// are listed to verify it. Before the cluster's upgrade is finished there are no tokens, and stored
-// results are used unverified. Threads: any, at once.
+// A stored hour matches if it was verified earlier, by this node or according to the view's
+// checkpoint (its stored progress), and the hour's token (a digest of its manifests) is unchanged
+// since. Otherwise the hour's manifests are listed to verify it. Before the cluster's upgrade is
+// finished there are no tokens, and stored results are used unverified. Threads: any, at once.
 class ViewChecker {
  public:
-  // `store` and `tokens` outlive it.
+  // `store` and `tokens`, the cache of the digests of each hour's manifests, must outlive this
+  // object.
   ViewChecker(BucketStore* store, HourTokenCache* tokens, const FeedMutations& mutations = {})
       : store_(store), tokens_(tokens), mutations_(mutations) {}
 
@@ -31,8 +32,9 @@ class ViewChecker {
   };
   // Splits `range` into the hours and days that have valid stored results of the view, and the
   // ranges whose events must be read. The start is rounded down to a minute; to an hour if that
-  // hour is stored; or to a day if that day is stored and `may_add_hours` is set.
-  // Cost: a list of the view's bucket, and of each hour that has changed in the last seconds.
+  // hour has a stored result; or to a day if that day has one and `may_add_hours` is set. Cost: it
+  // lists the bucket that holds the view's results, and the manifests of each hour whose events
+  // changed in the last few seconds.
   StatusOr<Cover> CoverOf(const MaintainedView& view, EpochRange range, bool may_add_hours,
                           bool allow_partial);
 

@@ -17,10 +17,11 @@
 // own bucket.
 //
 // The chunk's epoch is the piece's first second, and its type is "hour" or "day". Its number has a
-// version counter and a digest of its input, so a list alone shows whether the piece is current
+// version counter and a digest of its input, so the key alone shows whether the piece is current
 // (docs/design/0017-views.md). Its subtype identifies the SELECT, because a view may be removed and
-// its name reused while groups of the old view are still being stored. The `cell` of an hour's key
-// has the number of seconds that had events, so a list also shows whether some have expired.
+// its name reused while results of the old view are still being stored. The `cell` of an hour's key
+// has the number of seconds that had events, so comparing it with the hour's manifests shows
+// whether some of those seconds have expired.
 namespace carillon {
 
 struct MaintainedView {
@@ -43,9 +44,9 @@ struct ViewPiece {
   friend auto operator<=>(const ViewPiece&, const ViewPiece&) = default;
 };
 
-// The key of the chunk with a view's results for the hour or day `piece`. `version`: the number of
-// earlier versions. The key includes the lower 40 bits of `digest`, the digest of the input.
-// `of_sql`: Hash64 of the view's SELECT; 0: the key fits any SELECT.
+// The key of the chunk with a view's results for the hour or day `piece`. `version`: how often the
+// results were stored before. `digest` is a hash of the input they were computed from; the key
+// includes its lower 40 bits. `of_sql`: Hash64 of the view's SELECT; 0: the key fits any SELECT.
 ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t digest,
                std::uint64_t of_sql = 0);
 bool IsDay(const ChunkKey& key);
@@ -66,15 +67,17 @@ class StoredPieces {
   // The chunks that a new result for this hour or day replaces: all of its stored versions, also
   // those of an earlier view with the same name and another SELECT.
   std::vector<ChunkKey> Replaced(const ViewPiece& piece) const;
-  // Whether this hour or day has exactly one stored chunk, computed from input with `digest`.
+  // Whether the view has exactly one stored chunk for this hour or day, and its key shows that it
+  // was computed from input with the digest `digest`.
   bool IsRight(const ViewPiece& piece, std::uint64_t digest) const;
 
   // The stored versions of this hour or day; the last one is current. Usually there is at most one.
   const std::vector<ChunkInfo>& Of(const ViewPiece& piece) const;
   // The current version of each stored hour of a day.
   std::vector<ChunkInfo> HoursOf(const ViewPiece& day) const;
-  // The digest of the keys of the day's stored hours. The day's own stored result is up to date if
-  // its key has this digest (IsMadeFrom). nullopt: no hour of the day is stored.
+  // Hashes the chunk keys of the view's hourly results within `day`. The result for the whole day
+  // is built from those, so it is up to date if its key contains this hash (IsMadeFrom). nullopt:
+  // no hour of the day has a stored result.
   std::optional<std::uint64_t> DigestOfHours(const ViewPiece& day) const;
 
   struct Cover {
@@ -104,20 +107,24 @@ struct ListedSeconds {
   bool partial = false;     // as of SecondsAnswer
 
   void Add(const Second& second);  // in their order
-  // The `cell` field for the chunk key of the stored hour. It records the number of these seconds.
+  // Encodes the first listed second and the number of listed seconds as a string. It becomes the
+  // `cell` field in the chunk key of the view's result for the hour.
   std::string Cell() const;
-  // Whether some of the seconds from which the stored `hour` was computed are gone. They have
-  // expired or were lost; a deletion does not have this effect. The stored hour then covers more
-  // than the remaining events.
+  // `hour` is the key of a view's stored result for one hour. Returns whether some seconds from
+  // which that result was computed are missing from this summary, because they have expired or were
+  // lost; deleting events does not have this effect. The stored result then covers more than the
+  // remaining events.
   bool LacksSomeOf(const ChunkKey& hour) const;
 };
 
-// The start of the oldest hour of which no event has expired at `now`, or will within 10 seconds.
-// If `bucket` is nullopt, it returns a time after all epochs.
+// Returns the first second of the oldest hour whose events are all still within the bucket's ttl,
+// and will be for 10 seconds after `now`. If `bucket` is nullopt, it returns a time after all
+// epochs.
 std::uint64_t FirstWholeHour(const std::optional<BucketProperties>& bucket, std::uint64_t now);
 
-// ListPieces lists the view's stored hours and days that begin in `range`. ListEventSeconds
-// summarizes the manifests of `hour` in the bucket that the view reads. Errors: those of the list.
+// ListPieces lists the view's stored hourly and daily results that begin in `range`.
+// ListEventSeconds summarizes the manifests of `hour` in the bucket that the view reads. Both
+// return any error from listing the bucket's seconds.
 StatusOr<StoredPieces> ListPieces(BucketStore* store, const MaintainedView& view,
                                   const EpochRange& range, bool allow_partial);
 StatusOr<ListedSeconds> ListEventSeconds(BucketStore* store, const MaintainedView& view,

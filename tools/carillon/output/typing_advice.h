@@ -11,8 +11,9 @@
 // Corrections and suggestions for mistyped commands and flags. Pure.
 namespace carillon {
 
-// Returns `arguments` with the common spellings of commands and flags replaced by those of `root`:
-// "--since" by "--from", "status" by "ring status". It replaces only words that would be errors.
+// Returns `arguments` with common alternative names of commands and flags replaced by the real
+// names in the command tree `root`: "--since" by "--from", "status" by "ring status". It replaces
+// only words that would otherwise be errors.
 std::vector<std::string> WithOwnSpellings(const CommandNode& root,
                                           std::vector<std::string> arguments);
 

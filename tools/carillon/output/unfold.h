@@ -15,14 +15,15 @@
 //       | KeyError: 'sku'
 namespace carillon {
 
-// The line that names the exception of a stack trace: the last line of Python's, the last "Caused
-// by" of Java's, or the line above the first frame. Of any other text: its first line. The
-// dashboard has the same rule (server/web/lib/traces.js). Pure.
+// Returns the line that names the exception in a stack trace: the last line of a Python traceback,
+// the last "Caused by" line of a Java trace, or else the line above the first frame. For any other
+// text, returns the first line. The dashboard has the same rule (server/web/lib/traces.js). Pure.
 std::string_view HeadlineOf(std::string_view text);
 
 // Returns `value` with each multi-line string shortened to one line (HeadlineOf), and appends the
-// full strings to `below`, under their field names. `value`, of the field `name`, is such a string
-// itself, or JSON, whose strings may again hold JSON. Pure.
+// full strings to `below`, under their field names. `value` is the value of the field `name`:
+// either plain text, or JSON, which is searched recursively, also for JSON inside its strings.
+// Pure.
 std::string Unfold(std::string_view name, std::string_view value, std::string* below);
 
 // Prints events, one JSON object a line. Errors: those of Output. Threads: one caller at a time.

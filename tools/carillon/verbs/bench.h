@@ -13,7 +13,8 @@
 // Both programs parse the flags, so help and completion work without carillon-bench.
 namespace carillon {
 
-// The options of `carillon bench` without a subcommand, which measures the parts of a node.
+// The options of `carillon bench` without a subcommand, which runs separate benchmarks of the
+// machine and of a node's components, such as its log and RPC.
 struct PartsBenchOptions {
   std::string directory = "/var/tmp";
   std::uint64_t seconds = 3;  // of each measurement
@@ -51,10 +52,11 @@ struct BenchReportOptions {
   std::string output = "bench.html";
 };
 
-// closed:   two hours that are over, with `events`
+// The scenarios of `carillon bench query`; `events` is QueryBenchOptions::events.
+// closed:   two past hours with `events` events
 // arriving: the current hour with half as many, to which events are added between the queries
 // week:     seven days with 15 % of `events`
-// writes:   loads into Carillon, alone and beside queries of the closed hours
+// writes:   loads into Carillon, alone and beside queries of the hours of `closed`
 // wide:     as closed, with a quarter as many events that have 80 fields and a long URL
 // deep:     as closed, with an eighth as many events of 24 types and 500 nested fields in all
 inline constexpr char kQueryBenchParts[] = "closed,arriving,week,writes,wide,deep";
@@ -67,7 +69,7 @@ struct QueryBenchOptions {
   std::string parts = "closed,arriving,week,writes";
   std::string save;  // a file for the events; empty: the benchmark runs
   // If `file` and `queries` are set, the benchmark runs those queries on those events instead of
-  // the built-in `parts`.
+  // the built-in scenarios that `parts` names.
   std::string file;  // of events
   std::string queries;
   std::string time_field;  // of the file's events; empty: as `load` finds it

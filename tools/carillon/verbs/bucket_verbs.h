@@ -3,7 +3,7 @@
 #include "tools/carillon/command.h"
 #include "tools/carillon/session.h"
 
-// Verbs below `carillon bucket` that have a file of their own.
+// The subcommands of `carillon bucket` that have a source file of their own.
 namespace carillon {
 
 // Adds `carillon bucket remove`.

@@ -8,8 +8,9 @@
 // (query/result/render.h). Pure.
 namespace carillon::postgres {
 
-// Returns the row in one line of the answer (given without its line break), such as "[1,\"a\"]".
-// Empty if the result has no rows.
+// Extracts the result row, such as "[1,\"a\"]", from one line of a node's answer, given without its
+// line break. `is_first`: it is the first line, which also has the column names. Empty if the
+// result has no rows.
 std::string_view RowOfLine(std::string_view line, bool is_first);
 
 // The names of the columns, which stand in the first line.

@@ -6,7 +6,7 @@ namespace carillon::postgres {
 
 // The addresses of the nodes, and the credentials for them.
 struct NodeEndpoint {
-  // HOST:PORT each, with commas between them; the first that answers is asked.
+  // The addresses of nodes as HOST:PORT, separated by commas. The first reachable one is used.
   std::string_view nodes;
   std::string_view certs;  // a folder with ca.crt, and maybe user.crt and user.key; empty: no TLS
   // The credentials. Without TLS, they are sent only to nodes on this machine.

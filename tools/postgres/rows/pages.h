@@ -13,21 +13,23 @@ enum class Reading : std::uint8_t {
   kNewestFirst,  // by time
 };
 
-// Decides which page of a scan to request next, and which rows may go to PostgreSQL. Pages are
-// requested by epoch, and each row carries its epoch. A full page may end in the middle of a
-// second: that second's rows are dropped, and the next page begins with them.
+// Decides which page of a scan to request next, and which rows may go to PostgreSQL. Each page is
+// requested from a given second (epoch) on, and each row carries its epoch. A full page may end in
+// the middle of a second: that second's rows are dropped, and the next page fetches them again.
 class Pages {
  public:
   // `wanted`: the number of rows that the scan needs; 0: not known.
   Pages(Reading reading, std::uint64_t wanted);
 
-  // The SQL that follows the query's conditions: " AND epoch >= 12 LIMIT 2000".
+  // The SQL to append after the query's WHERE conditions to request the next page, such as
+  // " AND epoch >= 12 LIMIT 2000".
   std::string Tail(bool has_conditions) const;
 
-  // Counts a received row of the second `epoch`. False: the row was already returned.
+  // Counts a received row of the second `epoch`. False: skip the row, because PostgreSQL already
+  // got it from the previous page.
   bool Add(std::int64_t epoch);
-  // The number of most recently added rows that must not be returned yet, because the page may end
-  // in the middle of their second.
+  // The number of most recently received rows that must not go to PostgreSQL yet, because the page
+  // may end in the middle of their second, and they would then be fetched again.
   std::uint64_t held() const { return reading_ == Reading::kGroups ? 0 : held_; }
 
   struct End {
