@@ -11,8 +11,8 @@
 // Damage is returned as a result, not as an error.
 namespace carillon::backup {
 
-// Is called as a check, prune, or restore reads chunks, with their compressed size, which may be 0.
-// Returning an error ends the work.
+// Is called with the compressed size of the chunks that a backup, check, prune, or restore reads,
+// and with 0 between other steps. Returning an error ends the work.
 using Progress = std::function<Status(std::uint64_t bytes)>;
 
 struct CheckedLines {
@@ -47,7 +47,8 @@ StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket
 // Writes a file to the backup which records that a backup pass has now gone through all hours of
 // the bucket. Does nothing if an earlier pass has written that file.
 Status NoteWholePass(Repository* repository, const BucketLife& bucket);
-// A warning if no pass had gone through all hours of the bucket at `time`. Otherwise empty.
+// Returns a warning for the user if the first backup pass over the bucket (NoteWholePass) had not
+// finished by `time`: a restore as of that time may lack the older hours. Otherwise empty.
 StatusOr<std::string> DescribeUnfinishedPass(Repository* repository, const BucketLife& bucket,
                                              std::uint64_t time = kLatest);
 

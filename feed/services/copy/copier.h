@@ -60,7 +60,7 @@ struct PendingCopy {
   bool is_whole = true;             // no chunk was left out so far
   bool has_repeated = false;        // the comparison has repeated commits of the target
   // The source's watermark for each dc, read before the source's seconds were listed. So the
-  // comparison has seen every commit of the seconds up to the watermark.
+  // comparison has seen every commit in `range` that the watermark covers.
   std::map<std::string, Epoch> watermarks = {};
   std::vector<std::string> idle_dcs = {};
 };

@@ -41,7 +41,8 @@ class HourSchedule {
   explicit HourSchedule(const Options& options) : options_(options) {}
 
   // Takes the current tokens (digests of commits) of all hours of both sides. An hour whose tokens
-  // have changed must be compared again. Hours that the source does not have are forgotten.
+  // have changed must be compared again, unless the target records that it has copied the source's
+  // current token (SideHours::copied_from). Hours that the source does not have are forgotten.
   void HandleTokens(const SideTokens& source, const SideHours& target);
   // The hour was compared, and the difference copied. `is_whole`: no chunk was left out.
   void HandleCompared(const Task& task, bool is_whole, Instant now);

@@ -96,8 +96,9 @@ class CopySide {
   // new bucket of that name lists the old one's chunks as removed, which looks like a deletion of
   // events.
   virtual StatusOr<std::uint64_t> GetRemovalTime() { return 0; }
-  // Returns the seconds, of any age, that were written to since the call that returned `cursor`. A
-  // source need not implement it: it only lets a replication copy late events sooner.
+  // Returns the seconds, of any age, that were written to since the call that returned `cursor`. An
+  // empty cursor begins now. A source need not implement it (UNIMPLEMENTED): it only lets a
+  // replication copy late events sooner.
   virtual StatusOr<BucketChanges> ListChanges(const std::string& /*cursor*/) {
     return Unimplemented("this source lists no changes");
   }

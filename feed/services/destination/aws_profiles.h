@@ -12,7 +12,7 @@ namespace carillon {
 struct AwsSection {
   std::map<std::string, std::string> keys;
 
-  // Returns the value of `key`; empty if this section of the AWS config file does not set it.
+  // Returns the value of `key`; empty if it is not set.
   std::string operator[](const std::string& key) const;
 };
 

@@ -9,7 +9,8 @@
 namespace carillon {
 
 // Opens the S3 destination `place`, given as "BUCKET/PREFIX". It writes nothing. The first request
-// looks for credentials, and is UNAVAILABLE without them.
+// looks for credentials, and is UNAVAILABLE without them. INVALID_ARGUMENT: the bucket's name is
+// missing or invalid.
 StatusOr<std::unique_ptr<Destination>> OpenS3(const std::string& place);
 
 // The URL of an object. Every byte that S3 would normalize is escaped, because the signature covers

@@ -57,7 +57,8 @@ class ExportFiles {
 
   // Reads the owner file, and returns whether it names this export. Writes nothing. False: the file
   // is missing, cannot be read, or names a removed export that this one may replace. Warns if this
-  // export's owner file has disappeared. After true, writes do not read the file again.
+  // export's owner file has disappeared. Writes do not read the file again while the last check has
+  // returned true.
   StatusOr<bool> CheckOwner();
   // Makes this export the owner. The writes below call it.
   Status Claim();

@@ -33,14 +33,14 @@ struct TableVersion {
 };
 
 // Parses columns given as FIELD:TYPE, as ParseExportColumns does. It also refuses the names
-// `epoch`, `date`, and `hour`, which every table has, and characters that query engines would take
-// for syntax.
+// `epoch`, `date`, and `hour`, which the view of every table has, and characters that query engines
+// would take for syntax.
 StatusOr<std::vector<ExportColumn>> ParseTableColumns(const std::vector<std::string>& texts);
 
 // Proposes columns, sorted by name, for the 100 most frequent fields that at least `min_events`
 // events have. Arrays get none. Nor do fields whose names ParseTableColumns refuses, or that a
 // query engine would confuse with another field's; `left_out` gets the fields that are skipped
-// because of their names. Pure.
+// because of their names, except those that have a standard column, such as `type`. Pure.
 std::vector<ExportColumn> ProposeColumns(const FieldSurvey& survey, std::size_t min_events,
                                          std::vector<std::string>* left_out);
 
