@@ -25,8 +25,8 @@ struct HookAnswer {
 // PostToHook and PostAlert post only to `allowed` hosts, use no proxy, and follow no redirect. No
 // error contains the URL's path or the receiver's credentials.
 
-// Posts `body` to the hook's URL, and waits at most 30 s for the response. `query` is appended to
-// the URL as its query string, such as "epoch=1".
+// Posts `body` to the hook's URL, and waits at most 30 s for the response. `query` has parameters
+// to add to the URL's query string, such as "epoch=1".
 HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string_view query,
                       ByteSpan body);
 // Posts an alert's notification `body` to the receiver at `url`. Waits 10 s at most.

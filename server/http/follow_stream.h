@@ -13,8 +13,9 @@
 namespace carillon {
 
 // Streams events as they are committed, for as long as the client reads; a Tail (feed/tail.h)
-// decides which seconds to list. The first call of Next returns no bytes, so the client gets the
-// response head at once. Chunks that cannot be read are skipped.
+// decides which seconds to list. Once the first listing has succeeded, Next returns an empty piece,
+// so the client gets the response head without waiting for an event. Chunks that cannot be read are
+// skipped.
 //
 // After kMaxSilence it sends a space, so that no proxy cuts the response. JSON allows spaces before
 // the next event, whereas an empty line would break a reader that parses every line.

@@ -50,9 +50,9 @@ struct CutBody {
 
 // Cuts the events of a body into compressed chunks. An invalid event is counted and left out.
 //
-// The keys and lines of a second's chunks depend only on `body` and on the `target`, `terms`, and
-// `idempotency_key` of `rules`, so a retry yields the same chunks. They depend neither on other
-// seconds, which may expire, nor on the version of zstd.
+// The keys and lines of a second's chunks depend only on `body` and on the fields of `rules` other
+// than `oldest`, so a retry with the same values yields the same chunks. They depend neither on
+// other seconds, which may expire, nor on the version of zstd.
 //
 // The memory reservation `memory` grows to cover the body and the data derived from it.
 // INVALID_ARGUMENT: the body is empty or a malformed array. OUT_OF_RANGE: it is too large, or needs

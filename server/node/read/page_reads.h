@@ -34,8 +34,8 @@ class PageReads {
 
   bool done() const { return done_; }
   // These are valid once done() is true. `stale_ring`: a replica reported that the read used an
-  // outdated ring. `version`: of the cluster state that the read used. `partial`: too few replicas
-  // answered.
+  // outdated ring. `version`: of the cluster state that the read used. `partial`: acknowledged
+  // commits may be missing from the page.
   bool stale_ring() const { return reads_.stale_ring(); }
   StateVersion version() const { return reads_.version(); }
   bool partial() const { return partial_; }

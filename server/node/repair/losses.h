@@ -46,8 +46,8 @@ class Losses {
   // renumbered.
   void Forget() { pulled_.clear(); }
 
-  // The partitions in `lost` of which `self` is a replica, and that it has not recovered;
-  // ascending.
+  // The partitions in `lost` that `self` has not recovered; ascending. They include partitions of
+  // which `self` is not a replica, because it does not pull those.
   std::vector<PartitionId> StillLost(const LostHere& lost, const ClusterState& state,
                                      const NodeId& self) const;
 

@@ -21,9 +21,9 @@ namespace carillon {
 // It also waits briefly for the remaining replicas, so that a read by key from any of them finds
 // the chunk removed.
 //
-// verdict() is kWaiting after Start, and kMet once each chunk's write has its quorum. It is kLost
-// if a write cannot reach its quorum, and kStale if a replica knows a newer ring. settled() is true
-// once no write is in progress.
+// verdict() is kWaiting after Start, and kMet once each chunk's write has its quorum and that brief
+// wait is over. It is kLost if a write cannot reach its quorum, and kStale if a replica knows a
+// newer ring. settled() is true once no write is in progress.
 //
 // Pure. One owner at a time. Memory: O(chunks).
 class ChunkRemovals {

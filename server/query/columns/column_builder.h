@@ -19,8 +19,8 @@
 namespace carillon {
 
 // Updates the column files of an hour to match the hour's list of chunks. It removes files that
-// hold chunks which were removed or now have another primary, and writes the file that
-// PlanColumnFile plans. It also adds columns to the blocks that queries reported as lacking a
+// hold chunks which were removed, have expired, or now have another primary, and writes the file
+// that PlanColumnFile plans. It also adds columns to the blocks that queries reported as lacking a
 // field. One caller at a time; two builders may work on different hours. Memory: the entries of
 // kMaxMissing chunks, and one ColumnMaker for each thread.
 class ColumnBuilder {
@@ -36,10 +36,10 @@ class ColumnBuilder {
   ColumnBuilder(LocalStore* buckets, const Store* store, ColumnFiles* files, const Threads& threads)
       : buckets_(buckets), store_(store), files_(files), threads_(threads), opener_(buckets) {}
 
-  // Lists the chunks of the hour `step.hour`, and updates the hour's column files to match.
-  // `stored`: the digest of the node's data for the hour, taken before this call. `used`: the event
-  // fields that must get columns in new blocks, besides those in the bucket's `pinned_fields`.
-  // Errors: those of the listing and of the disks.
+  // Lists the chunks of the hour `step.hour` from the second `step.from` on, and updates the hour's
+  // column files to match. `stored`: the digest of the node's data for the hour, taken before this
+  // call. `used`: the event fields that must get columns in new blocks, besides those in the
+  // bucket's `pinned_fields`. Errors: those of the listing and of the disks.
   StatusOr<ColumnUpkeep::Look> LookAt(const ColumnUpkeep::Step& step, const Digest& stored,
                                       std::vector<sql::FieldPath> used);
 

@@ -63,8 +63,9 @@ class ChunkComputer {
                 std::size_t cache_bytes);
   ~ChunkComputer();  // Stop
 
-  // Starts computing `task`. `done` is called once, on a computing thread, and must not block.
-  // UNAVAILABLE, ABORTED: the work was stopped. Other errors are the query's (sql::Partial).
+  // Starts computing `task`. `done` is called once, and must not block. It runs on a computing
+  // thread, or inside Start or Stop if this object is stopping. UNAVAILABLE, ABORTED: the work was
+  // stopped. Other errors are the query's (sql::Partial).
   void Start(ComputeTask task, Done done);
   // Ends running tasks soon, and refuses later ones.
   void Stop();

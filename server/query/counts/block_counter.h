@@ -26,8 +26,8 @@ class BlockReader {
 // So the cost grows only with the number of groups in the result. Pure. One caller at a time.
 class BlockCounter final : public BlockReader {
  public:
-  // Whether the stored event counts can answer `source`: it only counts, and uses nothing but the
-  // second, dc, type, and subtype of events.
+  // Whether the stored event counts can answer `source`: it is an aggregation that reads nothing
+  // but the second, dc, type, and subtype of events.
   static bool CanAnswer(const sql::Query& source);
 
   // Requires: CanAnswer(*source). `source` and `partial` outlive this object.
