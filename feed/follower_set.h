@@ -52,8 +52,8 @@ class FollowerSet {
   bool FindOwners();
   // Passes the changes that the feed has read to the followers. See SharedFeed::Listener.
   void HandleNews(const Feed::News& news, std::uint64_t asked_at);
-  // Runs the follower at once, because a request is waiting for it. It does so even if the ring
-  // assigns the follower to another node.
+  // Schedules a turn of the follower at once, because a request is waiting for it. If another node
+  // owns the follower, the turn only unloads its Sink, so the request fails with UNAVAILABLE.
   void Wake(const std::string& name);
   // Starts a turn, which is one slice of work, for each follower that is due.
   void Dispatch();

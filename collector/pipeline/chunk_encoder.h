@@ -45,7 +45,8 @@ class ChunkEncoder {
   std::vector<NewChunk> Encode(const EventsOfChunk& events);
 
   // Logs a line if reading or storing a dictionary has failed since the last call. DictionaryMaker
-  // pauses after a failure, by default for 30 s, so at most one line is logged in that time.
+  // pauses after each failure but ALREADY_EXISTS, by default for 30 s, which limits the rate of
+  // these lines.
   void LogFailures();
 
   DictionaryStats stats() const;

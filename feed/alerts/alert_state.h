@@ -86,9 +86,9 @@ struct AlertState {
 };
 
 // Updates `state` with the result of an evaluation. If the evaluation had an error (`trouble`), its
-// rows may be incomplete, so no pending or firing row ends. If the error lasts for 30 s, an extra
-// row fires to report that the alert itself fails. Returns the number of phase changes that were
-// dropped before they were stored in the history and sent.
+// rows may be incomplete, so no row ends merely because it is missing. If the error lasts for 30 s,
+// an extra row fires to report that the alert itself fails. Returns the number of phase changes
+// that were dropped before they were stored in the history and sent.
 std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::uint64_t now,
                     AlertState* state);
 

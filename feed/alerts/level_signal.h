@@ -87,7 +87,7 @@ class LevelSignal {
 
 // Returns the expected relative event count of each time interval (step) of `history`, from the
 // daily rhythm: the median of the earlier days' smoothed counts at that time of day, each divided
-// by its day's mean. Empty: no earlier day has enough events.
+// by that day's mean count over the same steps. Empty: no earlier day has enough events.
 std::vector<double> DailyShape(const SeriesHistory& history);
 
 }  // namespace carillon

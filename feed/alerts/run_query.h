@@ -33,7 +33,8 @@ struct QueryCaller {
   // If set, the query reads no events before this epoch, so the SQL needs no lower time bound.
   std::optional<std::uint64_t> since = {};
   // If set, now() in the query is the last microsecond before this epoch, and a time range with
-  // only a lower bound ends at this epoch. nullopt: now() is the present time.
+  // only a lower bound ends at this epoch, except in a query of a view. nullopt: now() is the
+  // present time.
   std::optional<std::uint64_t> as_of = {};
 };
 

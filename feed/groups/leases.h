@@ -12,9 +12,9 @@
 namespace carillon {
 
 // Tracks which consumer of a group (`member`) holds which batch. A consumer that is silent for
-// kLease loses its batches. A batch gets a new revision when chunks are removed from it. All its
-// revisions share one lease, so the output of an old revision cannot overwrite that of a new one.
-// Pure. One caller at a time.
+// kLease loses its batches. A batch of an export gets a new revision when chunks are removed from
+// it. All its revisions share one lease, so the output of an old revision cannot overwrite that of
+// a new one. Pure. One caller at a time.
 class BatchLeases {
  public:
   static constexpr Duration kLease = std::chrono::seconds(30);

@@ -15,9 +15,9 @@
 namespace carillon {
 
 // The id of a batch. "7-1428415040-3" is the third batch of the time window that begins at that
-// second, in generation 7 of the group. It becomes "7-1428415040-3.1" when chunks are removed from
-// the batch, so an id is never reused for other events. In an export, number 0 stands for the task
-// of writing the window's manifest file (its "report").
+// second, in generation 7 of the group. In an export, it becomes "7-1428415040-3.1" when chunks are
+// removed from the batch, so an id is never reused for other events. Number 0 stands for an
+// export's task of writing the window's manifest file (its "report").
 struct BatchId {
   std::uint64_t generation = 0;
   std::uint64_t window = 0;
@@ -55,8 +55,9 @@ class GroupWindow {
 
   // Brings the window's batches up to date with the bucket. `listed`: the bucket's chunks in the
   // window up to `limit`, sorted by time. Makes batches for new chunks, and for the deletion of
-  // batched chunks that are in `removed`. A batched chunk that is in neither list has expired, and
-  // stays in its batch. New chunks before `on_time` are marked as late. False: nothing differs.
+  // batched chunks that are in `removed`; in an export, a deletion gives the affected batch a new
+  // revision instead. A batched chunk that is in neither list has expired, and stays in its batch.
+  // New chunks before `on_time` are marked as late. False: nothing differs.
   bool Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
                const std::vector<ChunkKey>& removed, Epoch on_time);
 
@@ -87,8 +88,8 @@ class GroupWindow {
   std::optional<EpochRange> SecondsOf(const BatchId& id) const;
 
   // Marks the batch `id` as done, and records the consumer's `result`. False: there is no such
-  // batch, or chunks were removed from it after `id` was issued. Requires: `id` belongs to this
-  // time window, and has the same `generation` as the consumer group.
+  // batch, or its revision is not that of `id`. Requires: `id` belongs to this time window, and has
+  // the same `generation` as the consumer group.
   bool Finish(const BatchId& id, std::string result);
   // Whether an export must write the window's report (its manifest file): all files are done, and
   // the last report does not cover their current results.

@@ -24,9 +24,9 @@ class HookBackoff {
   // Records that the hook's HTTP request with the events of `epoch` has failed. True: the caller
   // should postpone that second, and go on with the following ones.
   bool HandleFailure(std::uint64_t epoch, Failure failure);
-  // Records a successful request. True: several different seconds had failed in a row. The fault
-  // then lay with the hook's HTTP receiver and not with the events of those seconds, so the caller
-  // should retry the postponed seconds.
+  // Records a successful request. True: several different seconds had failed in a row, and at least
+  // one was postponed early for that reason. The fault then lay with the hook's HTTP receiver and
+  // not with the events of those seconds, so the caller should retry the postponed seconds.
   bool HandleSuccess();
 
   // The pause before the hook's next HTTP request, whichever second that request delivers. It grows
