@@ -6,7 +6,8 @@
 #include "query/result/partial.h"
 
 // Computes UNION, INTERSECT, and EXCEPT over finished results, and generate_series. Pure. Errors:
-// those of the query's Limits, such as too much memory or too many rows.
+// INVALID_ARGUMENT for too much memory or too many rows, and those of Limits::budget and
+// Limits::poll.
 namespace carillon::sql {
 
 enum class SetOperation : std::uint8_t { kUnion, kIntersect, kExcept };

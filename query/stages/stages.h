@@ -54,8 +54,7 @@ class Stages {
   // ANALYZE, a query over a bucket is only described, and yields no rows.
   Status Run(Relation* relation);
   // Takes the result of one of the statement's queries, moves its warnings to the final answer, and
-  // returns it. If the query failed because it was too large, adds a hint at `carillon psql` to the
-  // error.
+  // returns it. If the query failed because it was too large, the error suggests `carillon psql`.
   StatusOr<std::shared_ptr<Result>> Keep(StatusOr<Result> result);
   void Warn(std::string_view text) { warnings_.Add(text); }
   // Adds a warning to the final answer if `rows`, a subquery's result that an expression will use,

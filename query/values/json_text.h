@@ -29,12 +29,13 @@ Value NormalJson(const Value& value, Scratch* scratch);
 // `scratch`. nullopt: invalid JSON.
 std::optional<Value> ValueOfJson(std::string_view json, Scratch* scratch);
 
-// Returns an object or array without spaces and needless escapes, as NormalJson does. It also keeps
-// the original JSON in memory right after the returned text, with its size in Value::integer, so
-// that AsStored can return the original.
+// Returns an object or array without spaces and needless escapes, as NormalJson does. If the text
+// had to be rewritten, it also keeps the original JSON in memory right after the returned text,
+// with its size in Value::integer, so that AsStored can return the original.
 Value NormalField(const Value& value, Scratch* scratch);
 // Returns a field with the original JSON text of its event. Requires: `field` still points to the
-// buffer that NormalField made, as the values from EventReader and from column files do.
+// text that NormalField returned, not to a copy of it, as the values from EventReader and from
+// column files do.
 inline Value AsStored(const Value& field) {
   if (field.kind != Kind::kJson || field.integer == 0) return field;
   return Value::Json(

@@ -27,7 +27,8 @@ struct MoveCounts {
 MoveCounts MovesOf(const ClusterState& state);
 
 // The indexes of the nodes in natural order of their names: node2 before node10. A node's position
-// in this list decides the letter that stands for it in the picture of `ring status`.
+// in this list decides the character (A, B, ...) that stands for it in the picture of `ring
+// status`.
 std::vector<std::size_t> ByName(const ClusterState& state);
 
 // The nodes that are leaving the cluster, but are still in the ring.

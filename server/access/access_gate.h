@@ -62,6 +62,7 @@ class AccessGate {
   // These check the caller's permission on `object`, a bucket or user, against the newest cluster
   // state. Check looks up the permission that `call` requires; CheckNeed is given it as `need`.
   // UNAUTHENTICATED: the caller must log in. PERMISSION_DENIED: it lacks the permission.
+  // UNAVAILABLE: see HearMajority.
   Status Check(const Caller& caller, std::string_view call, const std::string& object) const;
   Status CheckNeed(const Caller& caller, Need need, const std::string& object) const;
 
@@ -88,7 +89,8 @@ class AccessGate {
   bool MaySee(const Caller& caller, const std::string& bucket) const;
 
   // Call it every few seconds with whether this node reaches a majority of the voters. After
-  // kMaxCutOff without a majority, calls that make changes are refused.
+  // kMaxCutOff without a majority, a cluster that has users refuses administrative changes on this
+  // node with UNAVAILABLE. Reads and writes of events are still admitted.
   void HearMajority(bool is_reached);
 
   // From `limit` on, the cluster state may lack changes of users, and Enter refuses clients with

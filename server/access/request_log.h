@@ -42,8 +42,9 @@ class RequestLog {
     std::vector<RequestReport> requests;  // under way, the oldest first
     std::vector<RequestUse> uses;         // as RequestUses::Latest, including requests in progress
   };
-  // Returns the totals by caller, and at most `most` of the requests in progress. Requests without
-  // a fixed end, such as subscriptions, are not listed. Cost: O(requests in progress).
+  // Returns the totals by caller, and at most `most` of the requests in progress. Requests that
+  // have just begun, or have no fixed end (RequestTrace::SetOpenEnded), are not listed. Cost:
+  // O(requests in progress).
   Activity Look(std::size_t most) const;
 
  private:

@@ -44,7 +44,7 @@ std::string WaitsText(const RequestReport& report);
 // "PutChunk events KEY (8.2 KB) from ann at 10.0.0.5:4242 took 2.1 s: 2.0 s for node2". Pure.
 std::string ToText(const RequestReport& report);
 
-// The trace of one admitted request: the bucket or user that it names, its bytes, and its waits.
+// The trace of one admitted request: the bucket or view that it accesses, its bytes, and its waits.
 // The request is in progress as long as a copy of its Visit (caller.h) exists. Threads: any.
 class RequestTrace {
  public:
@@ -66,8 +66,9 @@ class RequestTrace {
   void AddBytesIn(std::uint64_t bytes) { bytes_in_.fetch_add(bytes, std::memory_order_relaxed); }
   void AddBytesOut(std::uint64_t bytes) { bytes_out_.fetch_add(bytes, std::memory_order_relaxed); }
 
-  // Marks a request without a fixed end, such as a subscription. Its total duration does not make
-  // it count as slow; only a single long wait, such as for another node or a disk, does.
+  // Marks a request without a fixed end, such as a stream of chunks or a consumer's wait for
+  // batches. Its total duration does not make it count as slow; only a single long wait, such as
+  // for another node or a disk, does.
   void SetOpenEnded() { is_open_ended_ = true; }
 
   // Records the RequestId under which this client request was passed to the node's event loop. The

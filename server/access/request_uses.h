@@ -10,7 +10,8 @@
 
 namespace carillon {
 
-// The totals of a group of requests, such as all PutChunk calls of one user to one bucket.
+// The totals of a group of requests, such as all PutChunk calls of one user to one bucket, since
+// the node started or RequestUses last evicted the group.
 struct RequestCounts {
   std::uint64_t requests = 0;  // answered
   Duration time{};             // their total time, including requests in progress
@@ -43,10 +44,10 @@ class RequestUses {
     std::string_view object;
     friend bool operator==(const Name&, const Name&) = default;
   };
-  // Adds `counts` to the totals of the caller, call, and bucket or user in `name`. Cost: 50 ns.
+  // Adds `counts` to the totals of the caller, call, and bucket in `name`. Cost: 50 ns.
   void Add(const Name& name, const RequestCounts& counts, Instant now);
-  // The totals of each combination of caller, call, and bucket or user that had a request within
-  // the last kKept, in no particular order.
+  // The totals of each combination of caller, call, and bucket that had a request within the last
+  // kKept, in no particular order. The totals include older requests too.
   std::vector<RequestUse> Latest(Instant now) const;
 
  private:

@@ -54,8 +54,9 @@ class ReaderWatch {
   void EndStalled(Instant now);
 
   // Returns gRPC interceptors that charge each large response of a unary call to the memory budget
-  // for responses. If it does not fit, the call ends with the budget's error instead. A streaming
-  // call is not covered, and must create a Reader itself.
+  // for responses. If it does not fit, the call ends with the budget's error instead. PutChunk,
+  // CommitSecond, and Claim are exempt. A streaming call is not covered, and must create a Reader
+  // itself.
   std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface> NewInterceptors();
 
  private:

@@ -50,7 +50,8 @@ struct NodeAdmin {
   // use, for example by a hook (CheckBucketUnused).
   void CloseBucket(const std::string& name, ViewRemoval view, Done done) const;
   // Removes a bucket that CloseBucket has closed, with all its chunks. NOT_FOUND: no such bucket.
-  // FAILED_PRECONDITION: it is not closed. UNAVAILABLE: the removal takes long, and continues.
+  // FAILED_PRECONDITION: it is not closed. UNAVAILABLE: the removal takes long, and continues; call
+  // it again.
   void RemoveClosedBucket(const std::string& name, Done done) const;
 
   // Plans the staged ring changes, and passes a RingAnswer to `done`. If `id` is given, the plan is

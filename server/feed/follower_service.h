@@ -35,8 +35,8 @@ class FollowerService {
   // Consumers' requests (Take) that are waiting, or that come later, get UNAVAILABLE.
   void Stop();
 
-  // Serves a consumer's request for batches. It gets UNAVAILABLE unless this node runs the consumer
-  // group.
+  // Serves a consumer's request for batches. NOT_FOUND: no such consumer group. UNAVAILABLE: this
+  // node does not run the group.
   void Take(GroupCall call);
 
   // The statuses of the followers that this node runs.
