@@ -20,8 +20,8 @@ inline ByteVector LoadBytes(const char* from) {
   return bytes;
 }
 
-// Returns a mask in which bit i is set if byte i of a comparison's result is true. Unlike MatchBits
-// it needs no SSE2: a multiplication gathers one bit of each of 8 bytes.
+// Returns a mask in which bit i is set if byte i of a comparison's result is true. MatchBits uses
+// it on processors without SSE2: a multiplication gathers one bit of each of 8 bytes.
 inline unsigned PortableMatchBits(ByteVector matches) {
   static_assert(std::endian::native == std::endian::little);
   std::uint64_t halves[2];

@@ -15,10 +15,11 @@ namespace carillon {
 using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonValue>& value)>;
 
 // Calls `visit` for each JSON value of a request body: the elements of one array, or values one
-// after the other, each of which may span lines. If the body is malformed, it is read line by line,
-// and each invalid line is visited as an error. So is a line that seems to be part of a malformed
-// value: one that is indented under an invalid line that opens an object or array, or one that has
-// JSON punctuation before and after it. The other lines are visited as values.
+// after the other, each of which may span lines. A malformed body is read line by line, unless it
+// is an array or pretty-printed. Each invalid line is then visited as an error. So is a line that
+// seems to be part of a malformed value: one that is indented under an invalid line that opens an
+// object or array, or one that stands between brackets or commas. The other lines are visited as
+// values.
 //
 // INVALID_ARGUMENT: the body is an array or pretty-printed, and malformed. OUT_OF_RANGE: such a
 // body has more than kMaxDocumentNodes. Other errors: those of `visit`.

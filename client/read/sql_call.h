@@ -8,7 +8,7 @@
 namespace carillon {
 
 // Runs an SQL query. Tries one node after another, with the retry settings in `options`, until one
-// returns its response to the end.
+// sends its entire response. Gives up after five responses that were interrupted.
 StatusOr<SqlAnswer> AskSql(RingView* view, const ClientOptions& options,
                            const SqlQuestion& question, const SqlProgressCallback& progress);
 

@@ -25,8 +25,8 @@ class ClientSecurity {
   bool MayTell(const std::string& endpoint) const;
   // nullptr: no TLS.
   const TlsFiles* files() const { return files_.get(); }
-  // Returns the TLS context for a new connection, from the certificate files as they are now.
-  // nullptr: no TLS.
+  // Returns the TLS context for a new connection. Reloads the certificate files if they have
+  // changed, and keeps the previous context if they are unusable. nullptr: no TLS.
   std::shared_ptr<const TlsContext> CurrentTls() const;
   // Returns these TLS settings and credentials in the form that connections of Carillon's own
   // binary protocol (frames) need. The result may outlive this object.

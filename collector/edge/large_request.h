@@ -7,8 +7,8 @@
 
 namespace carillon {
 
-// The most bytes of a request that the spool accepts as one record; a larger request is split.
-// kMaxRequestEvents limits the number of events in a record too.
+// KeepInParts splits a request that is larger than this, so that each part fits in one spool record
+// (kMaxRecordValueBytes). kMaxRequestEvents limits the number of events in a part too.
 inline constexpr std::size_t kMaxPartBytes = std::size_t{15} << 20;
 
 // Spools a request of any size through `intake`, split into parts if it exceeds kMaxPartBytes or
