@@ -14,13 +14,12 @@ namespace carillon {
 //
 // Format: docs/FORMATS.md, "Data directory". Versions that do not know the file ignore it.
 
-// If a node has several data directories, each has a file that lists them all. Adds the `open`
-// directories (path and id) to those files, and returns the ids of listed directories that are not
-// open. A file that is damaged or cannot be written is treated as missing.
+// Adds the `open` directories (path and id) to the DIRECTORIES file in each of them, and returns
+// the ids of listed directories that are not open. A file that is damaged or cannot be written is
+// treated as missing.
 std::vector<Uuid> NoteDirectories(FileSystem* files,
                                   const std::vector<std::pair<std::string, Uuid>>& open);
-// If a node has several data directories, each has a file that lists them all. Rewrites those
-// files to list only the `open` directories.
+// Rewrites the DIRECTORIES file in each of the `open` directories to list only those directories.
 Status ForgetOtherDirectories(FileSystem* files,
                               const std::vector<std::pair<std::string, Uuid>>& open);
 

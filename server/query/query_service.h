@@ -59,7 +59,7 @@ struct QueryRequest {
   // If set, no second before this epoch is read, so the SQL needs no lower time bound.
   std::optional<std::uint64_t> since = {};
   // If set, the query runs as of this epoch: now() is the last microsecond before it, and a time
-  // range with only a lower bound ends there.
+  // range with only a lower bound ends there, except in a query on a view.
   std::optional<std::uint64_t> as_of = {};
 
   // The query's now(), in microseconds, if it begins at `began`.
@@ -123,9 +123,9 @@ struct NodeContext {
 // yields the CPU to waiting queries (ComputeTurns), and then calls `is_cancelled`.
 sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_cancelled);
 
-// Encodes a query's partial result for other nodes. Until the upgrade of the cluster is finished,
-// it uses an encoding that older versions can read, and drops the warnings about missing fields,
-// also from `partial` itself.
+// Encodes a query's partial result for other nodes. While the cluster's level is below kLevel3, it
+// uses the oldest encoding instead of `wanted`. Below kLevel4, it drops the warnings about missing
+// fields, also from `partial` itself.
 Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Partial* partial);
 
 // Answers queries over the whole cluster: lists the chunks of the time range, has a node that

@@ -15,8 +15,9 @@ std::vector<DirectoryFacts> LookAtDirectories(FileSystem* files,
                                               const std::vector<std::string>& directories);
 
 // Performs the file operations that NodeStart, the state machine of a node's startup, asks for. It
-// locks the node's data directories, and holds the locks until it is destroyed, which must happen
-// before the store is opened. Threads: one caller.
+// locks the node's data directories in the InspectDirectories step that has `claim` set, and holds
+// the locks until it is destroyed, which must happen before the store is opened. Threads: one
+// caller.
 class StartFiles {
  public:
   // `files` must outlive this object. `new_uuid` generates the id of each new data directory.

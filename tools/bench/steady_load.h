@@ -57,7 +57,7 @@ struct SteadyLoad {
 //   * a dashboard that asks for the top users of the last minute, every ten seconds;
 //   * one of two other queries of the last minute, alternately, 5 s after each top-users query;
 //   * a consumer in a consumer group, which reads one of the twenty event types.
-// The run begins with the second `first`, or with the next one if `first` has already begun.
+// The run begins with the second `first`, or with the current second if `first` is over.
 // Requires: kSteadyBucket exists.
 StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChunks& chunks,
                                    const ClientOptions& connection, Epoch first);

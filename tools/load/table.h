@@ -43,9 +43,9 @@ struct TableChoices {
 };
 
 // Detects a CSV-like table at the start of `text`: a header row, perhaps below some title lines,
-// and rows that fit the header. The columns get their names, but no types yet. `whole`: `text` is
-// the entire input. nullopt: there is no table, or none so far if `whole` is false. Lines end with
-// '\n'. Pure.
+// and rows that fit the header. The columns get their names, but no types yet. `whole`: no more of
+// the input will be examined. nullopt: there is no table, or none so far if `whole` is false. Lines
+// end with '\n'. Pure.
 std::optional<TableShape> FindTable(std::string_view text, bool whole);
 // For a text that is known to be a CSV-like table: guesses its shape, quoting, and column types.
 TableShape GuessTable(std::string_view text, const TableChoices& choices = {});

@@ -10,9 +10,9 @@ bool AppendFunction(NodeSql* sql, const FuncExpr* call);
 
 // Appends one of these operators to the SQL for the nodes: a time plus or minus an interval, #>>,
 // or an operator on `numeric`, as in floor(extract(epoch FROM time) / 300) * 300. Nodes have no
-// numeric type, so of those operators only comparisons and arithmetic on whole numbers are
-// translated, whose results do not depend on the type. Returns false if nodes cannot compute the
-// operator; `sql` may then have partial output.
+// numeric type, so of those operators only the ones whose results do not depend on the type are
+// translated: comparisons, and +, -, and * of whole numbers. Returns false if nodes cannot compute
+// the operator; `sql` may then have partial output.
 bool AppendMixedOperator(NodeSql* sql, const OpExpr* operation);
 
 // Appends ILIKE or NOT ILIKE with a constant pattern. Returns false if nodes cannot compute it;

@@ -15,7 +15,8 @@ namespace carillon::riak {
 
 // Parses a request of Riak's HTTP API. PERMISSION_DENIED: its Origin or Host header suggests that a
 // web page sent it. NOT_FOUND: there is no such route. UNIMPLEMENTED: the gateway lacks the feature
-// or the Riak bucket. INVALID_ARGUMENT: a malformed key (see RequestAt).
+// or the Riak bucket. INVALID_ARGUMENT: a malformed key (see RequestAt), or malformed bucket
+// properties.
 StatusOr<Request> ParseHttpRequest(const IncomingRequest& http);
 
 struct HttpReply {
@@ -32,7 +33,8 @@ HttpReply ErrorReply(const Status& status);
 class KeyListBody {
  public:
   // Returns the next part of the HTTP body, with the keys of `page`, which is the gateway's
-  // response to `request`. The part for the last page also closes the JSON.
+  // response to `request`. With `keys=stream`, each part is complete JSON. Otherwise the parts form
+  // one JSON object, which the part for the last page closes.
   std::string Next(const Request& request, const Response& page);
 
  private:

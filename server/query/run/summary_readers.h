@@ -10,8 +10,8 @@
 // The readers that answer from stored summaries instead of events.
 namespace carillon {
 
-// Answers a query from stored event counts, without reading chunks. Requires: the counts have every
-// column that the query reads (BlockCounter::CanAnswer).
+// Answers a query from stored event counts, without reading chunks. Requires: the query only counts
+// events, and uses only their second, dc, type, and subtype (BlockCounter::CanAnswer).
 class CountReader final : public SecondsReader {
  public:
   CountReader(QueryState* state, CountIndex* counts) : state_(state), counts_(counts) {}

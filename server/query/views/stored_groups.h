@@ -13,9 +13,10 @@
 namespace carillon {
 
 // Reads a view's stored results, one chunk for each hour or day, for one query. Merging and
-// finalizing the aggregates of months is slow, so the node caches these for the next query:
+// finalizing the aggregates of months is slow. So if no group of the view spans two days, the node
+// caches these for the next query:
 //
-//   * for each day, the view's final rows, if no GROUP BY key of the view spans two days;
+//   * for each day, the view's final rows;
 //   * for all whole days of the query, those rows aggregated by the query's own GROUP BY;
 //   * for the remaining hours, their merged groups, with only the aggregates that the query reads.
 //

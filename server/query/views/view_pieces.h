@@ -17,11 +17,11 @@
 // own bucket.
 //
 // The chunk's epoch is the piece's first second, and its type is "hour" or "day". Its number has a
-// version counter and a digest of its input, so the key alone shows whether the piece is current
-// (docs/design/0017-views.md). Its subtype identifies the SELECT, because a view may be removed and
-// its name reused while results of the old view are still being stored. The `cell` of an hour's key
-// has the number of seconds that had events, so comparing it with the hour's manifests shows
-// whether some of those seconds have expired.
+// version counter and a digest of its input, so listings show whether the piece is current, and no
+// chunk has to be read (docs/design/0017-views.md). Its subtype identifies the SELECT, because a
+// view may be removed and its name reused while results of the old view are still being stored. The
+// `cell` of an hour's key has the number of seconds that had events, so comparing it with the
+// hour's manifests shows whether some of those seconds have expired.
 namespace carillon {
 
 struct MaintainedView {
@@ -44,8 +44,8 @@ struct ViewPiece {
   friend auto operator<=>(const ViewPiece&, const ViewPiece&) = default;
 };
 
-// The key of the chunk with a view's results for the hour or day `piece`. `version`: how often the
-// results were stored before. `digest` is a hash of the input they were computed from; the key
+// The key of the chunk with a view's results for the hour or day `piece`. `version` rises each time
+// the results are replaced. `digest` is a hash of the input they were computed from; the key
 // includes its lower 40 bits. `of_sql`: Hash64 of the view's SELECT; 0: the key fits any SELECT.
 ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t digest,
                std::uint64_t of_sql = 0);

@@ -23,7 +23,7 @@ class TypeHint {
   std::set<std::string> missing_;
 };
 
-// Prints a hint for each of `types` that occurs in the last day of `bucket` only in a similar
+// Prints a hint for each of `types` that a sample of the last day of `bucket` has only in a similar
 // spelling (TypeHint). Called when a consumer group for these types is created.
 void GiveTypeHints(Client* client, const std::string& bucket, const std::string& types);
 

@@ -13,9 +13,10 @@ enum class Reading : std::uint8_t {
   kNewestFirst,  // by time
 };
 
-// Decides which page of a scan to request next, and which rows may go to PostgreSQL. Each page is
-// requested from a given second (epoch) on, and each row carries its epoch. A full page may end in
-// the middle of a second: that second's rows are dropped, and the next page fetches them again.
+// Decides which page of a scan to request next, and which rows may go to PostgreSQL. Each row
+// carries its second (epoch), and a later page begins with the last second of the page before it. A
+// full page may end in the middle of a second: that second's rows are dropped, and the next page
+// fetches them again.
 class Pages {
  public:
   // `wanted`: the number of rows that the scan needs; 0: not known.
