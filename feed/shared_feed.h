@@ -13,9 +13,9 @@
 
 namespace carillon {
 
-// Reads the change logs, in which the nodes record recent commits, once for all followers on this
-// node. It also caches the listings of seconds that the followers request, in a Feed. It reads only
-// when it is asked to.
+// Reads the change logs, in which the nodes record recent commits, once for all consumers on this
+// node, such as followers and HourTokenCache. It also caches, in a Feed, the hours' tokens and the
+// listings of seconds that they request. It reads only when it is asked to.
 // Threads: any, at once. Errors are those of the store.
 class SharedFeed {
  public:

@@ -25,9 +25,9 @@ struct TailLimits {
   std::size_t max_remembered = 1'000'000;  // chunks; about 100 bytes each
 };
 
-// Decides which seconds `carillon tail` lists, and which of their chunks it prints: first those
-// already stored from the second `from` on, and then each chunk that a writer adds, of any age. No
-// event is printed twice.
+// Decides which seconds a tail (`carillon tail`, or the HTTP API's FollowStream) lists, and which
+// of their chunks it prints: first those already stored from the second `from` on, and then each
+// chunk that a writer adds, of any age. No event is printed twice.
 //
 // The tail remembers every chunk of a *window* of recent seconds, so any other chunk there is new.
 // In an older second a chunk is new only if the change log names it. After a gap in the log the

@@ -28,8 +28,9 @@ class BodyStream {
 
   virtual ~BodyStream() = default;
   // Returns the next bytes of the body, or its end, a failure, or kLater (no data yet). A call
-  // means that the client has received the earlier bytes, except for a few KiB. After kLater,
-  // `wake` is called on any thread, and must not block. Do not call Next after kEnd or kFailed.
+  // means that the client has received the earlier bytes, except for a few KiB. For kLater, the
+  // stream calls `wake` on any thread; `wake` must not block. Do not call Next after kEnd or
+  // kFailed.
   virtual Piece Next(std::function<void()> wake) = 0;
 };
 

@@ -24,13 +24,13 @@ struct ServerLimits {
   // connection, and shrinks while connections are scarce (IdlePatience).
   Duration idle_timeout = std::chrono::seconds(650);
   Duration least_idle_timeout = std::chrono::seconds(5);
-  // The connection is closed if a write to the client makes no progress for this long. Of a large
-  // or streamed body, the client must take at least 256 KiB in this time.
+  // The connection is closed if a write to the client makes no progress for this long. While a
+  // large body or a large piece of a stream waits to be written, only 256 KiB count as progress.
   Duration write_timeout = std::chrono::seconds(30);
 };
 
-// While a server is short of memory for responses, it drops a client that has not read its response
-// for this long. This holds for every protocol.
+// While a node is short of memory for responses, it drops an HTTP or gRPC client that has not read
+// its response for this long.
 inline constexpr Duration kStalledReaderTimeout = std::chrono::seconds(5);
 
 // How long a connection may be idle while `connections` are open. It is idle_timeout up to three

@@ -12,8 +12,9 @@
 // Whether peers will accept our own certificate, and for how long. Pure.
 namespace carillon {
 
-// Warnings begin this many days before a certificate expires. Renewal tools replace a certificate
-// of 90 days when 30 are left, so a certificate that they manage causes no warning.
+// The command line warns this many days before a user's certificate expires; nodes and collectors
+// use their setting certs_warning_days. Renewal tools replace a certificate of 90 days when 30 are
+// left, so a certificate that they manage causes no warning.
 inline constexpr std::uint64_t kCertificateWarningDays = 28;
 
 // What a certificate must be good for. By default only its dates count.

@@ -42,8 +42,9 @@ class TlsStream {
   // the bytes that this one could not write.
   ssize_t Receive(char* into, std::size_t size);
   ssize_t Send(const iovec* pieces, std::size_t count);
-  // Returns why Receive has failed. UNAUTHENTICATED: the peer has refused our certificate; with TLS
-  // 1.3, a client learns that only in Receive, after the handshake. OK: the peer gave no reason.
+  // Returns why Receive has failed. UNAUTHENTICATED: the peer has sent a TLS alert, for example to
+  // refuse our certificate; with TLS 1.3, a client learns that only in Receive, after the
+  // handshake. OK: the peer gave no reason.
   Status refusal() const;
   // Whether TLS has buffered received bytes, which polling the descriptor does not report.
   bool HasPending() const;

@@ -109,7 +109,7 @@ class BlockColumns {
            slots_[slot].place.kind == FieldPlace::Kind::kObjects;
   }
   // Whether input column `slot` is a field of the event or the whole event, so that FieldOf has its
-  // values. Other inputs are computed, such as the time and the parts of the chunk key.
+  // values. The other inputs, such as the time and the parts of the chunk key, are not fields.
   bool IsOfEvent(std::uint32_t slot) const {
     return SourceOf(slot) == Column::Source::kField || SourceOf(slot) == Column::Source::kEvent;
   }

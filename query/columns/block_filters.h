@@ -16,8 +16,8 @@
 // threads: any, at once.
 namespace carillon::sql {
 
-// The filters that let a search skip one page of a column's dictionary. An empty filter rules out
-// nothing.
+// The filters that let a search skip one page of a column's dictionary, or a run of rows if the
+// column stores only filters. An empty filter rules out nothing.
 struct PageFilter {
   ByteSpan values;    // a Bloom filter of whole values
   ByteSpan trigrams;  // a bitmap of the three-byte substrings, without case
@@ -38,8 +38,9 @@ bool IsWellFormed(const PageFilter& filter);
 class WordSearch {
  public:
   // Returns the values or substrings that `condition` searches one field for. nullopt: it does not
-  // compare one field with constants by =, IN, a pattern match, or an OR of these; or a pattern has
-  // no fixed substring, as in LIKE '%'.
+  // compare one field with constants by =, IN, a pattern match, or an OR of these; or it has
+  // nothing to search for, as with a time or boolean constant, or a pattern without a fixed
+  // substring.
   static std::optional<WordSearch> Of(const Expression& condition);
 
   std::uint32_t slot() const { return slot_; }  // of the field

@@ -26,14 +26,15 @@ class ColumnMaker {
   static constexpr std::size_t kBlockRawBytes = std::size_t{64} << 20;
   static constexpr std::size_t kBlockPaths = 8000;  // of fields and objects
   // Once a block has more field paths than this, it should get no further types of events: each
-  // field stores a dictionary code for each row, and a query reads the names of all fields.
+  // field stores a code or a number for each row, and a query reads the names of all fields.
   static constexpr std::size_t kManyPaths = 2000;
   // Add refuses larger chunks, which bounds the memory.
   static constexpr std::size_t kMaxRawBytes = std::size_t{32} << 20;
 
   ColumnMaker();
-  // Builds columns only for the fields that the paths in `only` can refer to, which is several
-  // times faster. In the finished block, Find (column_file.h) reports the others as kLeftOut.
+  // Builds columns only for the fields that the paths in `only` can refer to, and for those that
+  // hold an event's time. That is several times faster. In the finished block, Find (column_file.h)
+  // reports the others as kLeftOut.
   explicit ColumnMaker(std::span<const FieldPath> only);
   ~ColumnMaker();
   ColumnMaker(ColumnMaker&&) noexcept;

@@ -35,8 +35,8 @@ class ColumnScan {
     std::uint32_t slot = 0;
     bool is_left_out = false;  // true: left out of this block; false: no column can hold it
   };
-  // The columns that the block lacked in the last call of Add. Because of them, Add returned chunks
-  // for the caller to read as JSON.
+  // The missing columns that made the last call of Add return chunks for the caller to read as
+  // JSON. Empty if that call returned no chunks.
   const std::vector<Lacking>& lacking() const { return lacking_; }
 
  private:

@@ -35,8 +35,8 @@ struct BackupAnswer {
 // Answers a statement from the events that a restore would bring back, whatever their age. FROM
 // names buckets. DATA_LOSS: a file that the query needs is damaged or missing. Other errors: as
 // AnswerInStages and the Repository.
-// Memory of a thread: the backup's catalog entries for one hour, 36 MiB of chunks, and the thread's
-// share of the result.
+// Memory of a thread: the backup's catalog entries for one hour, 36 MiB of chunks, and a partial
+// result, which can be as large as the whole result.
 StatusOr<BackupAnswer> QueryBackup(backup::Repository* repository, const BackupQuery& query,
                                    BackupQueryProgress* progress);
 

@@ -29,8 +29,8 @@ struct DeletionsOfClusters {
 };
 
 // Finds the source's deletions that the target's admin must repeat, because they cover seconds that
-// only the target has. Updates `deletions_to_repeat`, `upstream_deletions`, and
-// `deletions_examined_to` of a replication's status.
+// the replication does not reach (`only_in_target`). Updates `deletions_to_repeat`,
+// `upstream_deletions`, and `deletions_examined_to` of a replication's status.
 // A deletion leaves `deletions_to_repeat` when later deletions in the target, with the same filters
 // or with some of them, have succeeded for all its seconds.
 // A status without `max_lag_seconds` is that of a one-time copy, which cannot tell what earlier

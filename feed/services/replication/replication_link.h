@@ -60,7 +60,8 @@ class ReplicationLink {
   // the source nor the target has a replication.
   StatusOr<std::set<std::string>> FindUnreplicatedDcs();
   // Lists in `status` the source's deletions that the target's admin must repeat, because they
-  // cover seconds that only the target has. Cost: little, unless the target has the longer ttl.
+  // cover seconds that have expired only in the source, or that precede the replication's first
+  // second. Cost: little, unless the target has the longer ttl.
   Status FindDeletionsToRepeat(v1::Copy* status);
   // Retires the target's dictionaries that the source has retired or removed. They may contain
   // values of deleted events, and only a retired one is ever removed. Cost: a list in each cluster.
