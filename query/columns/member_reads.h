@@ -12,8 +12,10 @@
 // the query names: IS NULL, count, ?, ?|, ?&, @>, <@, and jsonb_typeof. Pure.
 namespace carillon::sql {
 
-// What tests such as ?, @>, and jsonb_typeof need to know about a JSON value or one of its members,
-// besides whether it is absent, null, or an object.
+// A node in the tree of object members that a query's tests (?, @>, jsonb_typeof) name. The root
+// has no name, and stands for the tested field or event. For example, `x @> '{"a":1}'` gives a root
+// with the member "a", which has the constant 1. Whether a value is absent, null, or an object is
+// always needed; the node lists what else the tests need of it.
 struct WantedMember {
   std::string name;
   std::vector<WantedMember> members = {};  // if the value is an object

@@ -52,8 +52,9 @@ class RowClassifier {
   static constexpr std::size_t kMaxRange = 1 << 21;
   static constexpr std::size_t kRangePerRow = 256;
 
-  // Prepares the lookup table for a split by codes below `range`. Returns false if the split is
-  // needless: `range` is at most 1, or the table would be too large, so each row is its own class.
+  // Renumbers the rows' codes if a split by codes below `range` would exceed the table's limit.
+  // Returns false if there is nothing to split: `range` is at most 1, or every row has become a
+  // class of its own because the table would still be too large.
   bool MakeRoom(std::uint64_t range);
   // Numbers the distinct codes consecutively, so that each row's code becomes the number of its
   // class of equal rows. Returns the position of one row of each class.

@@ -21,8 +21,9 @@ class DivisionCheck {
   // Whether further events need not be checked: every division that drew a warning, if it reads
   // fields, has already been seen with a fractional operand.
   bool is_done() const { return open_.empty(); }
-  // Removes from `warnings` each warning about integer division for which an event passed to Add
-  // had a fractional operand. PostgreSQL would not truncate such a quotient either.
+  // Removes from `warnings` the warning of each division for which an event passed to Add had a
+  // fraction in an operand's field. PostgreSQL would not truncate such a quotient either. A warning
+  // stays if another division with the same warning text has had no fraction.
   void Withdraw(Warnings* warnings) const;
 
  private:

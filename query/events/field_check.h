@@ -33,8 +33,8 @@ class FieldCheck {
   // Whether the search can stop, because each field of the query was found in some event. Of the
   // fields in one coalesce, finding one is enough.
   bool is_done() const { return missing_.empty(); }
-  // Returns a warning for each field of the query that no event had. `is_filtered`: the caller has
-  // skipped chunks because of their keys.
+  // Returns a warning for each field of the query that no event had, unless another field in the
+  // same coalesce was found. `is_filtered`: the caller has skipped chunks because of their keys.
   std::vector<std::string> Texts(bool is_filtered) const;
 
  private:

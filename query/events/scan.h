@@ -20,8 +20,8 @@ inline constexpr const char* kTimeNames[] = {"timestamp", "@timestamp", "time"};
 // (kTimeNames), and `second` is the start of the chunk's second, in microseconds. The result is the
 // first of those times that lies within the second, or else `second`.
 std::int64_t TimeOfEvent(std::span<const Value> told, std::int64_t second);
-// The value of random() for a row: a hash of `place`, the row's second, chunk, and line. It is
-// deterministic, so that a partial result is the same when it is computed again.
+// The value of random() for a row: a hash of `place`, the row's origin. It is deterministic, so
+// that a partial result is the same when it is computed again.
 Value RandomOf(const Place& place);
 
 // Adds the events of chunks to a partial result. One caller at a time.
@@ -64,7 +64,8 @@ class Scan {
 
 // Adds the rows of `inner`, the result of the subquery in the FROM of `query`, to `partial` as
 // input rows. If the subquery's rows come in several results, `part` numbers this one. Rows with
-// equal sort keys are ordered by `part`, and then by their position in `inner`.
+// equal sort keys are ordered by `part`, and then by their position in `inner`; in reverse if the
+// first sort key is DESC.
 Status AddRows(const Query& query, const Result& inner, Partial* partial, std::uint64_t part = 0);
 
 // EncodeRows serializes rows to be kept in memory. AddEncodedRows is AddRows for those bytes, and

@@ -46,9 +46,10 @@ const Expression& AnyField();
 // Counts in `warnings` a value that an operation could not use. Does nothing if `warnings` is null.
 void CountMismatch(Warnings* warnings, Mismatch mismatch);
 
-// Compares two values as Compare does, but first converts a string from a field or a literal to the
-// other value's type where possible, for example to a time. Counts values that cannot be compared
-// in `warnings`, which may be null.
+// Compares two values as Compare does, but first converts strings. A string from a field may become
+// a time. A string literal may also become a number, a boolean, an interval, or JSON, to match the
+// other value. Counts mismatched types in `warnings`, which may be null. With `for_equality`,
+// values that no cast could make equal are not counted.
 std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_equality,
                                    Warnings* warnings);
 

@@ -105,7 +105,7 @@ struct Expression {
   static Expression Slot(std::uint32_t slot, Kind kind);
   static Expression Of(Op op, Kind kind, std::vector<Expression> arguments);
 
-  // Make a reference to the input column `slot`, or a constant, with the type of `like`.
+  // Make a reference to the value at index `slot` of a row, or a constant, with the type of `like`.
   static Expression SlotLike(std::uint32_t slot, const Expression& like);
   static Expression ConstantLike(const Value& value, const Expression& like);
 
@@ -126,8 +126,8 @@ struct Expression {
 // `row`, the expression, or `scratch`.
 Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch* scratch);
 
-// Calls `visit` with the index (slot) of the input column for each column reference in
-// `expression`.
+// Calls `visit` for each kSlot in `expression`, with the index of the value that it reads from the
+// row.
 template <typename Visit>
 void ForEachSlot(const Expression& expression, const Visit& visit) {
   if (expression.op == Op::kSlot) visit(expression.slot);

@@ -73,7 +73,7 @@ class Warnings {
   // merged into, because Merge builds the text.
   void Count(const Mismatch& mismatch);
   // Adds the warning `text`. `values` is the number of input values that raised it, or 0 for a
-  // warning that depends on no value, such as one from the parser.
+  // warning that counts no values, such as one from the parser.
   void Add(std::string_view text, std::uint64_t values = 0);
   // Removes the warning `text`. Use it only for a warning that counts no values, such as one from
   // the parser, because values() is not reduced.

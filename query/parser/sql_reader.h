@@ -256,8 +256,9 @@ class ExpressionReader {
   Status CoerceArguments(const Function& function, std::vector<Expression>* arguments);
   Status CoerceOperand(std::string_view sign, Expression* text, Kind other) const;
   void WarnOfArrayOrder(const Expression& ordered);
-  // Warns if the string `literal` has a time zone, and `time` may be a timestamp without one.
-  // PostgreSQL then ignores the literal's zone, whereas Carillon applies it.
+  // Warns if the string `literal` has a time zone, and `time` is computed from fields and may have
+  // none. With `is_difference`, it also warns if `time` is a timestamp without a zone. PostgreSQL
+  // then ignores the literal's zone, whereas Carillon applies it.
   void WarnOfZone(const Expression& time, const Expression& literal, bool is_difference);
   // Evaluates `expression`, which reads no column, stores its value as a constant in `*result`, and
   // returns the warnings that this raised. If no warning counts an unusable value (Warnings::values

@@ -10,7 +10,8 @@ namespace carillon::sql {
 Bytes FingerprintOf(const Query& source);
 
 // A cache key for the rows that a query computes from its groups. It covers all that FingerprintOf
-// does, and also the output expressions and HAVING.
+// does, and also the output expressions and HAVING. So two queries with equal keys make the same
+// rows from equal groups, before ORDER BY, LIMIT, and OFFSET, which the key does not cover.
 Bytes FingerprintOfRows(const Query& source);
 
 }  // namespace carillon::sql

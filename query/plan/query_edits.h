@@ -30,8 +30,9 @@ std::shared_ptr<const Query> NarrowedInner(const Query& reader, std::shared_ptr<
 void DropUnusedColumns(Query* query);
 
 // The last planning step for a query over a bucket, or over a subquery that has not run yet. It
-// turns conditions on time into Query::times, drops unused columns, and moves the conditions that
-// need only a chunk's key to the end of Query::conditions.
+// drops unused columns. For a query over a bucket, it also turns conditions on time into
+// Query::times, and moves the conditions that need only a chunk's key to the end of
+// Query::conditions.
 void Finalize(Query* query);
 
 }  // namespace carillon::sql

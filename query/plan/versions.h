@@ -22,9 +22,9 @@ std::string_view CorrectedInVersion4(const Query& source);
 // Whether version 0.3 computes the same partial result from any events. False if in doubt.
 bool IsSameInVersion3(const Query& source);
 
-// Append and detect the final SQL comment "-- carillon 0.3", which selects two rules of that
-// version: a quoted name with a dot is one JSON key, and an object or array is cast to its stored
-// text. As part of the SQL, the comment reaches every node that computes a part of the query.
+// Append and detect "-- carillon 0.3" as the last line of the SQL. This comment selects two rules
+// of that version: a quoted name with a dot is one JSON key, and an object or array is cast to its
+// stored text. As part of the SQL, it reaches every node that computes a part of the query.
 std::string WithRulesOfVersion3(std::string_view sql);
 bool HasRulesOfVersion3(std::string_view sql);
 // Returns the SQL of `view`, marked so that it runs by the SQL rules of the Carillon version that
@@ -35,7 +35,7 @@ std::string SqlToRun(const View& view);
 // node before version 0.5 refuses a serialized query (EncodeSource) that calls it.
 inline constexpr std::string_view kCastToStoredText = "::stored text";
 // Whether a call of `function` searches its first argument for spaces or escapes that compact JSON
-// lacks. Such a call can match only the JSON text as it was stored.
+// lacks. Such a call is meant for the JSON text as it was stored.
 bool SearchesStoredText(std::string_view function, const std::vector<Expression>& arguments);
 // These rewrite the casts of an event or a field to text within `expression`. The first makes them
 // return the JSON as it was stored, and the second makes them return compact JSON.
@@ -48,9 +48,9 @@ bool IsNewInVersion5(std::string_view function);
 // compute a different one.
 bool DiffersInVersion4(const Query& query);
 
-// Whether `sql` has the comment "-- carillon 0.4", which selects the rules of that version: a cast
-// to jsonb leaves a string as it is, and a time cannot name a time zone. Also true for SQL with the
-// rules of 0.3, which include these.
+// Whether a line of `sql`, other than the first, begins with "-- carillon 0.4". This comment
+// selects the rules of that version: a cast to jsonb leaves a string as it is, and a time cannot
+// name a time zone. Also true for SQL with the rules of 0.3, which include these.
 bool HasRulesOfVersion4(std::string_view sql);
 // Prepares a query or an expression to be stored or sent. If version 0.4 may read the SQL
 // differently, appends a mark that is a syntax error for that version. ParseSql ignores the mark.

@@ -54,9 +54,9 @@ TimeRange TimesOf(const Query& query);
 // Whether no group of `source` has events of two days (UTC).
 bool GroupsWithinDays(const Query& source);
 
-// `reader` is a query over a view or a subquery. Returns whether it groups those rows, and its time
-// conditions include the whole day that begins at `start_us`. Its groups for such a day can be
-// cached, and reused while bounds that depend on now() move.
+// `reader` is a query over a view or a subquery. Returns whether it groups those rows, does not
+// call random(), and has time bounds that include the whole day that begins at `start_us`. Its
+// groups for such a day can be cached, and reused while bounds that depend on now() move.
 bool GroupsWholeDay(const Query& reader, std::int64_t start_us);
 // A cache key for the groups that the outer query `reader` computes from whole days of its inner
 // query (GroupsWholeDay); it ignores the time bounds. Two queries over the same inner query have

@@ -49,12 +49,12 @@ class GroupTable {
   const AggregateColumn& column(std::size_t aggregate) const { return *columns_[aggregate]; }
 
   std::size_t memory() const { return keys_.memory() + column_bytes_; }
-  // Saves memory: from now on, the aggregates keep large sets of distinct values as approximate
-  // sketches. Returns false if Shrink was called before.
+  // Saves memory: from now on, count(DISTINCT) keeps a large set of values as a sketch, and its
+  // result is an estimate. Returns false if Shrink was called before.
   bool Shrink();
 
  private:
-  // The number of keys that are looked up between two calls of the Checkpoint callback.
+  // The most keys that are looked up between two calls of the Checkpoint callback.
   static constexpr std::size_t kKeysAtOnce = 256;
 
   void FindGroups(std::span<const std::string_view> keys, std::uint32_t* groups);

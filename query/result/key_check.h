@@ -11,19 +11,19 @@
 // values of a key look like another type, which would give another result. Pure.
 namespace carillon::sql {
 
-// The most values of a GROUP BY or ORDER BY key that callers pass to the Check functions of this
-// file, to bound their cost.
+// Callers pass at most this many values to a Check function of this file, to bound its cost.
 inline constexpr std::size_t kMaxCheckedKeys = 2000;
 
-// Whether the values of this GROUP BY or ORDER BY key may be strings or JSON from an event's field.
-// Only such keys need CheckGroupKey or CheckSortKey.
+// Whether this GROUP BY or ORDER BY key is a string, is JSON other than an SQL array, or has a type
+// that only the events decide. Only such keys need CheckGroupKey or CheckSortKey.
 bool NeedsKeyCheck(const Expression& key);
 
-// Warns if values of a GROUP BY key look equal but form different groups, such as '1' and 1, or two
-// spellings of one time. `values` has the key's value in each group.
+// Warns if values of a GROUP BY key look equal but form different groups, such as two spellings of
+// one time, or '1' and 1 in a computed key. `values` has the key's value in each group.
 void CheckGroupKey(const Expression& key, std::span<const Value> values, Warnings* warnings);
-// Warns if an ORDER BY key may sort unexpectedly: it mixes types, has JSON values, or has times in
-// strings. `values` has the key's value in each row, in the order of the result.
+// Warns if an ORDER BY key may sort unexpectedly: it has JSON values, has strings that would sort
+// differently as times, or is computed and mixes values such as '1' and 1. `values` has the key's
+// value in each row, in the order of the result.
 void CheckSortKey(const Expression& key, std::span<const Value> values, Warnings* warnings);
 // Warns if numbers in strings were sorted as text, and numeric order may differ. Each of `rows`
 // begins with its values of the sort keys `order`, and the rows are sorted by them. `is_cut`:

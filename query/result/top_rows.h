@@ -14,8 +14,9 @@
 // Compares rows for ORDER BY, and keeps the first N of them for LIMIT. Pure; one caller at a time.
 namespace carillon::sql {
 
-// The origin of a row: the second, the chunk, and the line of its event. Rows with equal sort keys
-// are ordered by their origin.
+// The origin of a row. Rows with equal sort keys are ordered by it. For an event, it is the second,
+// the chunk, and the line. Rows of subqueries and groups put their own numbers in these members
+// (AddRows, GroupReader::NextCandidate).
 struct Place {
   std::uint64_t epoch = 0;
   std::uint64_t chunk = 0;  // a hash of its key
