@@ -80,7 +80,7 @@ class TallyReader {
     }
     if (rows.result.rows.size() > kMaxTallyRows)
       return InvalidArgument(
-          "too many series: narrow the events with where, or choose another field for by");
+          "too many series: narrow the events with `where`, or choose another field for `by`");
     if (shift == 0) {
       report_->is_partial = rows.is_partial;
       report_->warnings = rows.warnings;

@@ -87,7 +87,7 @@ void GetMetrics(const AdminCall& call, const v1::GetMetricsRequest& /*request*/,
 void GetActivity(const AdminCall& call, const v1::GetActivityRequest& /*request*/,
                  v1::GetActivityResponse* response) {
   if (call.members == nullptr)
-    return call.Finish(Unimplemented("reports of other nodes are not available on this node"));
+    return call.Finish(Unimplemented("this node cannot ask the other nodes for their status"));
   if (call.rpc.trace() != nullptr)
     call.rpc.trace()->SetOpenEnded();  // a member that hangs is no news
   const SharedState state = call.state();
@@ -100,7 +100,7 @@ void GetActivity(const AdminCall& call, const v1::GetActivityRequest& /*request*
 void GetMoveProgress(const AdminCall& call, const v1::GetMoveProgressRequest& /*request*/,
                      v1::GetMoveProgressResponse* response) {
   if (call.members == nullptr)
-    return call.Finish(Unimplemented("reports of other nodes are not available on this node"));
+    return call.Finish(Unimplemented("this node cannot ask the other nodes for their status"));
   if (call.rpc.trace() != nullptr) call.rpc.trace()->SetOpenEnded();  // as in GetActivity
   const SharedState state = call.state();
   call.members->AskAll(state, MemberReports::kTransfers,

@@ -22,7 +22,7 @@ void AnswerFromAll(const RouteContext& context, const HttpRequest& request,
   const auto query = QueryString::Parse(request.query, {});
   if (!query.ok()) return reply(Problem(query.status()));
   if (context.members == nullptr)
-    return reply(Problem(Unimplemented("reports of other nodes are not available on this node")));
+    return reply(Problem(Unimplemented("this node cannot ask the other nodes for their status")));
   if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();
   const SharedState state = context.core->node()->state();
   context.members->AskAll(state, subject,

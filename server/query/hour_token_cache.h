@@ -17,8 +17,8 @@ struct ChangeWatch {
   bool has_gap = false;  // any second may have changed
 };
 
-// Holds a ChangeWatch for each read of digests or manifests that is in progress, and adds the
-// changes that the change feed reports to all of them. Pure. One caller at a time.
+// Tells each read from the cluster that is in progress which seconds have changed since it began,
+// so that an outdated result is not cached. Pure. One caller at a time.
 class ChangeWatches {
  public:
   // Returns a new ChangeWatch, which collects the changes passed to Notify until the caller drops
