@@ -44,6 +44,18 @@ bool DecodeBatch(simdjson::dom::element object, GroupBatch* batch) {
   return fields.ok();
 }
 
+// Appends to `gone` the keys of `unlisted` that have a successor in `fresh`. Their removals have
+// expired before that successor.
+void AddReplaced(const std::set<std::string>& unlisted, const std::vector<const ChunkInfo*>& fresh,
+                 std::vector<std::string>* gone) {
+  if (fresh.empty()) return;
+  for (const std::string& text : unlisted) {
+    const StatusOr<ChunkKey> key = ParseChunkKey(text);
+    const auto replaces = [&](const ChunkInfo* one) { return IsRemainderOf(one->key, *key); };
+    if (key.ok() && std::ranges::any_of(fresh, replaces)) gone->push_back(text);
+  }
+}
+
 // Takes the chunks out of `fresh` that succeed one of `gone`, but are more than its remainder.
 std::vector<const ChunkInfo*> TakeRestored(const std::vector<std::string>& gone,
                                            const std::vector<ChunkKey>& removed,
@@ -108,9 +120,12 @@ bool GroupWindow::HasAnyOf(const std::vector<ChunkKey>& removed) const {
 bool GroupWindow::Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
                           const std::vector<ChunkKey>& removed, Epoch on_time) {
   const std::set<std::string> had = CurrentChunks();
+  std::set<std::string> unlisted = had;
   Chunks fresh;
   for (const ChunkInfo& chunk : listed) {
-    if (had.contains(ToString(chunk.key))) continue;
+    const std::string text = ToString(chunk.key);
+    unlisted.erase(text);
+    if (had.contains(text)) continue;
     // While a deletion's commit is under way, one list may show the successor and the next the
     // chunk.
     ChunkKey successor = chunk.key;
@@ -119,8 +134,11 @@ bool GroupWindow::Compare(const Group& group, Epoch limit, const std::vector<Chu
   }
   std::vector<std::string> gone;
   for (const ChunkKey& key : removed) {
-    if (std::string text = ToString(key); had.contains(text)) gone.push_back(std::move(text));
+    std::string text = ToString(key);
+    unlisted.erase(text);
+    if (had.contains(text)) gone.push_back(std::move(text));
   }
+  AddReplaced(unlisted, fresh, &gone);
   std::sort(gone.begin(), gone.end());
   end_ = std::max(end_, limit.value());
   const bool differs = !gone.empty() || !fresh.empty();

@@ -56,7 +56,8 @@ class GroupWindow {
   // Brings the window's batches up to date with the bucket. `listed`: the bucket's chunks in the
   // window up to `limit`, sorted by time. Makes batches for new chunks, and for the deletion of
   // batched chunks that are in `removed`; in an export, a deletion gives the affected batch a new
-  // revision instead. A batched chunk that is in neither list has expired, and stays in its batch.
+  // revision instead. A batched chunk that is in neither list has expired, and stays in its batch,
+  // unless a new chunk is its successor: it then counts as removed.
   // New chunks before `on_time` are marked as late. False: nothing differs.
   bool Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
                const std::vector<ChunkKey>& removed, Epoch on_time);

@@ -231,6 +231,27 @@ TEST(GroupWindowTest, ARemainderStaysInItsFileAndARestoredChunkGetsANewOne) {
   EXPECT_EQ(window.batches()[1].chunks, std::vector{ToString(restored.key)});
 }
 
+TEST(GroupWindowTest, ASuccessorReplacesAChunkWhoseRemovalHasExpired) {
+  const ChunkInfo whole = Chunk(5, 77);
+  const ChunkInfo expired = Chunk(5, 78);
+  const ChunkInfo rest = Chunk(5, NextChunkNumber(77));
+  const ChunkInfo last = Chunk(5, NextChunkNumber(rest.key.number));
+  const auto batches = [&](const Group& group) {
+    GroupWindow window(kStart);
+    window.Compare(group, kLimit, {whole, expired}, {}, kOnTime);
+    window.Compare(group, kLimit, {last}, {rest.key}, kOnTime);
+    return window.batches();
+  };
+  const std::vector<GroupBatch> files = batches(SomeGroup(true));
+  ASSERT_EQ(files.size(), 1);
+  EXPECT_EQ(files[0].chunks, (std::vector{ToString(last.key), ToString(expired.key)}));
+
+  const std::vector<GroupBatch> consumed = batches(SomeGroup());
+  ASSERT_EQ(consumed.size(), 2);
+  EXPECT_EQ(consumed[1].removed, std::vector{ToString(whole.key)});
+  EXPECT_EQ(consumed[1].chunks, std::vector{ToString(last.key)});
+}
+
 TEST(GroupWindowTest, TellsByItsLinesWhetherSomethingIsOpen) {
   GroupWindow window(kStart);
   window.Compare(SomeGroup(), kLimit, {Chunk(5, 1)}, {}, kOnTime);
