@@ -31,7 +31,7 @@ class SharedFeed {
 
   // Reads the change logs of all nodes, and passes the changes to the listeners. If the ttl was
   // raised for a bucket that Tokens or List has read, the listeners are told that changes may be
-  // missing (a gap): expired seconds are visible again, and no log mentions them.
+  // missing (a gap): seconds that a shorter ttl hid are visible again, and no log mentions them.
   // Cost: one small request to each node.
   Status Poll();
   // For callers that only watch for rare changes: calls Poll, unless a Poll began within `max_age`.
