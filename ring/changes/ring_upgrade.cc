@@ -25,6 +25,8 @@ std::string_view VersionOfLevel(RingLevel level) {
       return "0.4";
     case kLevel5:
       return "0.5";
+    case kLevel6:
+      return "0.6";
     default:
       return "newer";
   }

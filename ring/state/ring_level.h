@@ -42,8 +42,11 @@ inline constexpr RingLevel kLevel4 = 4;
 // - this version's rules for reading event times, also in posts with an Idempotency-Key
 inline constexpr RingLevel kLevel5 = 5;
 
+// Version 0.6 switches on what docs/FORMATS.md marks "from level 6".
+inline constexpr RingLevel kLevel6 = 6;
+
 // The highest level that this program supports. It also works in a ring of any lower level.
-inline constexpr RingLevel kNewestLevel = kLevel5;
+inline constexpr RingLevel kNewestLevel = kLevel6;
 
 // The first version that knows a level, for people: "0.2". A level that this program does not
 // know: "newer"; kLevelUnknown: "?".
