@@ -8,7 +8,7 @@ For tests and benchmarks:
 Base classes of tests:
     support (a node), cluster and load (a cluster under load), postgres (`carillon psql`)
 Faults:
-    http2, namespaces, network, preload, relay, shim
+    http2, moved_clock, namespaces, network, preload, relay, shim
 Other servers:
     peers, s3_server, s3_proxy, s3_rules, hook_program
 """

@@ -1,7 +1,7 @@
-// Loaded before libc (LD_PRELOAD), beside a library that moves the wall clock. Abseil, and so gRPC,
-// waits until a time of the wall clock by a bare system call, and the kernel knows nothing of the
-// move: with a clock set back, such a wait ends at once and its thread spins; with a clock set
-// ahead, it ends late. This converts the deadline to the kernel's clock.
+// Loaded before libc (LD_PRELOAD), beside a library that moves a clock. Abseil, and so gRPC, waits
+// until an absolute time by a bare system call, and the kernel knows nothing of the move: with a
+// clock set back, such a wait ends at once and its thread spins; with a clock set ahead, it ends
+// late. This converts the deadline to the kernel's clock.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <linux/futex.h>
@@ -22,10 +22,11 @@ long syscall(long number, ...) {
   for (int i = 0; i < 6; ++i) a[i] = va_arg(list, long);
   va_end(list);
   struct timespec until;
-  if (number == SYS_futex && (a[1] & FUTEX_CLOCK_REALTIME) && a[3] != 0) {
+  if (number == SYS_futex && ((int)a[1] & FUTEX_CMD_MASK) == FUTEX_WAIT_BITSET && a[3] != 0) {
+    const clockid_t clock = a[1] & FUTEX_CLOCK_REALTIME ? CLOCK_REALTIME : CLOCK_MONOTONIC;
     struct timespec moved, kernel;
-    clock_gettime(CLOCK_REALTIME, &moved);
-    real(SYS_clock_gettime, CLOCK_REALTIME, &kernel);
+    clock_gettime(clock, &moved);
+    real(SYS_clock_gettime, clock, &kernel);
     until = *(const struct timespec*)a[3];
     // One second is borrowed, so that the nanoseconds are not negative.
     const int64_t nanos = kNanosPerSecond + until.tv_nsec + kernel.tv_nsec - moved.tv_nsec;
