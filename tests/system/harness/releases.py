@@ -28,6 +28,7 @@ MORE_QUERIES = (
 )
 LAKE_QUERY = ("SELECT type, count(*), sum(ms), count(*) FILTER (WHERE visitor = 'v7') AS v7 "
               "FROM history GROUP BY 1 ORDER BY 1")
+RAISED_SEARCH = "SELECT count(*) FROM history WHERE event::text ILIKE '%coupon 7%'"
 
 
 def path(commit, *names):
@@ -141,6 +142,22 @@ def lake_answers(start, directory):
         *set(found(r"\b20 events", erasure.stdout + erasure.stderr)),
         "== the node\n", node.output("sql", "--all", "--as", "csv", LAKE_QUERY).decode(),
         *found(r'"pinned_fields":"[a-z,]*"|"rack_quorum":true', bucket),
+        f"alert {alert['name']}\n"])
+
+
+def raised_answers(node):
+    """The text of raised-answers.txt, from the running node of raised.tar.zst."""
+    def rows(sql):
+        return node.output("sql", "--all", "--as", "csv", sql).decode()
+
+    events = node.output("--bucket", "history", "read", "--from", 0, "--to", "now")
+    (alert,) = json_list(node.output("--format", "json", "alert", "list"))
+    return "".join([
+        "== the events, after a deletion and a longer ttl\n", f"{len(events.splitlines())}\n",
+        rows("SELECT count(*), sum(n), count(*) FILTER (WHERE visitor = 'v5') AS v5 FROM history"),
+        "== a search, which column files with text can serve\n", rows(RAISED_SEARCH),
+        "== a view and an alert with the SQL of 0.5.0\n",
+        rows("SELECT plan, sum(events) FROM plans GROUP BY 1 ORDER BY 1"),
         f"alert {alert['name']}\n"])
 
 

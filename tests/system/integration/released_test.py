@@ -375,6 +375,40 @@ class LakeTest(ReleaseTest):
         self.assertGreater(int(alert["muted_until"]), self.now)
 
 
+@releases.for_each(releases.having("raised.tar.zst"))
+class RaisedTtlTest(ReleaseTest):
+    """A node whose events were written with a ttl of two hours, which then became forever."""
+
+    def check_answers(self, node):
+        self.assertEqual(releases.raised_answers(node), self.read("raised-answers.txt").decode())
+
+    def test_it_answers_as_the_release_did(self):
+        self.check_answers(self.start(f"{self.unpack('raised')}/node"))
+
+    def outlive_the_old_ttl(self, directory):
+        """The node writes the events again, and removes their old segments."""
+        config = support.SMALL_SEGMENTS + "clock_settle_seconds = 0\n"
+        self.live_at(self.now + 40 * 86400)
+        node = self.start(directory, config)
+        with node.client() as client:
+            self.wait_until(lambda: client.metric("carillon_segments_expired_total"), node.log)
+        self.check_answers(node)
+        self.stop(node)
+        self.assert_done(support.run_cli("check", directory))
+        for derived in ("index", "columns", "counts"):
+            shutil.rmtree(os.path.join(directory, derived))
+        self.check_answers(self.start(directory, config))
+
+    def test_the_events_outlive_their_old_ttl(self):
+        self.outlive_the_old_ttl(f"{self.unpack('raised')}/node")
+
+    def test_the_events_outlive_their_old_ttl_after_the_upgrade_is_finished(self):
+        node = self.start(f"{self.unpack('raised')}/node")
+        node.output("ring", "upgrade", "--finish")
+        self.stop(node)
+        self.outlive_the_old_ttl(node.directory)
+
+
 if __name__ == "__main__":
     namespaces.enter_own_network()  # where the ports of a stored ring are free
     support.main()

@@ -345,6 +345,7 @@ class WiderAnswers(Answers):
         with node.client() as client:
             for method, path, body in (
                     ("POST", "/v1/events", {"type": "WEB", "timestamp": second}),
+                    ("POST", "/v1/levels", {"events": [{"level": "error"}]}),
                     ("GET", "/v1/changes", None), ("GET", "/v1/jobs", None),
                     ("PUT", "/v1/views/counts", {"sql": view}),
                     ("DELETE", "/v1/views/counts", None),
@@ -517,6 +518,11 @@ class SurfaceTest(support.NodeTest):
             printed = run(program(name), "--config", path, "--print-config")
             read = tomllib.loads(printed.decode())
             self.assertEqual({key: read.get(key) for key in released}, released, name)
+
+
+@releases.for_each(releases.having("uses_client.cc"))
+class ClientTest(support.NodeTest):
+    commit = None
 
     def test_a_program_of_a_user_compiles_and_runs(self):
         """The build compiles uses_client.cc of each release; here it runs."""
