@@ -4,6 +4,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/model/progress_key.h"
 #include "base/model/second_digest.h"
 
 namespace carillon {
@@ -24,6 +25,16 @@ StatusOr<std::vector<StoredLine>> ReadListed(BucketStore* store, const std::stri
 
 }  // namespace
 
+std::set<ChunkKey> OutdatedProgress(const std::string& bucket,
+                                    const std::vector<ChunkInfo>& chunks) {
+  std::set<ChunkKey> outdated;
+  for (std::size_t i = 0; i + 1 < chunks.size(); ++i) {
+    const ChunkKey& key = chunks[i].key;
+    if (IsProgressKey(bucket, key) && IsSameDocument(key, chunks[i + 1].key)) outdated.insert(key);
+  }
+  return outdated;
+}
+
 StatusOr<std::vector<StoredLine>> ReadLines(BucketStore* store, const std::string& bucket,
                                             const EpochRange& range, const ListFilter& filter) {
   constexpr int kMaxLists = 10;
@@ -31,7 +42,9 @@ StatusOr<std::vector<StoredLine>> ReadLines(BucketStore* store, const std::strin
   ListFilter wanted = filter;
   wanted.takes_partial = true;
   for (int lists = 1;; ++lists) {
-    ASSIGN_OR_RETURN(const std::vector<ChunkInfo> chunks, ListChunks(store, bucket, range, wanted));
+    ASSIGN_OR_RETURN(std::vector<ChunkInfo> chunks, ListChunks(store, bucket, range, wanted));
+    const std::set<ChunkKey> outdated = OutdatedProgress(bucket, chunks);
+    std::erase_if(chunks, [&](const ChunkInfo& chunk) { return outdated.contains(chunk.key); });
     StatusOr<std::vector<StoredLine>> lines = ReadListed(store, bucket, chunks);
     // A document that is gone since the list may have a successor.
     if (lines.status().code() != StatusCode::kNotFound || lists == kMaxLists) return lines;
@@ -106,12 +119,28 @@ std::uint64_t VersionedDocument::LastRemovedVersion(ChunkKey name) const {
   return last;
 }
 
+// The removal of a version refuses a former owner's write of that version, but a merge forgets the
+// removal after two days.
+Status VersionedDocument::CheckNoNewerVersion(const ChunkKey& name, std::uint64_t known) {
+  constexpr std::uint64_t kTrustSeconds = 600;
+  const std::uint64_t now = store_->NowSeconds();
+  std::erase_if(written_at_, [&](const auto& one) { return one.second + kTrustSeconds <= now; });
+  if (!IsProgressKey(bucket_, name) || written_at_.contains(name)) return OkStatus();
+  const std::uint64_t second = name.epoch.value();
+  ASSIGN_OR_RETURN(const VersionsBySecond listed,
+                   ListVersions(store_, bucket_, name, EpochsFrom(second, second + 1)));
+  if (listed.empty() || listed.begin()->second.back().key.number <= known) return OkStatus();
+  return Aborted("another node has written {}, the next version of a stored document, first",
+                 ToString(listed.begin()->second.back().key));
+}
+
 StatusOr<ChunkKey> VersionedDocument::Store(ChunkKey key, ByteSpan lines,
                                             const std::vector<ChunkKey>& stored) {
   key.number = 0;
   const ChunkKey name = key;
   std::vector<ChunkKey> replaced = stored;
   key.number = stored.empty() ? 1 : stored.back().number + 1;
+  RETURN_IF_ERROR(CheckNoNewerVersion(name, key.number - 1));
   // A node that died, or is slow, has put this one without committing it: it never will.
   if (const auto taken = taken_.find(name); taken != taken_.end() && taken->second >= key.number) {
     key.number = taken->second;
@@ -128,6 +157,7 @@ StatusOr<ChunkKey> VersionedDocument::Store(ChunkKey key, ByteSpan lines,
   }
   RETURN_IF_ERROR(status);
   taken_.erase(name);
+  if (IsProgressKey(bucket_, name)) written_at_[name] = store_->NowSeconds();
   return key;
 }
 

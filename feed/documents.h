@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,8 +25,13 @@ struct StoredLine {
   ChunkKey key;
   Bytes line;
 };
-// Reads the lines of the matching chunks in `range`, in time order. Returns none if the bucket does
-// not exist.
+// Returns the versions of progress documents (IsProgressKey) that have a newer version in `chunks`,
+// which is ordered by key. They are listed if a node has missed a removal that the others have
+// forgotten, and their values may be gone.
+std::set<ChunkKey> OutdatedProgress(const std::string& bucket,
+                                    const std::vector<ChunkInfo>& chunks);
+// Reads the lines of the matching chunks in `range`, in time order, without OutdatedProgress.
+// Returns none if the bucket does not exist.
 StatusOr<std::vector<StoredLine>> ReadLines(BucketStore* store, const std::string& bucket,
                                             const EpochRange& range, const ListFilter& filter);
 // Stores lines as a chunk, and removes the chunks that it replaces, in one commit.
@@ -67,10 +73,12 @@ class VersionedDocument {
 
  private:
   std::uint64_t LastRemovedVersion(ChunkKey name) const;
+  Status CheckNoNewerVersion(const ChunkKey& name, std::uint64_t known);
 
   BucketStore* const store_;
   const std::string bucket_;
   std::map<ChunkKey, std::uint64_t> taken_;  // versions that somebody has put; by keys of number 0
+  std::map<ChunkKey, std::uint64_t> written_at_;  // of the recent writes of progress; by such keys
 };
 
 // Caches the definitions (views, hooks, and so on) of one system bucket, which are stored as small

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/model/progress_key.h"
 #include "base/process/log.h"
 #include "base/random.h"
 #include "query/plan/versions.h"
@@ -9,6 +10,11 @@
 
 namespace carillon {
 namespace {
+
+// The stores merge progress by these names.
+static_assert(IsProgressType(kGroupsBucket, kGroupWindowType) &&
+              IsProgressType(kHooksBucket, kDeliveredType) &&
+              IsProgressType(kViewsBucket, kCheckpointType));
 
 // By queries, so that the members compute where the chunks are.
 class QueryViewComputer final : public ViewComputer {

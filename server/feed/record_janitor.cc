@@ -87,8 +87,9 @@ Status RecordJanitor::Sweep(const SecondsAnswer& page) {
   };
   std::vector<ChunkKey> left_over;
   for (const Second& second : page.seconds) {
+    const std::set<ChunkKey> outdated = OutdatedProgress(kind_.bucket, second.chunks);
     for (const ChunkInfo& chunk : second.chunks) {
-      if (!is_needed(chunk.key)) left_over.push_back(chunk.key);
+      if (!is_needed(chunk.key) || outdated.contains(chunk.key)) left_over.push_back(chunk.key);
     }
   }
   return RemoveChunks(store_, kind_.bucket, left_over);
