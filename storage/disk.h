@@ -15,6 +15,7 @@
 #include "storage/data_directory.h"
 #include "storage/index.h"
 #include "storage/log_stream.h"
+#include "storage/merge_plan.h"
 #include "storage/replay.h"
 #include "storage/retention.h"
 #include "storage/segment_keys.h"
@@ -184,7 +185,7 @@ class Disk {
     std::optional<SegmentKeyScanner> heads = {};  // while they are being read
     std::uint32_t partitions_left = 0;            // to be searched for entries that no head named
     SegmentKeys keys = {};                        // found, and still in the index
-    bool is_saved = false;                        // its extended records are written again
+    bool is_saved = false;                        // its extended or live records are written again
     bool begun = false;                           // its entries are being removed
   };
   // Which index, and which keys: work that was begun for another is void.
@@ -198,7 +199,7 @@ class Disk {
   std::unique_lock<std::mutex> LockWrites();
   Status CheckVersion(const IndexVersion& version) const;
   Status ChangeIndex(const IndexVersion& version, const std::function<Status()>& change);
-  void PlanExpiry();
+  bool PlanExpiry(bool knows_time);  // false: the disk takes no changes now
   Status BeginToFindKeys(Doomed* doomed);
   Status SaveStep(Doomed* doomed);
   StatusOr<bool> EmptyStep(Doomed* doomed);
@@ -213,8 +214,30 @@ class Disk {
   // Longer ttls (disk_extend.cc).
   std::shared_ptr<const TtlChanges> ttl_changes() const;
   bool HasChunkExpired(const ChunkRef& ref, const ChunkEntry& entry) const;
-  Status SaveExtended(const SegmentKeys& keys, SegmentId segment);
+  Status SaveRecords(const SegmentKeys& keys, const Doomed& doomed);
   Status WriteAgain(std::span<const WriteRequest> requests, SegmentId from);
+
+  // Merging (disk_merge.cc).
+  struct Merging {
+    MergeClock clock;
+    IndexVersion version = {};  // of the index that old_progress is taken from
+    std::uint32_t unmeasured_partitions = 0;
+    std::map<SegmentId, std::uint64_t> old_progress = {};
+    SegmentId tried = {};  // the last merge that was planned
+    Instant tried_at = {};
+    std::uint64_t seals_checked_at = 0;
+  };
+  bool MergesProgress() const;
+  std::uint32_t ClassWithoutTtl(const WriteRequest& request, const PlannedItem& item) const;
+  // Whether a listing for other nodes leaves an entry out, because it is about to be forgotten.
+  bool IsWithheld(const ParsedIndexKey& key, const ChunkEntry& entry) const;
+  StatusOr<bool> IsWithheld(const Index& index, const ParsedIndexKey& key,
+                            const ManifestEntry& entry) const;
+  bool OffersRemovalsOf(SegmentId segment) const;
+  bool MeasureOldProgress();
+  // Adds a merge to an empty round. True: call Expire again at once.
+  bool PlanMerging(bool knows_time);
+  void ForgetSealsIfDue(std::uint64_t now);
 
   // Sizes (disk_sizes.cc).
   StatusOr<bool> TallyPartition(PartitionId partition, const IndexVersion& version);
@@ -287,6 +310,7 @@ class Disk {
 
   std::set<SegmentId> suspects_;  // an fsync of them failed: never appended to again
   std::uint64_t log_bytes_since_flush_ = 0;
+  Instant flushed_at_;               // by FlushIndexIfDue
   std::uint64_t last_sequence_ = 0;  // at the last Maintain
   int consecutive_write_failures_ = 0;
   SteadyWall wall_;
@@ -310,6 +334,10 @@ class Disk {
   // whose entries are still in the index.
   std::vector<SegmentEntry> fileless_;
   std::uint32_t tally_at_ = 0;  // the partition that was tallied last
+
+  Merging merging_;                           // of the caller of Expire
+  std::atomic<std::uint64_t> merge_time_{0};  // of its clock; 0: nothing is merged
+  std::atomic<bool> seals_class_0_{false};    // asks Maintain to seal the open segment
 
   std::mutex unpunched_mutex_;
   std::deque<RecordLocation> unpunched_;  // chunks of dropped partitions

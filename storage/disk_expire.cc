@@ -1,6 +1,7 @@
 // Removes segments beside the writes, in steps of which each may be the last before a crash:
 //
-//   0. The records that a longer ttl has extended are written again (disk_extend.cc).
+//   0. The records that a longer ttl has extended are written again (disk_extend.cc). So are
+//      the live records of a segment that is merged (disk_merge.cc).
 //   1. The index marks the segment as doomed (IsDoomed).
 //   2. The entries leave the index, a few hundred at a time, together with their digests.
 //   3. The index marks the segment as emptied (IsEmptied).
@@ -54,8 +55,9 @@ bool Disk::Expire() {
         CheckVersion(index_version()).ok() && PunchSome()) {
       return true;
     }
-    PlanExpiry();
-    return !expiry_.waiting.empty();
+    const bool knows_time = wall_.IsSteady(options_.clock->Now(), options_.clock->WallNow()) &&
+                            (!options_.knows_time || options_.knows_time());
+    return PlanExpiry(knows_time) && (PlanMerging(knows_time) || !expiry_.waiting.empty());
   }
   Status status;
   // Saving takes space, so the files before it go first.
@@ -69,7 +71,8 @@ bool Disk::Expire() {
       expiry_.emptied.push_back(std::move(doomed));
       expiry_.waiting.pop_front();
     } else if (!emptied.ok() && !doomed.begun) {  // it keeps no other segment from going
-      LogError("{}: expired segment {} cannot be removed: {}", directory_.path, doomed.entry.id,
+      LogError("{}: {} segment {} cannot be removed: {}", directory_.path,
+               doomed.reason == DropReason::kMerge ? "old" : "expired", doomed.entry.id,
                ToString(emptied.status()));
       // After new damage, or with another index, the next attempt succeeds.
       const StatusCode code = emptied.status().code();
@@ -85,18 +88,16 @@ bool Disk::Expire() {
   return !expiry_.waiting.empty() || !expiry_.emptied.empty();
 }
 
-void Disk::PlanExpiry() {
-  const bool steady = wall_.IsSteady(options_.clock->Now(), options_.clock->WallNow());
-  const RetentionRules rules{
-      .expiry_grace_seconds = options_.expiry_grace_seconds,
-      .watermark_free = options_.watermark_free,
-      .knows_time = steady && (!options_.knows_time || options_.knows_time()),
-      .unsaved = std::exchange(unsaved_, {})};
+bool Disk::PlanExpiry(bool knows_time) {
+  const RetentionRules rules{.expiry_grace_seconds = options_.expiry_grace_seconds,
+                             .watermark_free = options_.watermark_free,
+                             .knows_time = knows_time,
+                             .unsaved = std::exchange(unsaved_, {})};
   const std::shared_lock lock = LockIndex();
   expiry_.version = index_version();
-  if (!CheckVersion(expiry_.version).ok()) return;
+  if (!CheckVersion(expiry_.version).ok()) return false;
   const auto space = options_.files->Space(directory_.path);
-  if (!space.ok()) return;
+  if (!space.ok()) return false;
   for (const SegmentDrop& drop : PlanRetention(segments_.Entries(), NowSeconds(), *space, rules)) {
     const std::optional<SegmentEntry> entry = segments_.Find(drop.id);
     if (!entry) continue;
@@ -107,6 +108,7 @@ void Disk::PlanExpiry() {
   for (const SegmentEntry& entry : fileless_) {
     expiry_.waiting.push_back({.entry = entry, .has_file = false, .is_saved = true});
   }
+  return true;
 }
 
 Status Disk::BeginToFindKeys(Doomed* doomed) {
@@ -126,7 +128,7 @@ Status Disk::SaveStep(Doomed* doomed) {
     ASSIGN_OR_RETURN(const bool more, FindKeys(doomed));
     doomed->is_saved = !more;
   }
-  return SaveExtended(TakeKeys(&doomed->keys, options_.expiry_step_entries), doomed->entry.id);
+  return SaveRecords(TakeKeys(&doomed->keys, options_.expiry_step_entries), *doomed);
 }
 
 // True: the segment is emptied.
@@ -260,6 +262,8 @@ bool Disk::RemoveFileOf(Doomed* doomed) {
   if (doomed->reason == DropReason::kExpired) {
     ++expired_;
     LogInfo("segment {}: expired and removed", id);
+  } else if (doomed->reason == DropReason::kMerge) {
+    LogInfo("segment {}: merged and removed", id);
   } else {
     ++for_space_;
     LogWarning("segment {}: removed before its ttl, to free disk space", id);

@@ -1,6 +1,7 @@
-// Saves the records that a longer ttl has extended, before their segment is removed. They are
-// written again like new records, into the segments of their new ttl class. A crash in between is
-// harmless: the next round saves those whose entries still point into the old segment.
+// Saves the records that outlive their segment: those that a longer ttl has extended, and the live
+// ones of a merge. They are written again like new records, into the segments of their new ttl
+// class. A crash in between is harmless: the next round saves those whose entries still point into
+// the old segment.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "base/model/expiry.h"
+#include "base/model/progress_key.h"
 #include "storage/disk.h"
 
 namespace carillon {
@@ -18,11 +20,12 @@ namespace {
 // Writes of clients wait while so many bytes are written.
 constexpr std::size_t kBytesPerWrite = std::size_t{4} << 20;
 
-// The extended records of one segment, as writes.
-class ExtendedRecords {
+// The records that outlive one segment, as writes.
+class SurvivingRecords {
  public:
-  // Leaves out the records whose extended expiry is at or before `dropped_to`.
-  ExtendedRecords(const TtlChanges* changes, SegmentId segment, std::uint64_t dropped_to)
+  // Leaves out the records whose extended expiry is at or before `dropped_to`. Null `changes`: the
+  // segment is merged, so that all records survive but replaced progress.
+  SurvivingRecords(const TtlChanges* changes, SegmentId segment, std::uint64_t dropped_to)
       : changes_(changes), segment_(segment), dropped_to_(dropped_to) {}
 
   // Chunks get no value yet. Consecutive lines of a second become one commit.
@@ -30,6 +33,10 @@ class ExtendedRecords {
     const IndexUpdate lookup(&index, nullptr, IndexUpdate::Purpose::kLookAhead);
     std::vector<WriteRequest> writes;
     for (const SegmentKey& key : keys) {
+      if (changes_ == nullptr) {
+        RETURN_IF_ERROR(AddIfLive(lookup, key, &writes));
+        continue;
+      }
       if (!changes_->contains(key.bucket)) continue;
       if (const auto* chunk = std::get_if<SegmentKey::Chunk>(&key.name)) {
         ASSIGN_OR_RETURN(const auto entry, lookup.FindChunk(key.partition, key.bucket, chunk->key));
@@ -57,9 +64,33 @@ class ExtendedRecords {
   }
 
  private:
+  Status AddIfLive(const IndexUpdate& lookup, const SegmentKey& key,
+                   std::vector<WriteRequest>* writes) const {
+    if (const auto* chunk = std::get_if<SegmentKey::Chunk>(&key.name)) {
+      ASSIGN_OR_RETURN(const auto entry, lookup.FindChunk(key.partition, key.bucket, chunk->key));
+      if (!entry || entry->location.segment != segment_) return OkStatus();
+      if (entry->IsRemoval() && IsProgressKey(key.bucket, chunk->key)) return OkStatus();
+      AddChunk(key, chunk->key, *entry, writes);
+      return OkStatus();
+    }
+    const auto* line = std::get_if<SegmentKey::Line>(&key.name);
+    if (line == nullptr) return FailedPrecondition("it holds event ids that never expire");
+    ASSIGN_OR_RETURN(const auto entry, lookup.FindLine(key.partition, key.bucket, line->key));
+    if (!entry || entry->segment != segment_) return OkStatus();
+    if (IsProgressKey(key.bucket, line->key)) {
+      if (IsRemoval(line->key)) return OkStatus();
+      ASSIGN_OR_RETURN(const auto removal,
+                       lookup.FindLine(key.partition, key.bucket, RemovalOf(line->key)));
+      if (removal) return OkStatus();
+    }
+    AddLine(key, entry->info, /*ttl=*/0, writes);
+    return OkStatus();
+  }
+
   // nullopt: the record goes with its segment.
   std::optional<std::uint64_t> NewTtl(const SegmentKey& key, Epoch epoch,
                                       std::uint64_t expire_at) const {
+    if (changes_ == nullptr) return 0;
     const std::uint64_t extended = ExtendedExpiry(*changes_, key.bucket, epoch, expire_at);
     if (extended == expire_at || IsExpired(extended, dropped_to_)) return std::nullopt;
     return extended == 0 ? 0 : extended - epoch.value();
@@ -119,12 +150,14 @@ bool Disk::HasChunkExpired(const ChunkRef& ref, const ChunkEntry& entry) const {
          IsExpired(ExtendedExpiry(*ttl_changes(), ref.bucket, ref.key.epoch, entry.expire_at), now);
 }
 
-Status Disk::SaveExtended(const SegmentKeys& keys, SegmentId segment) {
+Status Disk::SaveRecords(const SegmentKeys& keys, const Doomed& doomed) {
+  const SegmentId segment = doomed.entry.id;
+  const bool merges = doomed.reason == DropReason::kMerge;
   const std::shared_ptr<const TtlChanges> changes = ttl_changes();
   // An extended record gets the same grace as any other: a further raise may be on its way here.
   const std::uint64_t now = NowSeconds();
-  const ExtendedRecords records(changes.get(), segment,
-                                now - std::min(now, options_.expiry_grace_seconds));
+  const SurvivingRecords records(merges ? nullptr : changes.get(), segment,
+                                 now - std::min(now, options_.expiry_grace_seconds));
   ASSIGN_OR_RETURN(std::vector<WriteRequest> found,
                    WithIndex([&](const Index& index) { return records.Find(index, keys); }));
   std::vector<WriteRequest> batch;
@@ -138,8 +171,9 @@ Status Disk::SaveExtended(const SegmentKeys& keys, SegmentId segment) {
       StatusOr<StoredChunk> chunk = ReadChunk(ref, IfExpired::kRead);
       const StatusCode code = chunk.status().code();
       // A read error may pass, so the next round tries once more. If the chunk stays damaged,
-      // anti-entropy fetches it from another replica once its entry is gone.
-      if (code == StatusCode::kDataLoss && whole.front()) new_damage = chunk.status();
+      // anti-entropy fetches it from another replica once its entry is gone. A merge can wait for
+      // the repair instead, since this may be the only record of the damage.
+      if (code == StatusCode::kDataLoss && (whole.front() || merges)) new_damage = chunk.status();
       if (code == StatusCode::kNotFound || code == StatusCode::kDataLoss) continue;
       RETURN_IF_ERROR(chunk.status());
       bytes += chunk->value.size();

@@ -57,7 +57,7 @@ void Disk::MaintainStreams(std::uint64_t now) {
     // Data that never expires gains nothing from more, smaller segments. Begun in the future: the
     // clock was ahead.
     const bool is_old = since != 0 && (since + window <= now || since > now + window);
-    if (status.ok() && ttl_class != 0 && is_old) {
+    if (status.ok() && (ttl_class == 0 ? seals_class_0_.exchange(false) : is_old)) {
       status = stream->Seal().status();
     } else if (status.ok() && at_rest) {
       status = stream->Mark();
@@ -82,8 +82,15 @@ void Disk::MaintainStreams(std::uint64_t now) {
 }
 
 Status Disk::FlushIndexIfDue() {
-  if (log_bytes_since_flush_ < options_.flush_log_bytes) return OkStatus();
+  // Small records would take an hour to fill the index's buffer, and its memory would grow as long.
+  constexpr auto kFlushSlowWritesAfter = std::chrono::minutes(2);
+  constexpr std::uint64_t kWorthFlushingBytes = std::uint64_t{8} << 20;
+  const Instant now = options_.clock->Now();
+  const bool is_slow = now - flushed_at_ >= kFlushSlowWritesAfter &&
+                       index_->entries().UnflushedBytes() >= kWorthFlushingBytes;
+  if (log_bytes_since_flush_ < options_.flush_log_bytes && !is_slow) return OkStatus();
   RETURN_IF_ERROR(index_->FlushSoon());
+  flushed_at_ = now;
   log_bytes_since_flush_ = 0;
   return OkStatus();
 }

@@ -28,7 +28,9 @@ Disk::Disk(const StoreOptions& options, DataDirectory directory, Random* random)
               .ballast_bytes = options.ballast_bytes,
               .index_bytes = options.index_bytes}),
       partition_bits_(options.partition_bits),
-      wall_(options.clock->Now(), options.clock->WallNow(), options.clock_settle) {
+      flushed_at_(options.clock->Now()),
+      wall_(options.clock->Now(), options.clock->WallNow(), options.clock_settle),
+      merging_{.clock = MergeClock(WallSeconds(options.clock->WallNow()))} {
   log_.files = options_.files;
   log_.directory = &directory_;
   log_.segments = &segments_;

@@ -109,7 +109,7 @@ StatusOr<EntryPage> Disk::ListRange(const Index& index, const EntryCursor& after
         [&](const ParsedIndexKey& key,
             std::string_view value) -> StatusOr<std::optional<SyncEntry>> {
           ASSIGN_OR_RETURN(const ChunkEntry entry, DecodeChunkEntry(value));
-          if (HealthOf(entry) != health) return std::nullopt;
+          if (HealthOf(entry) != health || IsWithheld(key, entry)) return std::nullopt;
           return if_live(EntryOf(key, entry));
         },
         &page));
@@ -120,7 +120,8 @@ StatusOr<EntryPage> Disk::ListRange(const Index& index, const EntryCursor& after
       max_entries,
       [&](const ParsedIndexKey& key, std::string_view value) -> StatusOr<std::optional<SyncEntry>> {
         ASSIGN_OR_RETURN(const ManifestEntry entry, DecodeManifestEntry(key.key, value));
-        if (HealthOf(entry) != health) return std::nullopt;
+        ASSIGN_OR_RETURN(const bool is_withheld, IsWithheld(index, key, entry));
+        if (HealthOf(entry) != health || is_withheld) return std::nullopt;
         return if_live(EntryOf(key, entry));
       },
       &page));

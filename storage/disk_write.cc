@@ -300,7 +300,8 @@ void Disk::PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* 
         ResourceExhausted("the disk is full: less than {} % is free", options_.min_free * 100);
     return;
   }
-  auto& of_class = plan->classes[TtlClass(ttl_seconds)];
+  auto& of_class = plan->classes[ttl_seconds == 0 ? ClassWithoutTtl(request, items.front())
+                                                  : TtlClass(ttl_seconds)];
   // What is removed is punched out: its removal must be on the disk by then.
   const bool removes =
       (chunk && chunk->value.size() == 0) || (commit && HasRemovals(commit->commit));

@@ -159,6 +159,7 @@ class IndexUpdate {
                 const std::optional<ClaimEntry>& before, const ClaimEntry& entry);
   // Its homes have removed the chunk: Index::OpenRemovals forgets it.
   void CloseRemoval(const OpenRemoval& removal);
+  void DeleteSeal(const WriterSeal& seal);
   void PutSegment(const SegmentEntry& segment);
   void DeleteSegment(SegmentId id);
   void PutNumbering(const IndexNumbering& numbering);

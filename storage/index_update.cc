@@ -185,6 +185,10 @@ void IndexUpdate::CloseRemoval(const OpenRemoval& removal) {
   batch_.Delete(Family::kMeta, RemovalMetaKey(removal.bucket, removal.chunk));
 }
 
+void IndexUpdate::DeleteSeal(const WriterSeal& seal) {
+  batch_.Delete(Family::kMeta, SealMetaKey(seal.bucket, seal.dc, seal.writer));
+}
+
 void IndexUpdate::PutSegment(const SegmentEntry& segment) {
   batch_.Put(Family::kMeta, SegmentMetaKey(segment.id), EncodeSegmentEntry(segment));
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "storage/merge_plan.h"
+
 namespace carillon {
 
 bool HasExpired(const SegmentSummary& summary, std::uint64_t now_seconds) {
@@ -41,7 +43,7 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
     if (expired && !rules.unsaved.contains(segment.id)) {
       drops.push_back({segment.id, DropReason::kExpired});
       freed += segment.bytes;
-    } else {
+    } else if (segment.ttl_class != kProgressClass || expired) {
       kept.push_back(&segment);
       if (expired) retried.insert(segment.id);
     }

@@ -54,7 +54,7 @@ class SteadyWall {
   Duration offset_;  // of the wall clock, the last time
 };
 
-enum class DropReason { kExpired, kSpace };
+enum class DropReason { kExpired, kSpace, kMerge };
 
 struct SegmentDrop {
   SegmentId id;
@@ -65,7 +65,8 @@ struct SegmentDrop {
 // less free than the watermark, the sealed segments with the oldest data first, as many as it takes
 // to be above it again. In the order in which they are to be dropped. A segment with partition
 // drops stays until it is the oldest of its class. An unsaved segment frees space only if it is
-// dropped for the watermark; else it comes last, for another attempt.
+// dropped for the watermark; else it comes last, for another attempt. The progress of followers is
+// never dropped for the watermark.
 std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments,
                                        std::uint64_t now_seconds, const DiskSpace& space,
                                        const RetentionRules& rules);

@@ -3,7 +3,24 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/model/progress_key.h"
+
 namespace carillon {
+namespace {
+
+// A removal of progress takes the entry that it removes along, wherever that one lies.
+Status RemoveReplacedLine(const SegmentKey& key, const ChunkKey& removal, SegmentId segment,
+                          IndexUpdate* update) {
+  if (!IsRemoval(removal) || !IsProgressKey(key.bucket, removal)) return OkStatus();
+  ASSIGN_OR_RETURN(const auto entry, update->FindLine(key.partition, key.bucket, removal));
+  if (!entry || entry->segment != segment || entry->expire_at != 0) return OkStatus();
+  const ChunkKey version = RemovedBy(removal);
+  ASSIGN_OR_RETURN(const auto replaced, update->FindLine(key.partition, key.bucket, version));
+  if (!replaced) return OkStatus();
+  return update->RemoveManifestEntry(key.partition, key.bucket, version, replaced->segment);
+}
+
+}  // namespace
 
 SegmentKeyScanner::SegmentKeyScanner(const SegmentReader* reader, std::uint32_t partition_bits)
     : scanner_(&reader->file(), reader->header(), kSegmentHeaderBytes, /*read_values=*/false),
@@ -101,6 +118,7 @@ Status RemoveFromIndex(const SegmentKeys& keys, SegmentId segment, IndexUpdate* 
     if (const auto* chunk = std::get_if<SegmentKey::Chunk>(&key.name)) {
       RETURN_IF_ERROR(update->RemoveChunk(key.partition, key.bucket, chunk->key, segment));
     } else if (const auto* line = std::get_if<SegmentKey::Line>(&key.name)) {
+      RETURN_IF_ERROR(RemoveReplacedLine(key, line->key, segment, update));
       RETURN_IF_ERROR(update->RemoveManifestEntry(key.partition, key.bucket, line->key, segment));
     } else {
       RETURN_IF_ERROR(

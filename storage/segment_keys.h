@@ -59,7 +59,8 @@ StatusOr<SegmentKeys> FindKeysOf(SegmentId segment, const Index& index, Partitio
 // necessary to keep the keys of one segment record together.
 SegmentKeys TakeKeys(SegmentKeys* keys, std::size_t least);
 
-// Removes the index entries of `keys` that still point into `segment`.
+// Removes the index entries of `keys` that still point into `segment`. With the removal of a
+// progress document's version, it also removes the manifest entry of that version.
 Status RemoveFromIndex(const SegmentKeys& keys, SegmentId segment, IndexUpdate* update);
 
 }  // namespace carillon

@@ -48,6 +48,11 @@ struct StoreOptions {
   const Clock* clock = nullptr;        // for the wall time of segments and expiry, only
   // Whether that time may decide what is removed for good, as far as others know. Null: yes.
   std::function<bool()> knows_time;
+  // Whether the cluster has reached level 6, so that the progress of followers gets a stream of its
+  // own and is merged (merge_plan.h). Writes call it, so it must not wait. Null: no.
+  std::function<bool()> merges_progress;
+  // Whether another node of the cluster is down, and may miss removals. Null: no.
+  std::function<bool()> is_node_down;
   std::vector<std::string> directories;  // at least one; made if need be
   StoreIdentity identity;                // given to directories that are new
   // Q = 2^bits partitions, 0..12. An index made for fewer is split at the start (SetPartitionBits),
@@ -237,8 +242,8 @@ class Store {
   // Errors are kept in stats and logged. Its cost does not grow with the store.
   virtual void Maintain(std::size_t disk) = 0;
 
-  // One step of removing the segments that have expired, or that must go for space. True: call
-  // again at once. False: call again in about a second. It waits for the disk, so call it on a
+  // One step of removing the segments that have expired, are merged, or must go for space. True:
+  // call again at once. False: call again in about a second. It waits for the disk, so call it on a
   // thread that serves nobody, one caller a disk at a time. Writes go on beside it, and wait only
   // while it removes expiry_step_entries from the index. Errors are logged.
   virtual bool Expire(std::size_t disk) = 0;
@@ -280,7 +285,8 @@ class Store {
                                                           std::size_t most) const = 0;
   // The sum of a partition's ListDigests. Cost: that list the first time, and then nothing.
   virtual StatusOr<Digest> TotalDigest(PartitionId partition) const = 0;
-  // The entries of one hour that would be served now: not the expired, not the damaged. `after` is
+  // The entries of one hour that would be served now: not the expired, not the damaged, and not the
+  // replaced progress that is about to be merged away. `after` is
   // empty or the `next` of the page before; entries that come or go meanwhile may be seen or not.
   // A page has at most `max_entries`, at least one if there is any.
   // INVALID_ARGUMENT: `after` is no such cursor.

@@ -233,6 +233,8 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   store.indexes = core->indexes_.get();
   store.clock = &core->clock_;
   store.knows_time = [clock = &core->clock_] { return clock->KnowsTime(); };
+  store.merges_progress = [it = core.get()] { return it->level_ >= kLevel6; };
+  store.is_node_down = [it = core.get()] { return it->IsAnyNodeDown(); };
   store.directories = options.directories;
   store.identity = IdentityOf(open);
   store.random_seed = RandomSeed();
@@ -242,7 +244,7 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   if (!saved || !saved->state)
     return DataLoss("the cluster state file disappeared while the node was starting");
   SavedRing ring = *std::move(saved);
-  core->store_->SetTtlChanges(ring.state->ttl_changes);
+  core->ApplyToStore(*ring.state);
   ASSIGN_OR_RETURN(std::vector<HeardSeal> seals, LoadSeals(*core->store_));
   core->threads_ = std::make_unique<StoreThreads>(core->store_.get(), options.threads);
   options.node.self = core->self_;
@@ -260,14 +262,13 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   core->node_ = std::make_unique<NodeLoop>(
       std::make_unique<Node>(options.node, std::move(ring), std::move(seals), core->clock_.Read()),
       core->threads_.get(), &core->clock_,
-      [files = core->ring_files_.get(), disks = core->store_.get()](const auto& what) {
-        RETURN_IF_ERROR(files->Save(what));
-        if (const auto* state = std::get_if<SharedState>(&what)) {
-          disks->SetTtlChanges((*state)->ttl_changes);
-        }
+      [it = core.get()](const auto& what) {
+        RETURN_IF_ERROR(it->ring_files_->Save(what));
+        if (const auto* state = std::get_if<SharedState>(&what)) it->ApplyToStore(**state);
         return OkStatus();
       },
       peers);
+  core->has_node_ = true;
   RegisterNumbers(core->metrics_.get(), core->store_.get(), core->node_.get());
   RegisterDiskLoad(core->metrics_.get(), core->threads_.get());
   RegisterSpace(core->metrics_.get(), store);
@@ -284,6 +285,15 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
                           .audit = std::make_shared<AuditLog>(options.directories[open.directory]),
                           .requests = core->requests_.get()});
   return core;
+}
+
+void ServerCore::ApplyToStore(const ClusterState& state) {
+  store_->SetTtlChanges(state.ttl_changes);
+  level_ = state.level;
+}
+
+bool ServerCore::IsAnyNodeDown() const {
+  return !has_node_ || !std::ranges::all_of(View().health, IsWell);
 }
 
 StatusOr<SharedState> ServerCore::Prepare(const ServerCoreOptions& options) {

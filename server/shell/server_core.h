@@ -88,6 +88,11 @@ class ServerCore {
  private:
   ServerCore() = default;
 
+  // Gives the store what it needs of a cluster state that has been saved.
+  void ApplyToStore(const ClusterState& state);
+  // True also while the node is being opened.
+  bool IsAnyNodeDown() const;
+
   NodeId self_;
   NodeClock clock_{&SystemClock()};
   std::shared_ptr<Metrics> metrics_;
@@ -102,6 +107,8 @@ class ServerCore {
   mutable std::mutex sources_mutex_;
   std::vector<ProblemSource> problem_sources_;
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> has_node_{false};  // the store's threads start before node_ is set
+  std::atomic<RingLevel> level_{kLevelUnknown};
 };
 
 }  // namespace carillon

@@ -75,7 +75,7 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "feed/tail.", "feed/change_cursor", "feed/services/graphite/graphite_sender", "feed/services/graphite/series",
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/views/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
-        "feed/lane_queue", "feed/bucket_watch",
+        "feed/lane_queue", "feed/bucket_watch", "storage/merge_plan",
         "server/query/run/silence_watch", "server/query/counts/block_ranges",
         "server/query/columns/column_upkeep", "server/query/counts/count_block", "server/query/counts/block_counter",
         "server/access/access_table", "server/access/caller", "server/access/request_uses", "server/access/failed_logins",
