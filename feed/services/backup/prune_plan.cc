@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/chunk/dictionary.h"
+#include "base/model/progress_key.h"
 
 namespace carillon::backup {
 namespace {
@@ -49,6 +50,11 @@ DroppedValues DropValues(const PruneRules& rules, const std::vector<const Line*>
   }
   std::erase_if(catalog->lines,
                 [](const Line& line) { return !line.has_value() && line.removed_at == 0; });
+  // Other removals stay, since a restore and a later pass need them.
+  const std::size_t forgotten = std::erase_if(catalog->lines, [&](const Line& line) {
+    return IsDeletedLongAgo(line.removed_at, rules) && HoldsProgress(catalog->hour.bucket.name) &&
+           IsProgressKey(catalog->hour.bucket.name, catalog->KeyOf(line));
+  });
   std::set<ChunkKey> needed;
   for (const auto& [stream, id] : dictionaries) {
     const ChunkKey of_stream = catalog->KeyOf({.stream = stream});
@@ -56,7 +62,7 @@ DroppedValues DropValues(const PruneRules& rules, const std::vector<const Line*>
   }
   const std::size_t unneeded = std::erase_if(
       catalog->dictionaries, [&](const auto& one) { return !needed.contains(one.first); });
-  dropped.has_changed = unneeded + dropped.deleted_chunks + dropped.lost_chunks > 0;
+  dropped.has_changed = forgotten + unneeded + dropped.deleted_chunks + dropped.lost_chunks > 0;
   return dropped;
 }
 

@@ -37,8 +37,9 @@ struct DroppedValues {
 };
 // Drops from `catalog` the references to the bytes of chunks that were deleted `keep_deleted` ago
 // or are in `lost` (unreadable), and then the dictionaries that no chunk needs. A lost chunk that
-// was not deleted loses its whole entry, so that the next backup pass saves it again. Requires:
-// `lost` points into `catalog`.
+// was not deleted loses its whole entry, so that the next backup pass saves it again. So does
+// a version of a follower's progress that was replaced `keep_deleted` ago. Requires: `lost` points
+// into `catalog`.
 DroppedValues DropValues(const PruneRules& rules, const std::vector<const Line*>& lost,
                          Catalog* catalog);
 

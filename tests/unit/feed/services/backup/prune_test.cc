@@ -232,5 +232,20 @@ TEST(PrunePlanTest, ADictionaryGoesWithTheLastValueThatNeedsIt) {
   EXPECT_EQ(catalog.lines.size(), 2);  // the removals stay
 }
 
+TEST(PrunePlanTest, ReplacedProgressLeavesNoEntry) {
+  CatalogBuilder builder({{"groups", 1}, 0});
+  const ChunkKey definition{Epoch(0), "1", "group", "group", "billing", 1};
+  builder.Add(definition, {.saved_at = 1, .removed_at = 10}, FileId());
+  builder.Add({Epoch(60), "1", "r1", "window", "billing", 1}, {.saved_at = 1, .removed_at = 10},
+              FileId());
+  builder.Add({Epoch(60), "1", "r1", "window", "billing", 2}, {.saved_at = 10}, FileId());
+  Catalog catalog = std::move(builder).Finish();
+  EXPECT_FALSE(DropValues({.now = 14, .keep_deleted = 5}, {}, &catalog).has_changed);
+  EXPECT_TRUE(DropValues({.now = 15, .keep_deleted = 5}, {}, &catalog).has_changed);
+  ASSERT_EQ(catalog.lines.size(), 2);
+  EXPECT_EQ(catalog.KeyOf(catalog.lines[0]), definition);
+  EXPECT_EQ(catalog.lines[1].number, 2);
+}
+
 }  // namespace
 }  // namespace carillon::backup
