@@ -8,6 +8,8 @@
 #include "base/contains.h"
 #include "base/model/disk_overhead.h"
 #include "base/model/expiry.h"
+#include "base/model/progress_key.h"
+#include "base/model/system_buckets.h"
 #include "base/process/log.h"
 #include "net/frames/call.h"
 #include "ring/changes/bucket_change.h"
@@ -62,6 +64,29 @@ bool AddListedTotals(BucketStore* store, const std::string& bucket, const EpochR
   return ForEachPage(store, bucket, range, filter, add).ok() && is_whole;
 }
 
+// The mean space that a version of a follower's progress keeps on the disk after it was replaced,
+// by a sample of the manifest entries on this node. Holes free all but about one block of a value.
+std::uint64_t BytesPerReplacedVersion(const Store& store, const std::string& bucket) {
+  constexpr std::uint64_t kBytesOfHeads = 450;  // of its records, its removals, and the index
+  constexpr std::uint64_t kMostOfValue = 4600;
+  constexpr std::uint64_t kAfterCheckpoints = 1'000'000;  // they are few, and lie in 1970
+  for (const std::uint64_t first : {kAfterCheckpoints, std::uint64_t{1}}) {
+    const ManifestPage page =
+        store.ScanManifests({.bucket = bucket, .range = EpochsFrom(first, kMaxEpoch)})
+            .value_or(ManifestPage());
+    std::uint64_t versions = 0;
+    std::uint64_t bytes = 0;
+    for (const Second& second : page.seconds) {
+      for (const ChunkInfo& line : second.chunks) {
+        versions += IsRemoval(line.key) ? 0 : 1;
+        bytes += std::min<std::uint64_t>(line.value_bytes, kMostOfValue);
+      }
+    }
+    if (versions > 0) return kBytesOfHeads + (bytes / versions);
+  }
+  return kBytesOfHeads;
+}
+
 // The stored counts do not know the number of chunks, but the digests of this node do. Keys are
 // spread evenly, so some partitions stand for all.
 std::uint64_t OverheadOf(const Store& store, const ClusterState& state, const NodeId& self,
@@ -94,6 +119,10 @@ std::uint64_t OverheadOf(const Store& store, const ClusterState& state, const No
   for (const auto& [hour, count] : entries) {
     all += count * partitions;
     of_commits += std::min(count * partitions, 2 * sampled * kHourSeconds);
+  }
+  // Nearly all progress is replaced, and each such version has three entries.
+  if (HoldsProgress(bucket) && state.buckets.at(bucket).ttl_seconds == 0) {
+    return all / (3 * sampled) * BytesPerReplacedVersion(store, bucket);
   }
   return EstimateOverhead({.chunks = all / (2 * sampled), .commits = of_commits / (2 * sampled)});
 }
@@ -283,8 +312,8 @@ BucketSizes CountKeeper::CountSizes() {
     sizes.partial = sizes.partial || !is_whole;
   }
   for (const auto& [name, totals] : sizes.buckets) {
-    sizes.overhead_bytes[name] =
-        totals.value_bytes == 0 ? 0 : OverheadOf(*store_, *state, parts_.self, name);
+    const bool is_empty = totals.value_bytes == 0 && !HasDefinitions(name);
+    sizes.overhead_bytes[name] = is_empty ? 0 : OverheadOf(*store_, *state, parts_.self, name);
   }
   return sizes;
 }
