@@ -5,7 +5,6 @@
 #include <chrono>
 #include <string>
 
-#include "base/ingest/event_level.h"
 #include "base/ingest/written_time.h"
 #include "base/text/ascii.h"
 #include "base/time/event_time.h"
@@ -117,6 +116,17 @@ bool IsPlausibleTime(std::size_t place, JsonValue value, const EventTime& time) 
   return time.has_clock && time.time_us >= kYear2000Us && time.time_us < kYear2100Us;
 }
 
+// These names decide the times and ids of stored events, so they do not grow with those of
+// meaning_fields.cc.
+bool HasLevelField(JsonValue event) {
+  static constexpr std::string_view kNames[] = {
+      "severity_number", "level_name", "level",    "severity",  "log.level",
+      "levelname",       "lvl",        "loglevel", "log_level", "LogLevel",
+      "Level",           "LEVEL",      "@l",       "@level",    "labels.level",
+      "metadata.level",  "PRIORITY"};
+  return event.HasAny(kNames);
+}
+
 }  // namespace
 
 std::optional<std::size_t> RankOfTimeName(std::string_view name) {
@@ -172,14 +182,19 @@ std::optional<TimeField> FindTimeField(JsonValue event) {
   return best;
 }
 
-std::optional<std::int64_t> GuessTimeOfSentEvent(JsonValue event) {
+bool IsStatedTime(const TimeField& field) {
+  return std::ranges::count(kFirstTimeNames, field.member.name.Written()) > 0;
+}
+
+std::optional<std::int64_t> GuessTimeOfSentEvent(JsonValue event, bool by_rules_of_05) {
   const std::optional<TimeField> field = FindTimeField(event);
   if (!field.has_value() || field->time.is_local) return std::nullopt;
   std::string unescaped;
   const std::optional<std::size_t> rank = RankOfTimeName(field->member.name.Text(&unescaped));
   const bool is_everyday =
       rank.has_value() && std::ranges::count(kEverydayTimeNames, kTimeFieldNames[*rank]) > 0;
-  if (is_everyday && !IsLogLine(event)) return std::nullopt;
+  const bool is_of_serilog = !by_rules_of_05 && field->member.name.Written() == "@t";
+  if (is_everyday && !is_of_serilog && !IsLogLine(event)) return std::nullopt;
   return field->time.time_us;
 }
 

@@ -7,7 +7,7 @@
 
 #include "base/ingest/json_document.h"
 
-// The field names and formats of an event's time, id, and origin; event_level.h has those of its
+// The field names and formats of an event's time, id, and origin; event_meaning.h has those of its
 // level. Every path by which events are ingested uses these rules, so the same line means the same
 // everywhere. Pure. Threads: any.
 namespace carillon {
@@ -54,7 +54,15 @@ std::optional<TimeField> FindTimeField(JsonValue event);
 // Guesses an event's time from its fields, when its protocol gives none. nullopt: use the time of
 // arrival. A time without a zone is ignored. So are `date`, `datetime`, and similar fields unless
 // the event is a log line, because they may mean something else, such as a booking's date.
-std::optional<std::int64_t> GuessTimeOfSentEvent(JsonValue event);
+// Serilog's `@t` needs no other sign of a log line, except `by_rules_of_05`.
+std::optional<std::int64_t> GuessTimeOfSentEvent(JsonValue event, bool by_rules_of_05 = false);
+
+// Whether `field` is `timestamp`, `@timestamp`, or `time`, in which a program states the time of an
+// event. Any other field is a guess.
+bool IsStatedTime(const TimeField& field);
+// A guess is far if it lies more than this from the time at which its event was received or
+// recorded.
+inline constexpr std::int64_t kFarGuessUs = std::int64_t{600} * 1'000'000;
 
 // Whether the event looks like a log line. At least two of these must hold: it has a message field,
 // it has a level field, it has no `type`.

@@ -2,166 +2,326 @@
 
 #include <algorithm>
 #include <array>
-#include <memory>
-#include <vector>
+#include <charconv>
+#include <cstddef>
+#include <span>
 
-#include <fmt/ranges.h>
-#include <re2/re2.h>
-
-#include "base/ingest/event_fields.h"
+#include "base/text/ascii.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
 
-struct LevelField {
-  std::string_view path;         // a dot is a nested object, or a part of a key
-  std::string_view scale = {};   // stands before the value, so that a number names its scale
-  std::string_view beside = {};  // the field counts only in an event that also has this one
+constexpr EventLevel kDebug = EventLevel::kDebug;
+constexpr EventLevel kInfo = EventLevel::kInfo;
+constexpr EventLevel kWarning = EventLevel::kWarning;
+constexpr EventLevel kError = EventLevel::kError;
+
+// Where a word of a line means a level. Each kind also counts wherever the later ones do.
+enum class WordKind : std::uint8_t {
+  kPlain,   // in any case directly behind the time
+  kCommon,  // in capitals anywhere near the start, or padded to a column
+  kShort,   // in the header: in capitals, or marked by punctuation
+  kExact,   // the same, but only in this spelling, because it is an everyday word
 };
 
-// The first that an event has counts.
-constexpr auto kLevelFields = std::to_array<LevelField>({
-    {"severity_number", "otel"},
-    {"level_name"},                        // Monolog, whose `level` has a scale of its own
-    {"level", "syslog", "short_message"},  // GELF
-    {"level"},
-    {"severity"},
-    {"log.level"},
-    {"levelname"},
-    {"lvl"},
-    {"loglevel"},
-    {"log_level"},
-    {"LogLevel"},
-    {"Level"},
-    {"LEVEL"},
-    {"@l"},
-    {"@level"},
-    {"labels.level"},  // Loki
-    {"metadata.level"},
-    {"PRIORITY", "syslog"},  // journald
-});
-// A line of syslog has facility * 8 + severity here. Other events have other priorities.
-constexpr LevelField kSyslogPriority = {"priority", "syslog", "program"};
-
-constexpr auto kStatusFields =
-    std::to_array<std::string_view>({"status", "http.status", "http.response.status_code",
-                                     "attributes.http.response.status_code", "res.statusCode"});
-
-struct LevelSpelling {
+struct LevelWord {
+  std::string_view word;
   EventLevel level;
-  std::string_view pattern;  // in any case
+  WordKind kind = WordKind::kShort;
 };
 
-// The commonest comes first, as SQL tries them in this order.
-constexpr auto kLevelSpellings = std::to_array<LevelSpelling>({
-    {EventLevel::kInfo, "^(inf|notice|i[0-9]{4} |(i|30|syslog[56]|otel(9|1[0-2]))$)"},
-    {EventLevel::kDebug,
-     "^(debug|trace|verbose|(d|v|dbg|trc|fine|finer|finest|10|20|syslog7|otel[1-8])$)"},
-    {EventLevel::kWarning, "^(warn|w[0-9]{4} |(w|wrn|40|syslog4|otel1[3-6])$)"},
-    {EventLevel::kError,
-     "^(err|crit|fatal|emerg|alert|severe|d?panic|[ef][0-9]{4} |"
-     "(e|f|ftl|50|60|http5..|syslog[0-3]|otel(1[7-9]|2[0-4]))$)"},
+constexpr auto kLevelWords = std::to_array<LevelWord>({
+    {"info", kInfo, WordKind::kPlain},
+    {"debug", kDebug, WordKind::kPlain},
+    {"warn", kWarning, WordKind::kPlain},
+    {"warning", kWarning, WordKind::kPlain},
+    {"error", kError, WordKind::kPlain},
+    {"fatal", kError, WordKind::kPlain},
+    {"trace", kDebug, WordKind::kCommon},
+    {"notice", kInfo, WordKind::kCommon},
+    {"severe", kError, WordKind::kCommon},
+    {"critical", kError, WordKind::kCommon},
+    {"panic", kError, WordKind::kCommon},
+    {"dbg", kDebug},
+    {"dbug", kDebug},
+    {"debu", kDebug},
+    {"trc", kDebug},
+    {"trce", kDebug},
+    {"trac", kDebug},
+    {"vrb", kDebug},
+    {"verbose", kDebug},
+    {"finer", kDebug},
+    {"finest", kDebug},
+    {"silly", kDebug},
+    {"inf", kInfo},
+    {"information", kInfo},
+    {"wrn", kWarning},
+    {"err", kError},
+    {"erro", kError},
+    {"eror", kError},
+    {"ftl", kError},
+    {"fata", kError},
+    {"pani", kError},
+    {"dpanic", kError},
+    {"crit", kError},
+    {"crt", kError},
+    {"alert", kError},
+    {"emerg", kError},
+    {"emergency", kError},
+    {"FINE", kDebug, WordKind::kExact},          // Java
+    {"CONFIG", kInfo, WordKind::kExact},         // Java
+    {"LOG", kInfo, WordKind::kExact},            // PostgreSQL, NestJS
+    {"SUCCESS", kInfo, WordKind::kExact},        // Loguru
+    {"Note", kInfo, WordKind::kExact},           // MySQL
+    {"System", kInfo, WordKind::kExact},         // MySQL
+    {"Deprecated", kWarning, WordKind::kExact},  // PHP
+    {"fail", kError, WordKind::kExact},          // ASP.NET
 });
 
-// In JSON or logfmt, anywhere in a message.
-constexpr std::string_view kLevelAfterKey =
-    R"re((?:"(?:level|levelname|severity|log\.level)": ?|(?:^| )(?:level|lvl)=)"?([A-Za-z0-9]+))re";
-// In the first kLevelWordChars of a message. The group includes the character that ends the word.
-constexpr std::string_view kLevelAsWord =
-    R"re((?:^|[ \[|:])((?:TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|CRITICAL|)re"
-    R"re(FATAL|PANIC)(?:[\] :|]|$)|(?:debug|info|notice|warn|error|crit|alert|emerg)\]|)re"
-    R"re([IWEF][0-9]{4} [0-9]{2}:))re";
-constexpr std::size_t kLevelWordChars = 100;
-// In a message without a level: a line of an access log, as text or as JSON.
-constexpr std::string_view kStatusInText = R"re((?:HTTP/[0-9.]+" |"status": ?"?)([1-5][0-9]{2}))re";
+// Of a line, in which a word may be its level.
+constexpr std::size_t kLevelWordBytes = 160;
+// Ordinary words in a header, such as the names of a host, a program, and a thread.
+constexpr int kMaxHeaderWords = 3;
 
-JsonValue FieldAtPath(JsonValue object, std::string_view path) {
-  if (const JsonValue whole = object[path]; whole.exists()) return whole;
-  for (std::size_t dot = path.find('.'); dot != path.npos; dot = path.find('.', dot + 1)) {
-    const JsonValue outer = object[path.substr(0, dot)];
-    if (!outer.IsObject()) continue;
-    if (const JsonValue inner = FieldAtPath(outer, path.substr(dot + 1)); inner.exists()) {
-      return inner;
+bool IsSameLetters(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && std::ranges::equal(a, b, {}, AsciiLower, AsciiLower);
+}
+
+bool IsAmongWords(std::string_view word, std::span<const std::string_view> words) {
+  return std::ranges::any_of(words,
+                             [word](std::string_view one) { return IsSameLetters(word, one); });
+}
+
+bool IsOneOfChars(char c, std::string_view characters) {
+  return characters.find(c) != characters.npos;
+}
+
+bool IsLetterByte(char c) {
+  return AsciiLower(c) != AsciiUpper(c);
+}
+
+bool IsWordByte(char c) {
+  return IsLetterByte(c) || IsDigit(c) || c == '_';
+}
+
+bool HasNoSmallLetter(std::string_view word) {
+  return std::ranges::all_of(word, [](char c) { return AsciiUpper(c) == c; });
+}
+
+const LevelWord* FindLevelWord(std::string_view word) {
+  const auto found = std::ranges::find_if(
+      kLevelWords, [word](const LevelWord& one) { return IsSameLetters(word, one.word); });
+  return found == kLevelWords.end() ? nullptr : &*found;
+}
+
+std::optional<EventLevel> LevelOfLetter(char letter) {
+  if (letter == 'V' || letter == 'D') return kDebug;
+  if (letter == 'I') return kInfo;
+  if (letter == 'W') return kWarning;
+  if (letter == 'E' || letter == 'F') return kError;
+  return std::nullopt;
+}
+
+bool IsWordOfTime(std::string_view word) {
+  constexpr auto kWords = std::to_array<std::string_view>(
+      {"jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
+       "mon", "tue", "wed", "thu", "fri", "sat", "sun", "am",  "pm",  "utc", "gmt"});
+  return IsAmongWords(word, kWords);
+}
+
+// "<3>text", as syslog and systemd write a priority; "7:M 24 Dec 2026 14:05:01.123 # text" of
+// Redis.
+std::optional<EventLevel> LevelOfLineStart(std::string_view line) {
+  const std::size_t end = line.find_first_not_of("0123456789", 1);
+  if (end == line.npos) return std::nullopt;
+  if (line[0] == '<' && line[end] == '>' && end > 1 && end <= 4) {
+    unsigned priority = 0;
+    std::from_chars(line.data() + 1, line.data() + end, priority);
+    return LevelOfNumber(std::to_string(priority % 8), LevelScale::kSyslog);
+  }
+  constexpr std::size_t kRoleAndTime = std::string_view(":M 24 Dec 2026 14:05:01.123 ").size();
+  const std::string_view rest = line.substr(end);
+  if (!IsDigit(line[0]) || rest.size() <= kRoleAndTime || rest[0] != ':' ||
+      !IsOneOfChars(rest[1], "MSCX") || rest[2] != ' ') {
+    return std::nullopt;
+  }
+  const char mark = rest[kRoleAndTime];
+  if (mark == '#') return kWarning;
+  if (mark == '*') return kInfo;
+  return mark == '-' || mark == '.' ? std::optional(kDebug) : std::nullopt;
+}
+
+// Reads a line word by word; see LevelOfLine.
+class LineLevelFinder {
+ public:
+  explicit LineLevelFinder(std::string_view line) : line_(line) {}
+
+  std::optional<EventLevel> Find() {
+    while (NextWord()) {
+      if (IsKey()) {
+        if (const auto level = TakeValue()) return level;
+        continue;
+      }
+      if (begin_ >= kLevelWordBytes || IsDigit(word().front())) continue;
+      if (const auto level = LevelOfLetters()) return level;
+      if (const LevelWord* const known = FindLevelWord(word())) {
+        if (IsInHeader(*known)) return known->level;
+        if (!guess_.has_value() && IsLikely(*known)) guess_ = known->level;
+      }
+      CountWord();
+    }
+    return guess_;
+  }
+
+ private:
+  // A newline stands for both ends of the line.
+  char At(std::size_t at) const { return at < line_.size() ? line_[at] : '\n'; }
+  char before() const { return At(begin_ - 1); }
+  char after() const { return At(end_); }
+  std::string_view word() const { return line_.substr(begin_, end_ - begin_); }
+  std::string_view rest() const { return line_.substr(end_); }
+
+  bool NextWord() {
+    last_word_ = word();
+    for (begin_ = end_; begin_ < line_.size() && !IsWordByte(line_[begin_]); ++begin_) {
+      const char c = line_[begin_];
+      if (c == '[') ++depth_;
+      if (c == ']' && depth_ > 0) --depth_;
+      if (c != ':') continue;
+      has_clock_ = has_clock_ || (IsDigit(before()) && IsDigit(At(begin_ + 1)));
+      // A program's own line begins behind syslog's "host sshd[7]:".
+      if (before() == ']' && ordinary_words_ <= 1) ordinary_words_ = 0;
+    }
+    end_ = begin_;
+    while (end_ < line_.size() && IsWordByte(line_[end_])) ++end_;
+    return begin_ < end_;
+  }
+
+  void CountWord() {
+    if (depth_ > 0 || IsWordOfTime(word())) return;
+    has_name_ = true;
+    if (after() == ' ' && IsOneOfChars(before(), " \t\n") && !HasNoSmallLetter(word())) {
+      ++ordinary_words_;
     }
   }
-  return {};
-}
 
-bool HasValue(JsonValue value) {
-  return value.exists() && value.type() != JsonType::kNull;
-}
+  bool IsKey() const { return after() == '=' || (before() == '"' && rest().starts_with("\":")); }
 
-std::string_view FirstChars(std::string_view text, std::size_t count) {
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const bool begins_char = (static_cast<unsigned char>(text[at]) & 0xc0U) != 0x80;
-    if (begins_char && count-- == 0) return text.substr(0, at);
+  // Passes over the value of a key, and returns it if it is the level.
+  std::optional<EventLevel> TakeValue() {
+    constexpr auto kKeys = std::to_array<std::string_view>(
+        {"level", "lvl", "levelname", "loglevel", "log_level", "severity", "at"});
+    const bool is_level = IsAmongWords(word(), kKeys);
+    const bool is_json = after() != '=';
+    std::size_t first = end_ + (is_json ? 2 : 1);
+    if (is_json && At(first) == ' ') ++first;
+    const bool is_quoted = At(first) == '"';
+    if (is_quoted) ++first;
+    const std::string_view ends = is_quoted ? "\"\n" : " \t,[]{}\n";
+    std::size_t limit = first;
+    while (!IsOneOfChars(At(limit), ends)) limit += At(limit) == '\\' ? 2 : 1;
+    end_ = std::min(limit, line_.size());
+    if (!is_level || first >= end_) return std::nullopt;
+    const std::string_view value = line_.substr(first, end_ - first);
+    if (is_json && IsDigit(value[0])) return LevelOfNumber(value, LevelScale::kPino);
+    return value.size() > 1 ? LevelOfName(value) : std::nullopt;
   }
-  return text;
-}
 
-std::string LevelInMessage(const std::string& message) {
-  static const RE2 after_key{std::string(kLevelAfterKey)};
-  static const RE2 as_word{std::string(kLevelAsWord)};
-  static const RE2 status{std::string(kStatusInText)};
-  std::string level;
-  if (RE2::PartialMatch(message, after_key, &level)) return level;
-  if (RE2::PartialMatch(std::string(FirstChars(message, kLevelWordChars)), as_word, &level)) {
-    return level;
-  }
-  return RE2::PartialMatch(message, status, &level) ? "http" + level : "";
-}
-
-// The level as the event spells it; empty: none.
-std::string SpelledLevelOf(JsonValue event) {
-  for (const LevelField& field : kLevelFields) {
-    const JsonValue value = FieldAtPath(event, field.path);
-    if (HasValue(value) && (field.beside.empty() || HasValue(event[field.beside]))) {
-      return std::string(field.scale) + value.Text();
+  // "E1224 14:05:01" of glog; "[E]"; "[E 14:05:01"; "E/Tag:" and "14:05:01 7 7 E Tag:" of logcat.
+  std::optional<EventLevel> LevelOfLetters() {
+    const std::optional<EventLevel> level = LevelOfLetter(word().front());
+    if (!level.has_value() || ordinary_words_ > kMaxHeaderWords) return std::nullopt;
+    const bool digit_follows = after() == ' ' && IsDigit(At(end_ + 1));
+    if (word().size() > 1) {
+      const bool is_date = word().size() >= 5 && std::ranges::all_of(word().substr(1), IsDigit);
+      return is_date && digit_follows && At(end_ + 3) == ':' ? level : std::nullopt;
     }
-  }
-  const JsonValue priority = event[kSyslogPriority.path];
-  if (unsigned number = 0; priority.type() == JsonType::kNumber &&
-                           HasValue(event[kSyslogPriority.beside]) &&
-                           RE2::FullMatch(priority.Text(), "([0-9]+)", &number)) {
-    return fmt::format("{}{}", kSyslogPriority.scale, number % 8);
-  }
-  for (const std::string_view name : kMessageFields) {
-    const JsonValue message = event[name];
-    if (!HasValue(message)) continue;
-    return LevelInMessage(message.IsString() ? message.Text() : std::string(message.raw()));
-  }
-  return {};
-}
-
-// A name without quotes matches in any case, but fails the query if events spell it differently.
-std::string FieldSql(std::string_view path) {
-  const bool folds = path == "status" || path == "http.status";
-  return folds ? std::string(path) : fmt::format("\"{}\"", path);
-}
-
-// SpelledLevelOf. It is one coalesce, so a query warns only if no event has any of the fields.
-std::string SpelledLevelSql() {
-  std::vector<std::string> choices;
-  for (const LevelField& field : kLevelFields) {
-    std::string value = FieldSql(field.path) + "::text";
-    if (!field.scale.empty()) value = fmt::format("'{}' || {}", field.scale, value);
-    if (!field.beside.empty()) {
-      value = fmt::format("CASE WHEN \"{}\" IS NOT NULL THEN {} END", field.beside, value);
+    if (before() == '[') return after() == ']' || digit_follows ? level : std::nullopt;
+    if (has_name_ || !IsOneOfChars(before(), " \t\n")) return std::nullopt;
+    if (after() == '/') {
+      return rest().find_first_of("(:") < rest().find(' ') ? level : std::nullopt;
     }
-    choices.push_back(std::move(value));
+    if (has_clock_ && IsOneOfChars(after(), " \t!") && !guess_.has_value()) guess_ = level;
+    return std::nullopt;
   }
-  choices.push_back(fmt::format(R"(CASE WHEN "{0}" IS NOT NULL AND jsonb_typeof("{1}") = 'number' )"
-                                R"(THEN '{2}' || ("{1}" % 8)::text END)",
-                                kSyslogPriority.beside, kSyslogPriority.path,
-                                kSyslogPriority.scale));
-  const std::string message =
-      fmt::format(R"(coalesce("{}"::text))", fmt::join(kMessageFields, R"("::text, ")"));
-  choices.push_back(fmt::format("(regexp_match({}, '{}'))[1]", message, kLevelAfterKey));
-  choices.push_back(
-      fmt::format("(regexp_match(left({}, {}), '{}'))[1]", message, kLevelWordChars, kLevelAsWord));
-  choices.push_back(fmt::format("'http' || (regexp_match({}, '{}'))[1]", message, kStatusInText));
-  return fmt::format("coalesce({})", fmt::join(choices, ", "));
-}
+
+  // "[error]", "[core:error]", "<Error>", "| error |", " - error - ", and between tabs or commas.
+  bool IsEnclosed() const {
+    const std::size_t left = begin_ == 0 ? line_.npos : line_.find_last_not_of(' ', begin_ - 1);
+    const std::size_t right = line_.find_first_not_of(' ', end_);
+    const char open = At(left);
+    const char close = At(right);
+    if (IsOneOfChars(open, "[<(")) return IsOneOfChars(close, "]>)") && !IsWordByte(At(left - 1));
+    if (open == ':') return depth_ > 0 && before() == ':' && close == ']';
+    if (open == '-') return close == '-' && before() == ' ' && after() == ' ';
+    if (open == ',') return before() == ',' && after() == ',';
+    return IsOneOfChars(open, "|\t\n") && IsOneOfChars(close, "|\t");
+  }
+
+  // "error: text", but not "error: none".
+  bool IsLabel() const {
+    constexpr auto kNothing =
+        std::to_array<std::string_view>({"none", "null", "nil", "false", "0"});
+    if (!IsOneOfChars(before(), " \t\n]>")) return false;
+    if (begin_ == 0 && after() == '[') return true;  // "error[E0308]:"
+    if (after() != ':' || !IsOneOfChars(At(end_ + 1), " \t\n")) return false;
+    return last_word_ != "no" && !IsAmongWords(TrimAny(rest(), ": <>."), kNothing);
+  }
+
+  // "daemon.err"
+  bool FollowsFacility() const {
+    constexpr auto kFacilities = std::to_array<std::string_view>(
+        {"kern", "user", "mail", "daemon", "auth", "authpriv", "syslog", "cron"});
+    const bool is_local = last_word_.size() == 6 && last_word_.starts_with("local");
+    return before() == '.' && has_clock_ && IsOneOfChars(after(), " :>]") &&
+           (is_local || IsAmongWords(last_word_, kFacilities));
+  }
+
+  // "/api/ERROR", "Level.ERROR", "ERROR.log", "Kind::ERROR"; but not Monolog's "app.ERROR:".
+  bool IsPartOfName() const {
+    if (depth_ == 0 && (before() == '/' || after() == '/')) return true;
+    if (before() == '.') return after() != ':';
+    return (after() == '.' && IsLetterByte(At(end_ + 1))) ||
+           (before() == ':' && At(begin_ - 2) == ':' && after() != ':');
+  }
+
+  bool IsInHeader(const LevelWord& known) const {
+    if (ordinary_words_ > kMaxHeaderWords) return false;
+    if (known.kind == WordKind::kExact && word() != known.word) return false;
+    if (IsEnclosed() || FollowsFacility()) return true;
+    if (HasNoSmallLetter(word())) {
+      return !IsPartOfName() && (known.kind <= WordKind::kCommon || ordinary_words_ <= 1);
+    }
+    if (last_word_ == "npm" && ordinary_words_ == 1) return true;
+    const bool is_padded = rest().starts_with("  ") && IsOneOfChars(before(), " \t\n");
+    return ordinary_words_ == 0 && (IsLabel() || (is_padded && known.kind <= WordKind::kCommon));
+  }
+
+  bool IsLikely(const LevelWord& known) const {
+    if (known.kind == WordKind::kExact) return false;
+    if (before() == '[' && IsEnclosed()) return true;
+    if (ordinary_words_ == 1 && known.level >= kWarning && IsLabel())
+      return true;  // "Parse error:"
+    if (known.kind == WordKind::kShort) return false;
+    if (HasNoSmallLetter(word())) {
+      return IsOneOfChars(before(), " \t[|:") && IsOneOfChars(after(), " \t]|:\n");
+    }
+    return known.kind == WordKind::kPlain && has_clock_ && !has_name_ && before() == ' ' &&
+           after() == ' ';
+  }
+
+  const std::string_view line_;
+  std::size_t begin_ = 0;  // of the current word
+  std::size_t end_ = 0;
+  std::string_view last_word_;
+  int depth_ = 0;  // of square brackets
+  // Before the current word, and outside of square brackets:
+  int ordinary_words_ = 0;  // words with small letters between spaces
+  bool has_name_ = false;   // any word that is no part of a time
+  bool has_clock_ = false;  // also within brackets
+  std::optional<EventLevel> guess_;
+};
 
 }  // namespace
 
@@ -170,62 +330,64 @@ std::string_view NameOfLevel(EventLevel level) {
   return kNames[static_cast<std::size_t>(level)];
 }
 
-std::optional<EventLevel> LevelOfEvent(JsonValue event) {
-  static const auto patterns = [] {
-    std::array<std::unique_ptr<const RE2>, kLevelSpellings.size()> all;
-    for (std::size_t i = 0; i < all.size(); ++i) {
-      all[i] = std::make_unique<const RE2>(fmt::format("(?i){}", kLevelSpellings[i].pattern));
-    }
-    return all;
-  }();
-  const std::string spelled = SpelledLevelOf(event);
-  for (std::size_t i = 0; i < patterns.size(); ++i) {
-    if (RE2::PartialMatch(spelled, *patterns[i])) return kLevelSpellings[i].level;
+std::optional<EventLevel> LevelOfName(std::string_view name) {
+  std::string plain;
+  name = TrimAny(WithoutColors(name, &plain), " []<>");
+  if (name.empty()) return std::nullopt;
+  if (const LevelWord* const known = FindLevelWord(name)) return known->level;
+  // A letter, also with MongoDB's verbosity or glog's date.
+  if (name.size() == 1 || (IsDigit(name[1]) && (name[0] == 'D' || name.size() >= 5))) {
+    return LevelOfLetter(AsciiUpper(name[0]));
   }
-  return std::nullopt;
+  // "ERROR+2", "DEBUG1", "Informational"
+  const auto longer = std::ranges::find_if(kLevelWords, [name](const LevelWord& one) {
+    return one.kind != WordKind::kExact && IsSameLetters(name.substr(0, one.word.size()), one.word);
+  });
+  return longer == kLevelWords.end() ? std::nullopt : std::optional(longer->level);
 }
 
-bool HasLevelField(JsonValue event) {
-  static constexpr auto kNames = [] {
-    std::array<std::string_view, kLevelFields.size()> names;
-    std::ranges::transform(kLevelFields, names.begin(), &LevelField::path);
-    return names;
-  }();
-  return event.HasAny(kNames);
-}
-
-bool IsErrorEvent(JsonValue event) {
-  const auto is_5xx = [event](std::string_view path) {
-    const std::string status = FieldAtPath(event, path).Text();
-    return status.size() == 3 && status.front() == '5';
+std::optional<EventLevel> LevelOfNumber(std::string_view digits, LevelScale scale) {
+  unsigned number = 0;
+  const char* const end = digits.data() + digits.size();
+  const std::from_chars_result read = std::from_chars(digits.data(), end, number);
+  if (read.ec != std::errc() || read.ptr != end) return std::nullopt;
+  const auto by_bounds = [number](unsigned info, unsigned warning, unsigned error) {
+    if (number < warning) return number < info ? kDebug : kInfo;
+    return number < error ? kWarning : kError;
   };
-  return std::ranges::any_of(kStatusFields, is_5xx) || LevelOfEvent(event) == EventLevel::kError;
+  switch (scale) {
+    case LevelScale::kPino:
+      if (number % 10 != 0 || number < 10 || number > 60) return std::nullopt;
+      return by_bounds(30, 40, 50);
+    case LevelScale::kPython:
+      if (number == 0 || number > 50) return std::nullopt;
+      return by_bounds(20, 30, 40);
+    case LevelScale::kOpenTelemetry:
+      if (number == 0 || number > 24) return std::nullopt;
+      return by_bounds(9, 13, 17);
+    case LevelScale::kSyslog:
+      break;
+  }
+  constexpr std::array kOfSyslog = {kError, kError, kError, kError, kWarning, kInfo, kInfo, kDebug};
+  return number < kOfSyslog.size() ? std::optional(kOfSyslog[number]) : std::nullopt;
 }
 
-const std::string& EventLevelSql() {
-  static const std::string sql = [] {
-    const std::string spelled = SpelledLevelSql();
-    std::string text = "CASE";
-    for (const LevelSpelling& spelling : kLevelSpellings) {
-      text += fmt::format(" WHEN {} ~* '{}' THEN '{}'", spelled, spelling.pattern,
-                          NameOfLevel(spelling.level));
-    }
-    return text + " END";
-  }();
-  return sql;
+std::optional<EventLevel> LevelOfLine(std::string_view line) {
+  if (const auto level = LevelOfLineStart(line)) return level;
+  return LineLevelFinder(line).Find();
 }
 
-const std::string& ErrorEventSql() {
-  static_assert(kLevelSpellings.back().level == EventLevel::kError);
-  static const std::string sql = [] {
-    std::string text = "greatest(";
-    for (const std::string_view path : kStatusFields) {
-      text += fmt::format("({} LIKE '5__')::int, ", FieldSql(path));
-    }
-    return text +
-           fmt::format("({} ~* '{}')::int) = 1", SpelledLevelSql(), kLevelSpellings.back().pattern);
-  }();
-  return sql;
+std::string_view WithoutColors(std::string_view text, std::string* scratch) {
+  constexpr std::string_view kIntroducer = "\x1b[";
+  std::size_t at = text.find(kIntroducer);
+  if (at == text.npos) return text;
+  scratch->clear();
+  for (; at != text.npos; at = text.find(kIntroducer)) {
+    scratch->append(text.substr(0, at));
+    const std::size_t last = text.find_first_not_of("0123456789;:?", at + kIntroducer.size());
+    text.remove_prefix(last == text.npos ? text.size() : last + (IsLetterByte(text[last]) ? 1 : 0));
+  }
+  return scratch->append(text);
 }
 
 }  // namespace carillon

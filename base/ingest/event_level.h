@@ -5,18 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/ingest/json_document.h"
-
-// The level of an event, and whether the event is an error. One table of fields and spellings
-// serves both C++ and SQL. It knows:
-//
-//   names    error, ERR, Warning, SEVERE, ... in level, severity, log.level, levelname, and others
-//   letters  those of glog and logcat
-//   numbers  those of pino and bunyan, syslog, journald, and OpenTelemetry
-//   text     without such a field: a level in the message, which may be JSON, logfmt, or a line
-//            with ERROR or [error] near its start; or else a status of 5xx
-//
-// Pure. Threads: any.
+// The spellings of log levels, in a field and in a line of text. event_meaning.h decides the level
+// of a whole event. Pure. Threads: any.
 namespace carillon {
 
 // Trace counts as kDebug, notice as kInfo, and everything worse than an error as kError.
@@ -25,21 +15,32 @@ enum class EventLevel : std::uint8_t { kDebug, kInfo, kWarning, kError };
 // "debug", "info", "warning", "error".
 std::string_view NameOfLevel(EventLevel level);
 
-// Returns the event's log level. nullopt: the event has none, or one of an unknown spelling. Cost:
-// a pass over the event's JSON members for each field name that is tried. So use it to display
-// events, not while ingesting them.
-std::optional<EventLevel> LevelOfEvent(JsonValue event);
-// Whether the event has a top-level field for its log level, whatever the value. Cost: one pass
-// over the event's JSON members.
-bool HasLevelField(JsonValue event);
-// Whether the level is kError, or the HTTP status is 5xx.
-bool IsErrorEvent(JsonValue event);
+// The level that the value of a level field names, such as "Error", "WRN", "E", or "ERROR+2".
+// nullopt: the spelling is unknown, or a number.
+std::optional<EventLevel> LevelOfName(std::string_view name);
 
-// LevelOfEvent as an SQL expression, whose value is "debug", "info", "warning", "error", or null.
-const std::string& EventLevelSql();
-// IsErrorEvent as an SQL condition. It is null for an event with neither a level nor an HTTP
-// status. This expression and EventLevelSql name fields that most buckets lack, so the caller must
-// drop the query's warnings about those fields.
-const std::string& ErrorEventSql();
+enum class LevelScale : std::uint8_t {
+  kPino,           // 10 to 60; also bunyan's
+  kPython,         // 10 to 50
+  kSyslog,         // 7 to 0
+  kOpenTelemetry,  // 1 to 24
+};
+// nullopt: `digits` is no number of this scale.
+std::optional<EventLevel> LevelOfNumber(std::string_view digits, LevelScale scale);
+
+// The level that a logger has written into `line`, which has no colours and no newline. The first
+// of these counts:
+//
+//   1. the first level in the line's header, which ends after a few ordinary words: a word in
+//      capitals, a word of any case between brackets, bars, or tabs, or before a colon, a letter as
+//      glog and logcat write it; or a key such as `level=`, anywhere in the line
+//   2. a common level in capitals further on, or in any case directly behind the time
+//
+// The values of other keys, as in msg="ERROR", and the parts of paths and names never count.
+std::optional<EventLevel> LevelOfLine(std::string_view line);
+
+// Returns `text` without the escape sequences that colour it on a terminal. The result is `text`
+// itself, or is held by `scratch`.
+std::string_view WithoutColors(std::string_view text, std::string* scratch);
 
 }  // namespace carillon

@@ -30,8 +30,9 @@ inline constexpr std::size_t kMaxAlerts = 256;  // of a cluster
 //   3  as 4, and its SQL has the semantics of release 0.3 (query/plan/versions.h)
 //   4  every string column is a label that identifies the row, and the search for anomalies
 //      recognizes only a few spellings of an error
-//   5  a column named `sample` is not a label, and base/ingest/event_level.h defines an error
-inline constexpr std::uint64_t kAlertVersion = 5;
+//   5  a column named `sample` is not a label, and the search knows more spellings
+//   6  the search for anomalies reads `_level` and `_duration_ms` (query/events/log_columns.h)
+inline constexpr std::uint64_t kAlertVersion = 6;
 
 // The events in which anomalies are sought. All but `bucket` are SQL expressions.
 struct AnomalySource {

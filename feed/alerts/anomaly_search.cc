@@ -8,21 +8,25 @@
 
 #include <fmt/ranges.h>
 
-#include "base/ingest/event_level.h"
 #include "base/model/epoch_set.h"
 #include "base/model/settled.h"
+#include "feed/alerts/stored_defaults.h"
 #include "query/events/expired_range.h"
 #include "query/events/field_check.h"
+#include "query/events/log_columns.h"
 #include "query/parser/sql.h"
 
 namespace carillon {
 namespace {
 
-constexpr char kErrorsOfVersion4[] =
-    "greatest((status LIKE '5__')::int, (http.status LIKE '5__')::int, "
-    "(level::text ~* '^(err|crit|fatal)')::int) = 1";
-constexpr char kDefaultDuration[] = "coalesce(duration_ms, duration, latency_ms, ms)";
+// A `duration` of an unknown unit can be compared with itself.
+constexpr char kDefaultDuration[] = "coalesce(_duration_ms, duration)";
 constexpr std::size_t kMaxTallyRows = 100'000;
+
+std::string_view DefaultErrorsOf(std::uint64_t version) {
+  if (version < 5) return kErrorsOfVersion4;
+  return version == 5 ? std::string_view(kErrorsOfVersion5) : sql::kIsErrorSql;
+}
 
 // The unit that the name of a field states, as in `duration_ms`; empty: none.
 std::string_view UnitOfDuration(std::string_view name) {
@@ -106,14 +110,21 @@ class TallyReader {
                        source_.where.empty() ? "" : fmt::format(" AND ({}\n)", source_.where));
   }
 
+  std::string_view WithoutUnitSql() const {
+    if (!source_.duration.empty()) return "0";
+    return report_->duration == kDefaultDuration
+               ? "count(duration) FILTER (WHERE _duration_ms IS NULL)"
+               : "count(duration)";
+  }
+
   std::string TallySql(std::uint64_t shift) const {
     const std::string logarithm =
         fmt::format("CASE WHEN ({0}\n) > 0 THEN ln({0}\n) END", report_->duration);
     return fmt::format(
         "SELECT epoch - epoch % {0}, {1}, count(*), count({2}\n), count(*) FILTER (WHERE {2}\n), "
         "count({3}), sum({3}), {4} {5} GROUP BY 1, 2 LIMIT {6}",
-        window_.step, name_, report_->errors, logarithm,
-        source_.duration.empty() ? "count(duration)" : "0", Among(shift), kMaxTallyRows + 1);
+        window_.step, name_, report_->errors, logarithm, WithoutUnitSql(), Among(shift),
+        kMaxTallyRows + 1);
   }
 
   static bool IsTooLarge(const QueryRows& rows) {
@@ -314,10 +325,12 @@ StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64
   AnomalyReport report;
   ASSIGN_OR_RETURN(report.window, WindowOf(request, now));
   report.errors = source.errors;
-  if (report.errors.empty())
-    report.errors = request.version < 5 ? kErrorsOfVersion4 : ErrorEventSql();
+  if (report.errors.empty()) report.errors = DefaultErrorsOf(request.version);
   if (report.errors == "false") report.errors = "null";
-  report.duration = source.duration.empty() ? kDefaultDuration : source.duration;
+  report.duration = source.duration;
+  if (report.duration.empty()) {
+    report.duration = request.version < 6 ? kDurationOfVersion5 : kDefaultDuration;
+  }
 
   QueryCaller checking = caller;
   checking.checked_fields = NamedFieldsOf(request);

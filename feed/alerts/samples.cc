@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/ingest/event_fields.h"
+#include "query/events/log_columns.h"
 #include "query/parser/sql.h"
 
 namespace carillon {
@@ -41,7 +42,7 @@ void TraceOrigin(const sql::Query& query, const sql::Expression& value, bool ove
                 origin);
   } else if (!column.path.parts.empty()) {
     origin->is_message =
-        origin->is_message ||
+        origin->is_message || sql::LogColumnAt(column.path.parts) == sql::LogColumn::kMessage ||
         std::ranges::count(kMessageFields, std::string_view(column.path.parts.back())) > 0;
   }
 }

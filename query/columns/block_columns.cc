@@ -6,6 +6,7 @@
 #include "base/model/event_name.h"
 #include "base/time/event_time.h"
 #include "query/events/field_check.h"
+#include "query/events/log_columns.h"
 #include "query/events/scan.h"
 #include "query/functions/expression_shapes.h"
 
@@ -22,7 +23,9 @@ BlockColumns::BlockColumns(const Query* query, const ColumnBlock* block, const B
   for (std::uint32_t slot = 0; slot < slots_.size(); ++slot) {
     if (SourceOf(slot) != Column::Source::kField) continue;
     slots_[slot].place = Find(*fields, query->columns[slot].path);
-    slots_[slot].is_left_out = slots_[slot].place.kind == FieldPlace::Kind::kLeftOut;
+    slots_[slot].is_left_out = LogColumnAt(query->columns[slot].path.parts).has_value()
+                                   ? slots_[slot].place.kind != FieldPlace::Kind::kKept
+                                   : slots_[slot].place.kind == FieldPlace::Kind::kLeftOut;
     slots_[slot].is_missing = slots_[slot].place.kind == FieldPlace::Kind::kNowhere;
   }
   for (const ColumnBlock::Chunk& chunk : block->chunks) {

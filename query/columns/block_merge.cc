@@ -6,6 +6,7 @@
 
 #include "base/checksum.h"
 #include "base/coding.h"
+#include "query/events/log_columns.h"
 
 namespace carillon::sql {
 namespace {
@@ -46,7 +47,10 @@ StatusOr<std::vector<FieldPath>> FindLeftOut(const BlockInMemory& made,
   for (const FieldPath& path : used) {
     const std::string outline = OutlineOf(path.parts);
     const auto is_needed = [&](const std::string& field) { return outline.starts_with(field); };
-    if (std::ranges::any_of(left_out, is_needed)) paths.push_back(path);
+    const bool is_lacking = LogColumnAt(path.parts).has_value()
+                                ? Find(fields, path).kind != FieldPlace::Kind::kKept
+                                : std::ranges::any_of(left_out, is_needed);
+    if (is_lacking) paths.push_back(path);
   }
   return paths;
 }

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/text/ascii.h"
 #include "query/columns/packed_numbers.h"
+#include "query/events/log_columns.h"
 #include "query/values/dotted_name.h"
 
 namespace carillon::sql {
@@ -267,6 +268,13 @@ std::string OutlineOf(const std::vector<std::string>& names) {
 }
 
 FieldPlace Find(const BlockFields& fields, const FieldPath& path) {
+  if (LogColumnAt(path.parts).has_value()) {
+    // A block without the column says nothing of its values.
+    const auto found = std::ranges::find(fields, path.parts, &ColumnBlock::Field::path);
+    if (found == fields.end() || found->form == ColumnValues::Form::kLeftOut) return {};
+    return {.kind = FieldPlace::Kind::kKept,
+            .field = static_cast<std::size_t>(found - fields.begin())};
+  }
   const std::string outline = OutlineOf(path.parts);
   for (std::size_t i = 0; i < fields.size(); ++i) {
     if (fields[i].hides_members && outline.starts_with(OutlineOf(fields[i].path))) {

@@ -12,6 +12,7 @@
 #include "base/time/event_time.h"
 #include "query/columns/field_column.h"
 #include "query/columns/packed_numbers.h"
+#include "query/events/log_columns.h"
 #include "query/events/scan.h"
 #include "query/values/json_scanner.h"
 #include "query/values/member_finder.h"
@@ -84,6 +85,9 @@ ColumnBlock::Field FieldOf(const Stored& stored, std::size_t rows, const FilePar
 struct ColumnMaker::State {
   std::deque<Member> members{1};                 // the first is the event itself
   std::optional<std::vector<std::string>> only;  // outlines
+  std::vector<FieldPath> log_paths;              // of members 1, 2, ..., which are computed
+  std::optional<EventReader> log_reader;         // of `log_paths`, if there are any
+  std::vector<Value> log_values;
   const char* line_end = nullptr;
   const char* readable_end = nullptr;
   std::size_t old_members = 1;      // before the chunk at hand
@@ -111,6 +115,8 @@ struct ColumnMaker::State {
   bool ReadValue(JsonScanner* json, Member* member);
   bool ReadObject(JsonScanner* json, Member* object, int depth);
   bool ReadEvent(std::string_view line, std::size_t readable, std::int64_t second);
+  void AddLogMembers();
+  bool ReadLogColumns(std::string_view line, std::size_t readable);
   std::int64_t Time(std::int64_t second);
   std::uint32_t IndexOfName(ChunkKey key);
   std::vector<Stored> EncodeFields(std::size_t room, std::span<const FieldPath> used) const;
@@ -122,10 +128,50 @@ struct ColumnMaker::State {
 ColumnMaker::ColumnMaker() : state_(std::make_unique<State>()) {}
 ColumnMaker::ColumnMaker(std::span<const FieldPath> only) : ColumnMaker() {
   state_->only = OutlinesOf(only);
+  ComputeLogColumns(only);
 }
 ColumnMaker::~ColumnMaker() = default;
 ColumnMaker::ColumnMaker(ColumnMaker&&) noexcept = default;
 ColumnMaker& ColumnMaker::operator=(ColumnMaker&&) noexcept = default;
+
+void ColumnMaker::ComputeLogColumns(std::span<const FieldPath> used) {
+  std::vector<FieldPath>& paths = state_->log_paths;
+  for (const FieldPath& path : used) {
+    const bool is_new = std::ranges::find(paths, path.parts, &FieldPath::parts) == paths.end();
+    if (is_new && LogColumnAt(path.parts).has_value()) paths.push_back(path);
+  }
+  if (paths.empty()) return;
+  state_->log_reader.emplace(paths);
+  state_->log_values.resize(paths.size());
+  state_->members.resize(1);
+  state_->AddLogMembers();
+}
+
+// They are inside no object, so no key of an event finds them.
+void ColumnMaker::State::AddLogMembers() {
+  for (const FieldPath& path : log_paths) members.emplace_back().path = path.parts;
+}
+
+bool ColumnMaker::State::ReadLogColumns(std::string_view line, std::size_t readable) {
+  if (!log_reader.has_value()) return true;
+  if (!log_reader->Read(line, readable, log_values)) return false;
+  for (std::size_t i = 0; i < log_values.size(); ++i) {
+    Member& member = members[i + 1];
+    if (member.met_in <= events_before) member.rows_before = member.met_rows;
+    member.met_in = event;
+    ++member.met_rows;
+    const Value& value = log_values[i];
+    if (value.is_null()) continue;
+    Word word{.bytes = value.text, .is_string = value.kind == Kind::kText};
+    if (!word.is_string) {
+      std::string* const json = scratch.New();
+      AppendJson(value, json);
+      word.bytes = *json;
+    }
+    if (!member.column.Add(rows, word)) return false;
+  }
+  return true;
+}
 
 // The member whose name comes next. nullptr: none does, or there are too many.
 Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
@@ -153,6 +199,7 @@ Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
     return inside[at];
   }
   if (members.size() - old_members >= kBlockPaths) return nullptr;
+  if (LogColumnAt(std::array{std::string(name)}).has_value()) return nullptr;  // reserved
   Member& member = members.emplace_back();
   inside.push_back(&member);
   outer->next = inside.size();
@@ -267,6 +314,7 @@ bool ColumnMaker::State::ReadEvent(std::string_view line, std::size_t readable,
   if (!ReadObject(&json, &members.front(), 0) || json.Peek() != '\0' || json.at() != line_end) {
     return false;
   }
+  if (!ReadLogColumns(line, readable)) return false;
   times.push_back(Time(second));
   ++rows;
   return true;
@@ -394,6 +442,7 @@ void ColumnMaker::State::Clear() {
   if (members.size() > kManyPaths / 2) {
     members.clear();
     members.emplace_back();
+    AddLogMembers();
   }
   for (Member& member : members) {
     member.met_rows = 0;

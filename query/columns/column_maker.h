@@ -40,9 +40,14 @@ class ColumnMaker {
   ColumnMaker(ColumnMaker&&) noexcept;
   ColumnMaker& operator=(ColumnMaker&&) noexcept;
 
+  // Also builds the columns among `used` that are computed, such as `_level` (log_columns.h). The
+  // constructor does that for `only`. Requires: no chunk was added yet.
+  void ComputeLogColumns(std::span<const FieldPath> used);
+
   // Adds all events of a chunk, or none. Requires: the block is not full. Returns false if the
   // chunk is too large, has a line that is not a JSON object or repeats a key, has a number beyond
-  // the range of a double, or adds more than kBlockPaths paths. Queries read such a chunk directly.
+  // the range of a double, has an object in place of a computed column, or adds more than
+  // kBlockPaths paths. Queries read such a chunk directly.
   bool Add(const ChunkInfo& chunk, ByteSpan ndjson);
 
   bool IsFull() const;

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <utility>
 
 #include "base/text/ascii.h"
 #include "base/text/json_escapes.h"
+#include "query/events/log_columns.h"
 #include "query/values/dotted_name.h"
 #include "query/values/json_number.h"
 #include "query/values/json_scanner.h"
@@ -149,6 +151,8 @@ struct EventReader::State {
   };
   Wanted root;
   std::vector<Dotted> dotted;
+  std::vector<std::pair<std::size_t, LogColumn>> log_columns;  // and the index of each value
+  std::optional<LogColumnReader> log_reader;                   // if there are any
   Scratch scratch;
   std::string ambiguity;
   std::vector<std::uint32_t> met;  // by path: 1 once an event had it
@@ -172,6 +176,7 @@ struct EventReader::State {
   }
   void AddDotted(const FieldPath& path, std::size_t value);
   bool ReadDotted(std::string_view event, std::span<Value> values);
+  void ComputeLogColumns(std::string_view event, std::span<Value> values);
   bool TakeValue(JsonScanner json, Value* value);
   bool ReadObject(const char* begin, Wanted* wanted, std::span<Value> values);
   bool ReadList(JsonScanner json, Wanted* wanted, std::span<Value> values);
@@ -180,7 +185,13 @@ struct EventReader::State {
 };
 
 EventReader::EventReader(std::vector<FieldPath> paths) : state_(std::make_unique<State>()) {
+  state_->met.resize(paths.size());
   for (std::size_t i = 0; i < paths.size(); ++i) {
+    if (const std::optional<LogColumn> column = LogColumnAt(paths[i].parts)) {
+      state_->log_columns.emplace_back(i, *column);
+      state_->met[i] = 1;
+      paths[i] = OwnFieldOf(std::move(paths[i]));
+    }
     Wanted* wanted = &state_->root;
     for (const std::string& part : paths[i].parts) wanted = wanted->Child(part, paths[i].folds);
     wanted->values.push_back(i);
@@ -191,7 +202,7 @@ EventReader::EventReader(std::vector<FieldPath> paths) : state_(std::make_unique
   }
   ShareSpellings(&state_->root);
   Prepare(&state_->root);
-  state_->met.resize(paths.size());
+  if (!state_->log_columns.empty()) state_->log_reader.emplace();
 }
 EventReader::~EventReader() = default;
 EventReader::EventReader(EventReader&&) noexcept = default;
@@ -240,6 +251,14 @@ bool EventReader::State::ReadDotted(std::string_view event, std::span<Value> val
     if (!TakeValue({json, json.size()}, &value)) return false;
   }
   return true;
+}
+
+void EventReader::State::ComputeLogColumns(std::string_view event, std::span<Value> values) {
+  if (!log_reader.has_value()) return;
+  log_reader->Begin(event);
+  for (const auto& [index, column] : log_columns) {
+    if (values[index].is_null()) values[index] = log_reader->Get(column);
+  }
 }
 
 inline bool EventReader::State::TakeValue(JsonScanner json, Value* value) {
@@ -321,6 +340,7 @@ bool EventReader::Read(std::string_view event, std::size_t readable, std::span<V
   if (json.Peek() != '{' || !event.ends_with('}')) return false;
   if (state.root.inside.empty()) return true;
   if (state.ReadObject(json.at(), &state.root, values) && state.ReadDotted(event, values)) {
+    state.ComputeLogColumns(event, values);
     return true;
   }
   std::fill(values.begin(), values.end(), Value::Null());

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "query/events/field_survey.h"
+#include "query/events/log_columns.h"
 #include "query/parser/field_names.h"
 #include "query/parser/sql_reader.h"
 #include "query/plan/versions.h"
@@ -22,7 +23,8 @@ std::optional<Column> ColumnWithPath(const Query& query, const Expression& value
   const Column& column = query.columns[value.slot];
   const bool has_path =
       column.source == Column::Source::kField || column.source == Column::Source::kEvent;
-  return has_path ? std::optional(column) : std::nullopt;
+  if (!has_path) return std::nullopt;
+  return Column{.source = column.source, .path = OwnFieldOf(column.path), .table = column.table};
 }
 
 // As a query would name a column of events.
@@ -32,7 +34,8 @@ std::string NameOfColumn(const Column& column) {
   for (const NamedColumn& named : kBuiltInColumns) {
     if (named.source == column.source) return std::string(named.name);
   }
-  for (const std::string& part : column.path.parts) {
+  const FieldPath path = OwnFieldOf(column.path);
+  for (const std::string& part : path.parts) {
     name += (name.empty() ? "" : ".") + NameInSql(part);
   }
   return NameInQuery(name);
@@ -197,6 +200,9 @@ StatusOr<Expression> ExpressionReader::ReadNameIn(std::uint32_t number, FieldPat
     return Refuse(location, fmt::format("{} may be in several tables of the subquery: select it "
                                         "there by name instead of *",
                                         parts[0]));
+  }
+  if (!HasRulesOfVersion4(sql_) && (!table.bucket.empty() || table.events() != nullptr)) {
+    name = ResolveLogColumn(std::move(name));
   }
   if (table.is_bucket) {
     for (const NamedColumn& column : kBuiltInColumns) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "query/compute.h"
+#include "query/events/log_columns.h"
 #include "query/result/result_memory.h"
 
 namespace carillon::sql {
@@ -98,7 +99,7 @@ StatusOr<bool> Stages::HasField(const std::string& bucket, const FieldPath& path
     ASSIGN_OR_RETURN(Result sample, Read(query));
     samples_.emplace(bucket, std::move(sample));
   }
-  EventReader reader({path});
+  EventReader reader({ResolveLogColumn(path)});
   return std::ranges::any_of(samples_.at(bucket).rows, [&](const std::vector<Value>& row) {
     Value value;
     return reader.Read(row[0].text, row[0].text.size(), {&value, 1}) && !value.is_null();

@@ -263,6 +263,7 @@ const DefinitionKind kAlertKind = {.type = kAlertType,
 Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& request,
                    v1::CreateAlertResponse* response) {
   ASSIGN_OR_RETURN(Alert alert, AlertOfRequest(request, call.store()->NowSeconds()));
+  if (call.host->state()->level < kLevel6) alert.version = 5;  // a node of 0.5 may run it
   if (call.host->state()->level < kLevel5) alert.version = 4;  // a node of 0.4 may run it
   for (const std::string& url : alert.Urls()) {
     RETURN_IF_ERROR(RequireUrlRight(call));

@@ -1,11 +1,14 @@
 #include "server/http/levels_route.h"
 
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
-#include "base/ingest/event_level.h"
+#include "base/ingest/event_meaning.h"
 #include "base/ingest/json_document.h"
 #include "base/text/json_writer.h"
+#include "query/events/log_columns.h"
 #include "server/http/problem_json.h"
 
 namespace carillon {
@@ -20,19 +23,22 @@ void HandleLevels(const RouteContext& /*context*/, HttpRequest request, Reply re
     return reply(
         Problem(InvalidArgument("'events' must be an array of at most {} events", kMaxEvents)));
   }
+  MeaningReader reader;
+  std::vector<std::optional<std::string>> trace_ids;
   JsonWriter json;
   json.BeginObject().Key("levels").BeginArray();
   for (const JsonValue event : events.items()) {
-    const std::optional<EventLevel> level =
-        IsErrorEvent(event) ? std::optional(EventLevel::kError) : LevelOfEvent(event);
-    level ? json.Text(NameOfLevel(*level)) : json.Null();
+    const EventMeaning& meaning = reader.Read(event);
+    meaning.level ? json.Text(NameOfLevel(*meaning.level)) : json.Null();
+    trace_ids.push_back(meaning.trace_id);
   }
   json.EndArray();
-  if (events.size() == 0) {
-    json.Field("errors", ErrorEventSql());
-    json.Field("level", fmt::format("CASE WHEN {} THEN '{}' ELSE {} END", ErrorEventSql(),
-                                    NameOfLevel(EventLevel::kError), EventLevelSql()));
+  if (document.root()["trace_ids"].raw() == "true") {
+    json.Key("trace_ids").BeginArray();
+    for (const std::optional<std::string>& id : trace_ids) id ? json.Text(*id) : json.Null();
+    json.EndArray();
   }
+  if (events.size() == 0) json.Field("errors", sql::kIsErrorSql).Field("level", "_level");
   reply(TextResponse(kJsonType, json.EndObject().Take() + "\n"));
 }
 

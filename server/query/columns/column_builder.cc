@@ -399,6 +399,7 @@ Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, const Survey& survey,
   const std::string& bucket = survey.hour.bucket;
   sql::ColumnMaker maker =
       slice->has_all_fields ? sql::ColumnMaker() : sql::ColumnMaker(survey.used);
+  maker.ComputeLogColumns(survey.used);
   std::set<std::pair<std::string_view, std::string_view>> types;
   bool takes_new_types = true;
   for (const ChunkInfo& chunk : chunks) {

@@ -9,6 +9,7 @@
 #include "query/columns/block_merge.h"
 #include "query/columns/column_maker.h"
 #include "query/columns/column_scan.h"
+#include "query/columns/member_reads.h"
 #include "query/compute.h"
 #include "tests/unit/query/answer.h"
 
@@ -130,6 +131,37 @@ BlockInMemory BlockInTwoSteps(const std::vector<TestChunk>& chunks,
   BlockInMemory merged = MergeBlocks(base, BlockOfChunks(chunks, ColumnMaker(lacking))).value();
   EXPECT_TRUE(FindLeftOut(merged, first)->empty() && FindLeftOut(merged, later)->empty());
   return merged;
+}
+
+TEST(DerivedColumnsTest, ABlockGetsTheColumnsOfLogLinesOnceQueriesUseThem) {
+  const std::vector<TestChunk> chunks = {
+      {.events = R"({"level":50,"msg":"no stock","responseTime":12})"
+                 "\n"
+                 R"({"message":"[WRN] low","_duration_ms":"own","took_us":5})"
+                 "\n{}\n"
+                 R"({"request_time":0.0125,"status":502})"
+                 "\n"}};
+  const std::string sql =
+      "SELECT _level, _message, _duration_ms, event._level, count(*) FROM events "
+      "WHERE _trace_id IS NULL GROUP BY 1, 2, 3, 4 ORDER BY 1, 2";
+  const BlockAnswer by_events = AskBlock(sql, chunks, {});
+  const std::vector<FieldPath> used = FieldsInUse(*ParseSql(sql, {}).value());
+  const BlockAnswer without = AskBlock(sql, chunks, BlockOfChunks(chunks));
+  EXPECT_EQ(without.answer, by_events.answer);
+  EXPECT_EQ(without.by_events, 1U);
+  ColumnMaker of_all;
+  of_all.ComputeLogColumns(used);
+  for (const BlockInMemory& made :
+       {BlockInTwoSteps(chunks, {}, used), BlockOfChunks(chunks, std::move(of_all))}) {
+    const BlockAnswer by_columns = AskBlock(sql, chunks, made);
+    EXPECT_EQ(by_columns.answer, by_events.answer);
+    EXPECT_EQ(by_columns.by_events, 0U);
+    EXPECT_EQ(by_columns.missing_fields, 1U);  // the event's own _level
+    EXPECT_EQ(
+        AskBlock("SELECT count(*) FROM events WHERE event::text LIKE '%warning%'", chunks, made)
+            .answer,
+        AskBlock("SELECT count(*) FROM events WHERE false", chunks, {}).answer);
+  }
 }
 
 TEST(DerivedColumnsTest, AnswersForMembersAndElementsAsEventsDo) {

@@ -5,7 +5,6 @@
 #include <gmock/gmock.h>
 #include <re2/re2.h>
 
-#include "base/ingest/event_level.h"
 #include "feed/alerts/evaluation.h"
 #include "feed/alerts/notification.h"
 
@@ -107,9 +106,13 @@ TEST_F(WorseningTest, AlertmanagerGetsAWorseDurationAsANewRow) {
               HasSubstr(R"("measure":"duration","worse":"16x"})"));
 }
 
-TEST_F(WorseningTest, AnAlertOfVersion4KeepsItsDefinitionOfAnError) {
+TEST_F(WorseningTest, AStoredAlertKeepsItsDefinitionOfAnError) {
   Play({}, 1);
-  EXPECT_THAT(last_sql_, HasSubstr(ErrorEventSql()));
+  EXPECT_THAT(last_sql_, HasSubstr("_level = 'error'"));
+  alert_.version = 5;
+  Play({}, 1);
+  EXPECT_THAT(last_sql_, HasSubstr(R"('otel' || "severity_number"::text)"));
+  EXPECT_THAT(last_sql_, Not(HasSubstr("_duration_ms")));
   alert_.version = 4;
   Play({}, 1);
   EXPECT_THAT(last_sql_, HasSubstr("(level::text ~* '^(err|crit|fatal)')"));

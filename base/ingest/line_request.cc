@@ -1,0 +1,111 @@
+#include "base/ingest/line_request.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstddef>
+#include <utility>
+
+#include "base/text/ascii.h"
+#include "base/text/split.h"
+
+namespace carillon {
+namespace {
+
+// Removes a unit of time from the start of `text`, and returns its milliseconds; 0: there is none.
+double TakeTimeUnit(std::string_view* text) {
+  constexpr auto kUnits = std::to_array<std::pair<std::string_view, double>>({{"ms", 1},
+                                                                              {"s", 1e3},
+                                                                              {"us", 1e-3},
+                                                                              {"µs", 1e-3},
+                                                                              {"ns", 1e-6},
+                                                                              {"m", 60e3},
+                                                                              {"h", 3600e3}});
+  for (const auto& [unit, milliseconds] : kUnits) {
+    if (!text->starts_with(unit)) continue;
+    const std::string_view rest = text->substr(unit.size());
+    if (!rest.empty() && AsciiLower(rest[0]) != AsciiUpper(rest[0])) continue;
+    *text = rest;
+    return milliseconds;
+  }
+  return 0;
+}
+
+// `rest` begins with the status, and a duration may be among its next words.
+std::optional<LineRequest> RequestFromStatusOn(std::string_view rest) {
+  constexpr std::size_t kMaxBytesToDuration = 60;
+  const std::optional<int> status = HttpStatusOfText(TakeUntil(&rest, ' '));
+  if (!status.has_value()) return std::nullopt;
+  LineRequest request{.status = *status};
+  rest = rest.substr(0, kMaxBytesToDuration);
+  for (; !rest.empty() && !request.duration_ms.has_value(); TakeUntil(&rest, ' ')) {
+    request.duration_ms = MillisecondsOfText(rest);
+  }
+  return request;
+}
+
+std::optional<LineRequest> RequestOfAccessLog(std::string_view line) {
+  constexpr std::string_view kProtocol = "HTTP/";
+  const std::size_t protocol = line.find(kProtocol);
+  if (protocol == line.npos) return std::nullopt;
+  const std::size_t quote = line.find_first_not_of("0123456789.", protocol + kProtocol.size());
+  if (quote == line.npos || line.substr(quote, 2) != "\" ") return std::nullopt;
+  const std::optional<int> status = HttpStatusOfText(line.substr(quote + 2, 3));
+  return status.has_value() ? std::optional(LineRequest{.status = *status}) : std::nullopt;
+}
+
+std::optional<LineRequest> RequestBehindPath(std::string_view line) {
+  constexpr auto kMethods =
+      std::to_array<std::string_view>({"GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"});
+  const std::size_t path = line.find(" /");
+  const auto is_method = [&](std::string_view one) { return line.substr(0, path).ends_with(one); };
+  if (path == line.npos || std::ranges::none_of(kMethods, is_method)) return std::nullopt;
+  std::string_view rest = line.substr(path + 1);
+  TakeUntil(&rest, ' ');
+  for (const std::string_view link : {"responded ", "- ", "-> "}) {
+    if (rest.starts_with(link)) rest.remove_prefix(link.size());
+  }
+  // "GET /cart 512 ms" has no status.
+  return MillisecondsOfText(rest).has_value() ? std::nullopt : RequestFromStatusOn(rest);
+}
+
+}  // namespace
+
+std::optional<int> HttpStatusOfText(std::string_view text) {
+  if (text.size() != 3 || text[0] < '1' || text[0] > '5' || !std::ranges::all_of(text, IsDigit)) {
+    return std::nullopt;
+  }
+  return ((text[0] - '0') * 100) + ((text[1] - '0') * 10) + (text[2] - '0');
+}
+
+std::optional<double> MillisecondsOfText(std::string_view text) {
+  std::optional<double> sum;
+  while (!text.empty() && IsDigit(text[0])) {
+    double number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+    if (text.starts_with(' ')) text.remove_prefix(1);
+    const double unit = TakeTimeUnit(&text);
+    if (error != std::errc() || unit == 0) return std::nullopt;
+    sum = sum.value_or(0) + (number * unit);
+  }
+  return sum;
+}
+
+std::optional<LineRequest> RequestOfLine(std::string_view line) {
+  if (const auto request = RequestOfAccessLog(line)) return request;
+  if (const auto request = RequestBehindPath(line)) return request;
+  if (line.starts_with("[GIN] ")) {
+    TakeUntil(&line, '|');
+    return RequestFromStatusOn(TrimAny(line, " "));
+  }
+  constexpr std::string_view kCompleted = "Completed ";
+  const std::size_t at = line.find(kCompleted);
+  if (at == line.npos) return std::nullopt;
+  const std::string_view rest = line.substr(at + kCompleted.size());
+  // The name of the status follows, unlike in "Completed 500 jobs".
+  if (rest.size() < 5 || AsciiLower(rest[4]) == rest[4]) return std::nullopt;
+  return RequestFromStatusOn(rest);
+}
+
+}  // namespace carillon

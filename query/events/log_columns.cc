@@ -1,0 +1,67 @@
+#include "query/events/log_columns.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+
+namespace carillon::sql {
+namespace {
+
+// In the order of LogColumn.
+constexpr auto kLogColumnNames = std::to_array<std::string_view>(
+    {"_level", "_message", "_duration_ms", "_trace_id", "_http_status"});
+// A node does not know the names of other rules, so a new rule also needs a new SQL version.
+constexpr std::string_view kLogRuleSuffix = " (rule 1)";
+
+Value TextOrNull(const std::optional<std::string>& text) {
+  return text.has_value() ? Value::Text(*text) : Value::Null();
+}
+
+}  // namespace
+
+FieldPath ResolveLogColumn(FieldPath written) {
+  if (written.parts.size() != 1 || std::ranges::count(kLogColumnNames, written.parts[0]) == 0) {
+    return written;
+  }
+  return {.parts = {written.parts[0].append(kLogRuleSuffix)}, .folds = false};
+}
+
+std::optional<LogColumn> LogColumnAt(std::span<const std::string> parts) {
+  if (parts.size() != 1 || !parts[0].ends_with(kLogRuleSuffix)) return std::nullopt;
+  std::string_view name = parts[0];
+  name.remove_suffix(kLogRuleSuffix.size());
+  const auto* const found = std::ranges::find(kLogColumnNames, name);
+  if (found == kLogColumnNames.end()) return std::nullopt;
+  return static_cast<LogColumn>(found - kLogColumnNames.begin());
+}
+
+FieldPath OwnFieldOf(FieldPath path) {
+  const std::optional<LogColumn> column = LogColumnAt(path.parts);
+  if (!column.has_value()) return path;
+  return {.parts = {std::string(kLogColumnNames[static_cast<std::size_t>(*column)])}};
+}
+
+Value LogColumnReader::Get(LogColumn column) {
+  if (meaning_ == nullptr) {
+    meaning_ = &reader_.Read(document_.Parse(event_).ok() ? document_.root() : JsonValue());
+  }
+  const EventMeaning& meaning = *meaning_;
+  switch (column) {
+    case LogColumn::kLevel:
+      return meaning.level ? Value::Text(NameOfLevel(*meaning.level)) : Value::Null();
+    case LogColumn::kMessage:
+      return TextOrNull(meaning.message);
+    case LogColumn::kTraceId:
+      return TextOrNull(meaning.trace_id);
+    case LogColumn::kHttpStatus:
+      return meaning.http_status ? Value::Integer(*meaning.http_status) : Value::Null();
+    case LogColumn::kDurationMs:
+      break;
+  }
+  if (!meaning.duration_ms.has_value()) return Value::Null();
+  const Value duration = Value::Double(*meaning.duration_ms);
+  const std::optional<std::int64_t> whole = ToInteger(duration);
+  return whole.has_value() ? Value::Integer(*whole) : duration;
+}
+
+}  // namespace carillon::sql
