@@ -1,7 +1,7 @@
 // What a filter means in SQL. A term about a field that an event lacks is false, and its negation is true. Pure.
 
 import { parse } from './filter.js';
-import { anyElement, field, isError, join, levelField, sql, text, written } from './sql.js';
+import { anyElement, field, join, sql, text, written } from './sql.js';
 
 /** @typedef {import('./sql.js').Sql} Sql */
 /** @typedef {import('./filter.js').Pattern} Pattern */
@@ -49,8 +49,6 @@ const spellsArray = { exact: /^\[/, wildcard: /^\[|"/, regex: /\\\[|"/ };
 export function inField(path, patterns) {
   if (patterns.some((one) => one.kind === 'wildcard' && one.text === '*'))
     return sql`${field(path)} IS NOT NULL`;
-  const errors = path === levelField && patterns.length === 1 && patterns[0].text === 'error' && isError();
-  if (errors) return errors;
   // A fraction has several spellings. Beside a number, the node reads a string as a number.
   const fractions = patterns.filter((one) => one.kind === 'exact' && fraction.test(one.text));
   const inElement = anyElement(path, (place) =>

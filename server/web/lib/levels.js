@@ -1,8 +1,7 @@
-// The level of an event. Only the node knows the fields and spellings of levels, so the page asks it.
+// The level and the trace of an event. Only the node knows their fields and spellings, so the page asks it.
 
 import { reach } from './api.js';
 import { jsonText } from './json.js';
-import { setLevelSql } from './sql.js';
 
 /** The values of `_level`, the worst first. */
 export const levels = ['error', 'warning', 'info', 'debug', 'none'];
@@ -17,19 +16,19 @@ const askLevels = async (events) =>
     await reach('v1/levels', {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
-      body: `{"events":[${events.join(',')}]}`,
+      body: `{"trace_ids":true,"events":[${events.join(',')}]}`,
     })
   ).json();
 
-let isKnown = false;
-
-/** Makes `_level` a name that filters can use. After a failure, the next call tries again. */
-export async function readLevelSql() {
-  if (isKnown) return;
-  // The page's own query reports a node that does not answer.
-  const answer = await askLevels([]).catch(() => null);
-  isKnown = Boolean(answer?.level);
-  if (isKnown) setLevelSql(answer);
+/** The id that an event shares with the others of its request. null: it has none, or the request failed. @param {any} event @returns {Promise<string | null>} */
+export async function traceIdOf(event) {
+  let json = jsonText(event);
+  // The node refuses a huge event, and its long fields are no ids.
+  if (json.length > mostCharacters) {
+    json = jsonText(Object.fromEntries(Object.entries(event).filter(([, one]) => jsonText(one).length < 2000)));
+  }
+  if (json.length > mostCharacters) return null;
+  return (await askLevels([json]).catch(() => null))?.trace_ids?.[0] ?? null;
 }
 
 /** @type {{json: string, take: (level: string | null) => void}[]} */

@@ -9,7 +9,7 @@ import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { allOf, errorOf, having, wanted } from '../../../server/web/lib/filter.js';
 import { markedLine, markerOf } from '../../../server/web/lib/marks.js';
 import { errorsFilter } from '../../../server/web/lib/news.js';
-import { among, question, setHasJsonLines, setLevelSql, sql } from '../../../server/web/lib/sql.js';
+import { among, question, setHasJsonLines, sql } from '../../../server/web/lib/sql.js';
 import { Ring } from './ring.mjs';
 import { randomOf } from './shop.mjs';
 
@@ -362,7 +362,6 @@ test('the filter for errors finds the events that the node counts as errors', as
     const body = JSON.stringify({ events });
     return (await fetch(`http://${ring.nodes[0].http}/v1/levels`, { method: 'POST', body })).json();
   };
-  setLevelSql(await levelsOf([]));
   const { levels } = await levelsOf(events);
   for (const level of ['error', 'warning', 'info', null])
     assert.deepEqual(

@@ -153,6 +153,6 @@ test('filters, fields, columns, and lists reach into lines that are JSON', async
   await page.fill('.filter input', 'level:');
   await reads('#suggestions', /^error\s+info$/);
   await open({ bucket: 'loki', group: 'message' });
-  await reads('#messages tbody', /^(?![^]*level)(?=[^]*no order)(?=[^]*starting)/);
+  await reads('#messages tbody', /^(?![^]*level)(?=[^]*TypeError: x)(?=[^]*starting)/);
   assert.deepEqual(complaints, []);
 });
