@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/model/event_name.h"
+#include "base/text/json_writer.h"
 
 namespace carillon {
 
@@ -32,6 +33,19 @@ SqlQuestion AskEvents(std::string_view what, const RangeQuery& range, const std:
   }
   if (!where.empty()) question.sql += fmt::format(" AND ({}\n)", where);
   return question;
+}
+
+std::string ConditionOfOptions(const std::string& where, const std::string& grep) {
+  if (grep.empty()) return where;
+  const std::string json = JsonString(grep);  // as the event's text spells it
+  std::string pattern;
+  for (const char c : std::string_view(json).substr(1, json.size() - 2)) {
+    if (c == '%' || c == '_' || c == '\\') pattern += '\\';
+    if (c == '\'') pattern += c;
+    pattern += c;
+  }
+  const std::string contains = fmt::format("event::text ILIKE '%{}%'", pattern);
+  return where.empty() ? contains : fmt::format("({}\n) AND {}", where, contains);
 }
 
 }  // namespace carillon

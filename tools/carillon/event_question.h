@@ -11,4 +11,8 @@ namespace carillon {
 // range.filter (dc, cell, type, and subtype), and the SQL condition `where` unless that is empty.
 SqlQuestion AskEvents(std::string_view what, const RangeQuery& range, const std::string& where);
 
+inline constexpr char kGrepHelp[] = "only events that contain this text, in any case";
+// Returns the SQL condition for the options --where and --grep. Either may be empty.
+std::string ConditionOfOptions(const std::string& where, const std::string& grep);
+
 }  // namespace carillon

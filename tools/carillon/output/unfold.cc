@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "base/ingest/json_document.h"
+#include "base/ingest/stack_trace.h"
 #include "base/text/controls.h"
 #include "base/text/json_writer.h"
+#include "tools/carillon/output/log_line.h"
 
 namespace carillon {
 namespace {
@@ -27,15 +29,6 @@ std::vector<std::string_view> LinesOfText(std::string_view text) {
     text.remove_prefix(std::min(text.size(), whole.size() + 1));
   }
   return lines;
-}
-
-std::string_view WithoutIndent(std::string_view line) {
-  return line.substr(std::min(line.size(), line.find_first_not_of(kBlanks)));
-}
-
-bool IsIndentedWith(std::string_view line, std::string_view start) {
-  const std::string_view rest = WithoutIndent(line);
-  return rest.size() < line.size() && rest.starts_with(start);
 }
 
 std::string UnfoldAt(std::size_t depth, std::string_view name, std::string_view value,
@@ -94,22 +87,9 @@ std::string UnfoldAt(std::size_t depth, std::string_view name, std::string_view 
 }  // namespace
 
 std::string_view HeadlineOf(std::string_view text) {
+  if (const std::string_view exception = ExceptionOf(text); !exception.empty()) return exception;
   const std::vector<std::string_view> lines = LinesOfText(text);
-  if (lines.empty()) return {};
-  std::optional<std::size_t> found;
-  bool is_in_frames = false;  // of Python
-  for (std::size_t i = 0; i < lines.size(); ++i) {
-    const std::string_view line = lines[i];
-    if (IsIndentedWith(line, "File \"")) {
-      is_in_frames = true;
-    } else if (IsIndentedWith(line, "at ")) {
-      if (!found && i > 0 && !lines[i - 1].empty()) found = i - 1;
-    } else if (!line.empty() && WithoutIndent(line) == line) {
-      if (is_in_frames || line.starts_with("Caused by: ")) found = i;
-      is_in_frames = false;
-    }
-  }
-  return WithoutIndent(lines[found.value_or(0)]);
+  return lines.empty() ? std::string_view() : WithoutIndent(lines.front());
 }
 
 std::string Unfold(std::string_view name, std::string_view value, std::string* below) {
@@ -128,6 +108,7 @@ Status EventOutput::Write(std::string_view events) const {
 
 Status EventOutput::WriteLine(std::string_view event) const {
   if (unfolds_) {
+    if (const std::optional<std::string> line = FormatLogLine(event)) return out_->Write(*line);
     std::string below;
     const std::string line = Unfold("", event, &below);
     return out_->Write(line + "\n" + below);

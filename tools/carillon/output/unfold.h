@@ -15,9 +15,8 @@
 //       | KeyError: 'sku'
 namespace carillon {
 
-// Returns the line that names the exception in a stack trace: the last line of a Python traceback,
-// the last "Caused by" line of a Java trace, or else the line above the first frame. For any other
-// text, returns the first line. The dashboard has the same rule (server/web/lib/traces.js). Pure.
+// Returns the line that names the exception in a stack trace (base/ingest/stack_trace.h). For any
+// other text, returns the first line. Pure.
 std::string_view HeadlineOf(std::string_view text);
 
 // Returns `value` with each multi-line string shortened to one line (HeadlineOf), and appends the
@@ -29,8 +28,8 @@ std::string Unfold(std::string_view name, std::string_view value, std::string* b
 // Prints events, one JSON object a line. Errors: those of Output. Threads: one caller at a time.
 class EventOutput {
  public:
-  // If `unfolds` is true, strings of several lines are printed below their event (see Unfold).
-  // Otherwise events are printed unchanged.
+  // If `unfolds` is true, log lines are printed as text (FormatLogLine), and strings of several
+  // lines below their event (Unfold). Otherwise events are printed unchanged.
   EventOutput(Output* out, bool unfolds) : out_(out), unfolds_(unfolds) {}
 
   // Prints `events`, which must consist of whole lines.

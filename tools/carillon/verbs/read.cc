@@ -24,6 +24,7 @@ struct ReadOptions {
   std::uint64_t limit = 0;
   std::uint64_t newest = 0;
   std::string where;
+  std::string grep;
   bool with_second = false;
 };
 
@@ -37,6 +38,7 @@ const VerbText kReadText = {
         "  carillon read --from -5m --type WEB\n"
         "  carillon read --from -1h --type web,api --with-second | jq ._second\n"
         "  carillon read --from -1h --where \"ms > 100 AND page = 'home'\"\n"
+        "  carillon read --from -1h --where \"_level = 'error'\" --grep timeout\n"
         "  carillon read --from -1d --type WEB --newest 100\n"
         "  carillon read --from -1h --type SYS --subtype cpu | jq .cpu.total.user",
 };
@@ -130,7 +132,8 @@ Outcome PrintNewest(Session* session, Client* client, const ReadOptions& options
   return answer.partial ? ExitCode::kPartial : ExitCode::kDone;
 }
 
-Outcome RunRead(Session* session, const ReadOptions& options) {
+Outcome RunRead(Session* session, ReadOptions options) {
+  options.where = ConditionOfOptions(options.where, options.grep);
   ASSIGN_OR_USAGE(const EpochRange range, options.range.Range());
   ASSIGN_OR_USAGE(const Filter filter, options.range.MakeFilter());
   std::unique_ptr<EventFilter> where;
@@ -177,6 +180,7 @@ void AddRead(CommandParser* parser, Session* session) {
   verb.Value("--newest", &options->newest,
              "print only this many of the newest events, in time order");
   verb.Value("--where", &options->where, kWhereHelp);
+  verb.Value("--grep", &options->grep, kGrepHelp);
   verb.Flag("--with-second", &options->with_second, kWithSecondHelp);
   verb.OnRun([=] { return RunRead(session, *options); });
 }

@@ -8,6 +8,7 @@
 #include "client/chunk_decoder.h"
 #include "feed/tail.h"
 #include "query/events/event_filter.h"
+#include "tools/carillon/event_question.h"
 #include "tools/carillon/output/unfold.h"
 #include "tools/carillon/output/with_second.h"
 #include "tools/carillon/stop_signal.h"
@@ -31,6 +32,7 @@ struct TailOptions {
   std::string run_for;
   bool with_second = false;
   std::string where;
+  std::string grep;
 };
 
 const VerbText kTailText = {
@@ -176,9 +178,10 @@ Outcome RunTail(Session* session, const TailOptions& options) {
   TailPrinter printer(session, client, filter,
                       Tail(from, now, {.look_back_seconds = options.look_back}));
   if (options.with_second) printer.AddSecond();
-  if (!options.where.empty()) {
+  const std::string condition = ConditionOfOptions(options.where, options.grep);
+  if (!condition.empty()) {
     ASSIGN_OR_USAGE(auto where,
-                    EventFilter::Make(options.where, SystemClock().WallNow(), PrintWarning));
+                    EventFilter::Make(condition, SystemClock().WallNow(), PrintWarning));
     printer.SetFilter(std::move(where));
   }
   constexpr std::uint64_t kHintSeconds = 300;
@@ -200,6 +203,7 @@ void AddTail(CommandParser* parser, Session* session) {
       "how far back to look for late events; only used until the cluster's upgrade is finished");
   verb.Value("--for", &options->run_for, "stop after this many seconds");
   verb.Value("--where", &options->where, kWhereHelp);
+  verb.Value("--grep", &options->grep, kGrepHelp);
   verb.Flag("--with-second", &options->with_second, kWithSecondHelp);
   verb.OnRun([=] { return RunTail(session, *options); });
 }
