@@ -60,7 +60,7 @@ StatusOr<NativeTime> CheckNativeEvent(JsonValue event, const NativeFields& field
   }
   std::optional<std::int64_t> time_us = TimeOfEvent(fields.timestamp, /*may_be_small=*/true);
   if (fields.timestamp.exists() && !time_us.has_value()) {
-    if (rules != TimeRules::kCurrent) {
+    if (rules < TimeRules::kOf05) {
       return InvalidArgument(
           "timestamp is neither a number since 1970 nor RFC 3339 (2015-04-07T13:57:23Z)");
     }
@@ -70,8 +70,8 @@ StatusOr<NativeTime> CheckNativeEvent(JsonValue event, const NativeFields& field
   const bool may_be_small = rules == TimeRules::kOf03;
   if (!time_us.has_value()) time_us = TimeOfEvent(fields.at_timestamp, may_be_small);
   if (!time_us.has_value()) time_us = TimeOfEvent(fields.time, may_be_small);
-  if (time_us.has_value() || rules != TimeRules::kCurrent) return NativeTime{.time_us = time_us};
-  time_us = GuessTimeOfSentEvent(event);
+  if (time_us.has_value() || rules < TimeRules::kOf05) return NativeTime{.time_us = time_us};
+  time_us = GuessTimeOfSentEvent(event, rules == TimeRules::kOf05);
   return NativeTime{.time_us = time_us, .is_guess = time_us.has_value()};
 }
 
@@ -83,6 +83,13 @@ bool HasUnreadableTimestamp(const NativeFields& fields) {
 std::string WarningOfReplacedTimes(std::size_t events, std::string_view why) {
   return fmt::format("filed {} under the time of arrival, because {} time {}",
                      Counted(events, "event"), events == 1 ? "its" : "their", why);
+}
+
+std::string WarningOfFarGuesses(std::size_t events) {
+  return fmt::format(
+      "filed {} more than {} minutes before the time of arrival, by a field such as `ts` or "
+      "`date`; set `timestamp` to state the time",
+      Counted(events, "event"), kFarGuessUs / kSecondUs / 60);
 }
 
 void AppendOpenEvent(std::string_view line, const NativeFields& fields, const EventFiling& filing,

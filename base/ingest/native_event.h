@@ -33,6 +33,7 @@ NativeFields NativeFieldsOf(JsonValue event);
 enum class TimeRules : std::uint8_t {
   kOf03,     // as kOf04, and a number below 100,000,000 in `@timestamp` or `time` is a time
   kOf04,     // three names; a number or RFC 3339; any other `timestamp` rejects its event
+  kOf05,     // as kCurrent, but `@t` counts only in an event that IsLogLine
   kCurrent,  // also the names and spellings of event_fields.h
 };
 
@@ -54,6 +55,8 @@ bool HasUnreadableTimestamp(const NativeFields& fields);
 // wrong with their time.
 std::string WarningOfReplacedTimes(std::size_t events, std::string_view why);
 inline constexpr std::string_view kTimeIsUnreadable = "cannot be read";
+// The warning that `events` events were stored under a guess that is far (kFarGuessUs) in the past.
+std::string WarningOfFarGuesses(std::size_t events);
 
 // The time, type, and subtype under which an event is stored, spelled as in a chunk key.
 struct EventFiling {

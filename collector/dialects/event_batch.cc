@@ -24,7 +24,8 @@ void SentEvents::Add(const EventFields& event) {
                      .id = Keep(event.id),
                      .json = Keep(event.json),
                      .time_us = event.time_us,
-                     .parsed = event.parsed});
+                     .parsed = event.parsed,
+                     .time_origin = event.time_origin});
   json_bytes_ += event.json.size();
 }
 
@@ -60,7 +61,8 @@ EventFields SentEvents::event(std::size_t place) const {
           .id = View(event.id),
           .time_us = event.time_us,
           .json = View(event.json),
-          .parsed = event.parsed};
+          .parsed = event.parsed,
+          .time_origin = event.time_origin};
 }
 
 const EventRejection* SentEvents::rejection(std::size_t place) const {

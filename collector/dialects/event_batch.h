@@ -13,6 +13,13 @@
 
 namespace carillon {
 
+// How far the time of an event can be believed.
+enum class TimeOrigin : std::uint8_t {
+  kStated,  // by the client, whose clock may be wrong: if it is too old, the time of arrival counts
+  kGuessed,  // the same, and it was found in a field such as `ts`, which may mean something else
+  kHistory,  // it was recorded when the line was written: if it is too old, the event is left out
+};
+
 // One event as its client sent it, before any rule of its tenant. The views belong to whoever gave
 // them.
 struct EventFields {
@@ -32,6 +39,7 @@ struct EventFields {
   // The same object, if a dialect has it parsed: whoever shapes the event need not parse it again.
   // Valid until its document is parsed anew, which a dialect does for its next request.
   JsonValue parsed;
+  TimeOrigin time_origin = TimeOrigin::kStated;
 };
 
 // What is wrong with one event of a request whose others are taken.
@@ -100,6 +108,7 @@ class SentEvents {
     std::optional<std::int64_t> time_us;
     JsonValue parsed;
     std::int32_t rejection = -1;  // index into rejections_
+    TimeOrigin time_origin = TimeOrigin::kStated;
   };
   Span Keep(std::string_view text);
   std::string_view View(Span span) const { return {text_.data() + span.at, span.size}; }

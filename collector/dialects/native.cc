@@ -174,6 +174,7 @@ Status ReadNativeEvent(JsonValue event, std::string* id_text, std::string* line,
                        EventFields* fields) {
   ASSIGN_OR_RETURN(const NativeTime time, CheckNativeEvent(event, NativeFieldsOf(event)));
   fields->time_us = time.time_us;
+  fields->time_origin = time.is_guess ? TimeOrigin::kGuessed : TimeOrigin::kStated;
   const JsonValue id = event[kIdField];
   if (id.IsString() || id.type() == JsonType::kNumber) fields->id = id.Text(id_text);
   if (fields->id.size() > kMaxNativeIdBytes) {

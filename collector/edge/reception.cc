@@ -87,6 +87,9 @@ void SetWarnings(ReceptionScratch* scratch, SentEvents* events) {
   warn(times.unreadable, kTimeIsUnreadable);
   warn(times.too_old, "is older than the bucket's ttl or the tenant's max_age_seconds");
   warn(times.too_new, "is in the future");
+  if (const std::size_t far = scratch->shaper.far_guesses(); far > 0) {
+    events->Warn(WarningOfFarGuesses(far));
+  }
   if (const std::size_t conflicts = CountIdConflicts(scratch); conflicts > 0) {
     events->Warn(fmt::format(
         "dropped {} with the same id as a different event; give each event its own id, or none",

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/ingest/event_fields.h"
 #include "base/ingest/json_text.h"
 #include "base/model/event_name.h"
 
@@ -37,6 +38,12 @@ std::int64_t MaxAgeSeconds(const Tenant& tenant, std::optional<std::uint64_t> tt
   return static_cast<std::int64_t>(std::min(taken, static_cast<std::uint64_t>(limit)));
 }
 
+bool EventShaper::IsTooOld(const Tenant& tenant, const RequestOrigin& origin,
+                           std::int64_t time_us) const {
+  const std::int64_t max_age = MaxAgeSeconds(tenant, TtlOf(origin.ttls, event_.bucket));
+  return time_us < origin.received_us - max_age * kMicros;
+}
+
 // When it happened, as far as that can be believed.
 std::int64_t EventShaper::PlaceTime(const Tenant& tenant, const RequestOrigin& origin,
                                     std::optional<std::int64_t> said) {
@@ -46,7 +53,7 @@ std::int64_t EventShaper::PlaceTime(const Tenant& tenant, const RequestOrigin& o
     ++replaced_.too_new;
     return now_us;
   }
-  if (*said < now_us - MaxAgeSeconds(tenant, TtlOf(origin.ttls, event_.bucket)) * kMicros) {
+  if (IsTooOld(tenant, origin, *said)) {
     ++replaced_.too_old;
     return now_us;
   }
@@ -154,6 +161,11 @@ void EventShaper::ShapeOne(const Tenant& tenant, const RequestOrigin& origin, st
       return batch->Reject(place,
                            {StatusCode::kPermissionDenied, "blocked by a rule of the tenant"});
   }
+  if (fields.time_origin == TimeOrigin::kHistory && fields.time_us.has_value() &&
+      IsTooOld(tenant, origin, *fields.time_us)) {
+    return batch->Reject(place, {StatusCode::kOutOfRange,
+                                 "the line is older than the bucket's ttl or max_age_seconds"});
+  }
   if (!tenant.rules.empty()) root_ = document_.root();  // they may have changed it
   RemoveReserved();
   Piece piece{.place = place,
@@ -176,7 +188,11 @@ void EventShaper::ShapeOne(const Tenant& tenant, const RequestOrigin& origin, st
   }
   pieces_.push_back(piece);
   if (!fields.time_us.has_value() && HasUnreadableTimestamp(native)) ++replaced_.unreadable;
-  shaped_.push_back({.time_us = PlaceTime(tenant, origin, fields.time_us)});
+  const std::int64_t time_us = PlaceTime(tenant, origin, fields.time_us);
+  if (fields.time_origin == TimeOrigin::kGuessed && time_us < origin.received_us - kFarGuessUs) {
+    ++far_guesses_;
+  }
+  shaped_.push_back({.time_us = time_us});
 }
 
 const std::vector<ShapedEvent>& EventShaper::Shape(const Tenant& tenant,
@@ -187,6 +203,7 @@ const std::vector<ShapedEvent>& EventShaper::Shape(const Tenant& tenant,
   shaped_.clear();
   dropped_ = 0;
   replaced_ = {};
+  far_guesses_ = 0;
   for (std::size_t place = 0; place < batch->size(); ++place) {
     if (batch->rejection(place) == nullptr) ShapeOne(tenant, origin, place, batch);
     if (batch->EndsAt(place)) break;

@@ -71,14 +71,16 @@ struct ShapedEvent {
 class EventShaper {
  public:
   // Shapes the events of `batch` that were taken; rejects there those that are blocked, too large,
-  // or no objects. What a rule drops is in neither. Requires: `tenant` and `batch` outlive the
-  // result, which is valid until the next call.
+  // no objects, or history that is too old. What a rule drops is in neither. Requires: `tenant` and
+  // `batch` outlive the result, which is valid until the next call.
   const std::vector<ShapedEvent>& Shape(const Tenant& tenant, const RequestOrigin& origin,
                                         SentEvents* batch);
 
   // Of the last call.
   std::size_t dropped() const { return dropped_; }
   const ReplacedTimes& replaced_times() const { return replaced_; }
+  // Events that were filed under a guessed time far before their arrival.
+  std::size_t far_guesses() const { return far_guesses_; }
 
  private:
   struct Span {
@@ -96,6 +98,7 @@ class EventShaper {
   void Place(const Tenant& tenant, const EventFields& fields);
   void ShapeOne(const Tenant& tenant, const RequestOrigin& origin, std::size_t place,
                 SentEvents* batch);
+  bool IsTooOld(const Tenant& tenant, const RequestOrigin& origin, std::int64_t time_us) const;
   std::int64_t PlaceTime(const Tenant& tenant, const RequestOrigin& origin,
                          std::optional<std::int64_t> said);
   void RemoveReserved();
@@ -115,6 +118,7 @@ class EventShaper {
   std::vector<ShapedEvent> shaped_;
   std::size_t dropped_ = 0;
   ReplacedTimes replaced_;
+  std::size_t far_guesses_ = 0;
 };
 
 }  // namespace carillon

@@ -7,6 +7,7 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/body_events.h"
+#include "base/ingest/event_fields.h"
 #include "base/ingest/native_event.h"
 #include "base/model/event_name.h"
 #include "base/time/event_time.h"
@@ -57,6 +58,7 @@ class EventCutter {
       warnings.push_back(WarningOfReplacedTimes(
           unfit_guesses_, "is older than the bucket's ttl, or in the future"));
     }
+    if (far_guesses_ > 0) warnings.push_back(WarningOfFarGuesses(far_guesses_));
     return std::move(cut_);
   }
 
@@ -116,6 +118,7 @@ class EventCutter {
     RETURN_IF_ERROR(CheckEvent(line_, rules_->terms.max_chunk_bytes));
     line_.push_back('\n');
     if (is_unfit) ++unfit_guesses_;
+    if (own.is_guess && time_us < arrival_us - kFarGuessUs) ++far_guesses_;
     if (!own.time_us.has_value() && HasUnreadableTimestamp(fields)) ++unreadable_times_;
     return OkStatus();
   }
@@ -168,6 +171,7 @@ class EventCutter {
   std::pair<const ChunkKey, Group>* last_ = nullptr;  // the group of the last event
   std::size_t unreadable_times_ = 0;
   std::size_t unfit_guesses_ = 0;
+  std::size_t far_guesses_ = 0;
   CutBody cut_;
 };
 

@@ -137,7 +137,8 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     // Until an upgrade is finished, an older node may get the repeat, and must make the same
     // chunks.
     if (state->level == kLevel4) rules_.terms.time_rules = TimeRules::kOf04;
-    if (request_.idempotency_key.empty() || state->level >= kLevel5) {
+    if (state->level == kLevel5) rules_.terms.time_rules = TimeRules::kOf05;
+    if (request_.idempotency_key.empty() || state->level >= kLevel6) {
       rules_.terms.time_rules = TimeRules::kCurrent;
     }
     if (request_.idempotency_key.empty()) {

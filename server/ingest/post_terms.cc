@@ -12,7 +12,8 @@ constexpr std::size_t kArrivalBytes = 6;
 constexpr std::size_t kChunkLimitBytes = 3;
 constexpr std::size_t kFingerprintBytes = 7;
 constexpr std::uint64_t kNoSmallTimesBit = std::uint64_t{1} << 47;  // beside the time of arrival
-constexpr std::uint64_t kCurrentTimesBit = std::uint64_t{1} << 46;  // only with the other bit
+constexpr std::uint64_t kGuessedTimesBit = std::uint64_t{1} << 46;  // each only with those above
+constexpr std::uint64_t kCurrentTimesBit = std::uint64_t{1} << 45;
 
 void StoreLittleEndian(std::uint64_t number, std::span<std::uint8_t> bytes) {
   for (std::uint8_t& byte : bytes) {
@@ -54,6 +55,7 @@ ClaimOwner OwnerOfTerms(const PostTerms& terms) {
   Uuid owner;
   const std::span bytes(owner.bytes);
   const std::uint64_t flags = (terms.time_rules == TimeRules::kOf03 ? 0 : kNoSmallTimesBit) |
+                              (terms.time_rules >= TimeRules::kOf05 ? kGuessedTimesBit : 0) |
                               (terms.time_rules == TimeRules::kCurrent ? kCurrentTimesBit : 0);
   StoreLittleEndian(terms.arrival_ms | flags, bytes.first(kArrivalBytes));
   StoreLittleEndian(terms.max_chunk_bytes, bytes.subspan(kArrivalBytes, kChunkLimitBytes));
@@ -67,8 +69,9 @@ PostTerms TermsOfOwner(const ClaimOwner& owner) {
   const std::uint64_t arrival = LoadLittleEndian(bytes.first(kArrivalBytes));
   TimeRules time_rules = TimeRules::kOf03;
   if ((arrival & kNoSmallTimesBit) != 0) time_rules = TimeRules::kOf04;
+  if ((arrival & kGuessedTimesBit) != 0) time_rules = TimeRules::kOf05;
   if ((arrival & kCurrentTimesBit) != 0) time_rules = TimeRules::kCurrent;
-  return {.arrival_ms = arrival & ~(kNoSmallTimesBit | kCurrentTimesBit),
+  return {.arrival_ms = arrival & ~(kNoSmallTimesBit | kGuessedTimesBit | kCurrentTimesBit),
           .max_chunk_bytes = static_cast<std::uint32_t>(
               LoadLittleEndian(bytes.subspan(kArrivalBytes, kChunkLimitBytes))),
           .fingerprint = LoadLittleEndian(bytes.last(kFingerprintBytes)),

@@ -30,10 +30,10 @@ struct PostTarget {
 // first attempt stores them, encoded as a ClaimOwner, in the record that reserves its
 // Idempotency-Key, so that every retry uses the same values.
 struct PostTerms {
-  std::uint64_t arrival_ms = 0;             // since 1970; 46 bits
+  std::uint64_t arrival_ms = 0;             // since 1970; 45 bits
   std::uint32_t max_chunk_bytes = 0;        // 24 bits
   std::uint64_t fingerprint = 0;            // 56 bits
-  TimeRules time_rules = TimeRules::kOf03;  // 2 bits
+  TimeRules time_rules = TimeRules::kOf03;  // 3 bits
   friend bool operator==(const PostTerms&, const PostTerms&) = default;
 };
 

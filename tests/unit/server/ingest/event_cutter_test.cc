@@ -201,14 +201,18 @@ TEST(EventCutterTest, ChargesWhatSmallEventsGrowTo) {
 
 TEST(EventCutterTest, ReadsTimesAsTheFirstAttemptDid) {
   CutRules rules = UsualRules();
-  for (const TimeRules times : {TimeRules::kOf03, TimeRules::kOf04, TimeRules::kCurrent}) {
+  for (const TimeRules times :
+       {TimeRules::kOf03, TimeRules::kOf04, TimeRules::kOf05, TimeRules::kCurrent}) {
     PostTerms first = UsualRules().terms;
     first.time_rules = times;
     rules.terms = TermsOfOwner(OwnerOfTerms(first));
     EXPECT_EQ(rules.terms, first);
     EXPECT_EQ(CutOf(R"({"time":125})", rules)->counts.rejected,
               times == TimeRules::kOf03 ? 1U : 0U);
-    const bool is_current = times == TimeRules::kCurrent;
+    EXPECT_EQ(
+        CutOf(R"({"@t":"2023-11-14T21:56:40Z","@mt":"paid"})", rules)->chunks.at(0).info.key.epoch,
+        Epoch(times == TimeRules::kCurrent ? 1'699'999'000 : 1'700'000'000));
+    const bool is_current = times >= TimeRules::kOf05;
     EXPECT_EQ(CutOf(R"({"timestamp":"noon"})", rules)->counts.rejected, is_current ? 0U : 1U);
     EXPECT_EQ(CutOf(R"({"ts":1699999000})", rules)->chunks.at(0).info.key.epoch,
               Epoch(is_current ? 1'699'999'000 : 1'700'000'000));
@@ -227,6 +231,13 @@ TEST(EventCutterTest, FilesAnUnreadableTimeAndAnUnfitGuessUnderTheArrivalAndWarn
   EXPECT_EQ(cut->chunks[0].info.events, 4U);
   EXPECT_THAT(cut->counts.warnings,
               ElementsAre(HasSubstr("filed 1 event "), HasSubstr("filed 2 events ")));
+}
+
+TEST(EventCutterTest, WarnsOfAGuessThatIsFarInThePast) {
+  CutRules rules = UsualRules();
+  rules.terms.time_rules = TimeRules::kCurrent;
+  const auto cut = CutOf(R"([{"ts":1699999000},{"ts":1699999990},{"time":1699999000}])", rules);
+  EXPECT_THAT(cut->counts.warnings, ElementsAre(HasSubstr("filed 1 event more than 10 minutes")));
 }
 
 // A repeat may reach a node of another version.
