@@ -1,9 +1,12 @@
 #include "collector/tenant/event_rules.h"
 
+#include <algorithm>
+#include <initializer_list>
 #include <optional>
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/ingest/event_fields.h"
 #include "base/ingest/json_text.h"
 #include "collector/tenant/write_key.h"
 
@@ -59,11 +62,11 @@ struct Edit {
 
 // Without the member, and without one of the commas beside it.
 void CutMember(std::size_t begin, std::size_t end, std::string* json) {
-  const std::size_t next = json->find_first_not_of(" \t", end);
+  const std::size_t next = json->find_first_not_of(" \t\r\n", end);
   if (next != std::string::npos && (*json)[next] == ',') {
     end = next + 1;
   } else {
-    const std::size_t before = json->find_last_not_of(" \t", begin - 1);
+    const std::size_t before = json->find_last_not_of(" \t\r\n", begin - 1);
     if (before != std::string::npos && (*json)[before] == ',') begin = before;
   }
   json->erase(begin, end - begin);
@@ -89,6 +92,77 @@ void AppendMember(std::string_view name, std::string_view value, std::string* js
   member += value;
   json->insert(close, member);
 }
+
+// Finds every value that a rule to redact, hash, or remove means: also in each item of an array,
+// and in JSON that a string holds. A field of a log line in JSON needs no `message.` before it.
+class Concealer {
+ public:
+  Concealer(const EventRule& rule, std::string_view salt) : rule_(rule), salt_(salt) {}
+
+  // `json` is the text of `root`'s document.
+  std::vector<Edit> EditsOf(JsonValue root, std::string_view json, std::string_view field) const {
+    std::vector<Edit> edits;
+    Find(root, {.json = json, .edits = &edits}, field, /*is_event=*/true);
+    return edits;
+  }
+
+ private:
+  struct Text {
+    std::string_view json;
+    std::vector<Edit>* edits = nullptr;
+  };
+
+  void Find(JsonValue value, const Text& text, std::string_view field, bool is_event) const {
+    if (value.IsString()) return FindInString(value, text, {field}, is_event);
+    for (const JsonValue item : value.items()) Find(item, text, field, /*is_event=*/false);
+    std::string scratch;
+    for (const JsonMember member : value.members()) {
+      const std::string_view name = member.name.Text(&scratch);
+      const bool is_inside =
+          field.starts_with(name) && field.size() > name.size() + 1 && field[name.size()] == '.';
+      const bool is_line =
+          is_event && member.value.IsString() && std::ranges::count(kMessageFields, name) > 0;
+      if (name == field) {
+        text.edits->push_back(EditOf(member, text.json));
+      } else if (is_line && is_inside) {
+        FindInString(member.value, text, {field, field.substr(name.size() + 1)}, true);
+      } else if (is_line || is_inside) {
+        Find(member.value, text, is_line ? field : field.substr(name.size() + 1), is_line);
+      }
+    }
+  }
+
+  void FindInString(JsonValue value, const Text& text,
+                    std::initializer_list<std::string_view> fields, bool is_event) const {
+    if (value.Written().find('{') == std::string_view::npos) return;
+    std::string json = value.Text();
+    bool is_changed = false;
+    for (const std::string_view field : fields) {
+      JsonDocument document;
+      if (!document.Parse(json).ok()) return;
+      std::vector<Edit> edits;
+      const std::string_view parsed = document.root().raw();
+      Find(document.root(), {.json = parsed, .edits = &edits}, field, is_event);
+      if (edits.empty()) continue;
+      json = std::string(parsed);
+      Carry(edits, &json);
+      is_changed = true;
+    }
+    if (!is_changed) return;
+    text.edits->push_back(
+        {.name = {}, .piece = SpanOf(value.raw(), text.json), .by = JsonString(json)});
+  }
+
+  Edit EditOf(const JsonMember& member, std::string_view json) const {
+    Edit edit{.name = SpanOf(member.name.raw(), json), .piece = SpanOf(member.value.raw(), json)};
+    if (rule_.action == EventRule::Action::kRedact) edit.by = kRedacted;
+    if (rule_.action == EventRule::Action::kHash) edit.by = HashedText(salt_, member.value);
+    return edit;
+  }
+
+  const EventRule& rule_;
+  const std::string_view salt_;
+};
 
 class Changer {
  public:
@@ -130,6 +204,9 @@ class Changer {
 
  private:
   std::vector<Edit> EditsOf(const EventRule& rule, std::string_view field) const {
+    if (rule.action != EventRule::Action::kRename && rule.action != EventRule::Action::kSet) {
+      return Concealer(rule, salt_).EditsOf(document_->root(), event_->json, field);
+    }
     std::vector<JsonMember> members;
     FindMembers(document_->root(), field, &members);
     std::vector<Edit> edits;
@@ -139,11 +216,7 @@ class Changer {
       if (rule.action == EventRule::Action::kRename) {
         edit.piece = edit.name;
         edit.by = JsonString(rule.text);
-      } else if (rule.action == EventRule::Action::kRedact) {
-        edit.by = kRedacted;
-      } else if (rule.action == EventRule::Action::kHash) {
-        edit.by = HashedText(salt_, member.value);
-      } else if (rule.action == EventRule::Action::kSet) {
+      } else {
         edit.by = rule.text;
       }
       edits.push_back(std::move(edit));

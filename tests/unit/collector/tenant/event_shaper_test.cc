@@ -57,6 +57,20 @@ TEST_F(EventShaperTest, AddsTimeAndTypeWhereTheyAreMissing) {
   EXPECT_EQ(Json(R"({"timestamp":7,"type":"x"})"), R"({"timestamp":7,"type":"x"})");
 }
 
+TEST_F(EventShaperTest, RedactsInArraysAndInJsonWithinStrings) {
+  Configure(
+      "[[tenants.t.rules]]\ndo = 'redact'\nfields = ['items.card', 'card', 'message.pin']\n"
+      "[[tenants.t.rules]]\ndo = 'remove'\nfields = ['extra.key']\n");
+  EXPECT_THAT(Json(R"({"items":[{"card":1},7,[{"card":2,"n":3}]],"card":4})"),
+              HasSubstr(R"({"items":[{"card":"[redacted]"},7,[{"card":"[redacted]","n":3}]],)"
+                        R"("card":"[redacted]",)"));
+  EXPECT_THAT(Json(R"({"message":"{\"pin\":1,\"items\":[{\"card\":2}],\"n\":3}"})"),
+              HasSubstr(R"({"message":"{\"pin\":\"[redacted]\",)"
+                        R"(\"items\":[{\"card\":\"[redacted]\"}],\"n\":3}",)"));
+  EXPECT_THAT(Json(R"({"extra":"{\n\"n\":1,\n\"key\":2\n}","log":"{\"card\" is no JSON"})"),
+              HasSubstr(R"({"extra":"{\n\"n\":1\n}","log":"{\"card\" is no JSON",)"));
+}
+
 TEST_F(EventShaperTest, PlacesByStreamOrByItsOwnFields) {
   auto shaped = Shape(R"({"type":"own"})", "shop.buys.now");
   EXPECT_EQ(shaped[0].type, "shop");
