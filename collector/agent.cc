@@ -175,7 +175,7 @@ void Agent::AddNumbers(CollectorMetrics* metrics) {
   add("tail_unparsed_lines_total", "Lines that are not valid JSON, or have no time.",
       counts.no_json);
   add("tail_refused_lines_total",
-      "Lines that were dropped: too large for a chunk, or blocked by a tenant's rule.",
+      "Lines that were dropped: older than the ttl, too large for a chunk, or blocked by a rule.",
       counts.refused);
   add("tail_replaced_files_total", "Files that were truncated.", counts.replaced);
   add("tail_copied_files_total", "Copies of files that were skipped: their lines were read before.",

@@ -60,6 +60,32 @@ Status ReadFormat(const toml::node& node, LineFormat* format) {
   return InvalidArgument("want 'json' or 'line', or 'log', 'container', or 'container-json'");
 }
 
+Status ReadJoinRule(const toml::node& node, JoinRule* rule) {
+  if (const auto pattern = node.value_exact<std::string>()) {
+    ASSIGN_OR_RETURN(*rule, JoinRule::OfFirstLine(*pattern));
+  } else if (const auto is_on = node.value_exact<bool>()) {
+    rule->is_on = *is_on;
+  } else {
+    return InvalidArgument("want true, false, or the pattern of an event's first line");
+  }
+  return OkStatus();
+}
+
+Status ReadExcluded(const toml::node& node, std::vector<std::string>* excluded) {
+  if (const toml::array* array = node.as_array(); array != nullptr && array->empty())
+    return OkStatus();
+  RETURN_IF_ERROR(TextsOf(excluded, kMaxPatterns)(node));
+  for (const std::string& pattern : *excluded) {
+    if (!pattern.starts_with('/') && !pattern.starts_with('*')) {
+      return InvalidArgument("'{}' can match no path: begin it with / or *", pattern);
+    }
+    if (pattern.find('{') != pattern.npos) {
+      return InvalidArgument("'{}' has braces: list each pattern instead", pattern);
+    }
+  }
+  return OkStatus();
+}
+
 // A string that `parse` turns into *out. Sets *is_given.
 template <typename Value, typename Parse>
 auto ParsedInto(Value* out, Parse parse, bool* is_given) {
@@ -90,6 +116,9 @@ Status ReadTail(const toml::node& node, TailOptions* tail) {
        {"zone", ParsedInto(&times.zone, LocalZone::Parse, &has_zone)},
        {"date_order", ParsedInto(&times.order, ParseDateOrder, &has_log_key)},
        {"start", Choice("end", "beginning", [tail](bool end) { tail->from_end = end; })},
+       {"multiline", [tail](const toml::node& value) { return ReadJoinRule(value, &tail->join); }},
+       {"exclude",
+        [tail](const toml::node& value) { return ReadExcluded(value, &tail->excluded); }},
        {"max_line_kib", WholeOf(&line_kib, 1, kMaxTailLineBytes / 1024)}}));
   tail->max_line_bytes = line_kib * 1024;
   times.kind = spelling.kind;
@@ -101,6 +130,10 @@ Status ReadTail(const toml::node& node, TailOptions* tail) {
   }
   if (has_zone && tail->format != LineFormat::kLog && !IsOfJson(tail->format)) {
     return InvalidArgument("line {}: tail: zone needs the format log, json, or container-json",
+                           node.source().begin.line);
+  }
+  if (tail->join.first_line != nullptr && tail->format == LineFormat::kLog) {
+    return InvalidArgument("line {}: tail: with format = \"log\", `pattern` finds the first lines",
                            node.source().begin.line);
   }
   if (tail->paths.empty()) {
@@ -116,6 +149,9 @@ Status ReadJournal(const toml::node& node, JournalOptions* journal) {
       {{"tenant", TextOf(&journal->tenant)},
        {"stream", TextOf(&journal->stream)},
        {"directory", TextOf(&journal->directory)},
+       {"format", Choice("json", "line", [journal](bool json) { journal->reads_json = json; })},
+       {"multiline",
+        [journal](const toml::node& value) { return ReadJoinRule(value, &journal->join); }},
        {"start", Choice("end", "beginning", [journal](bool end) { journal->from_end = end; })}});
 }
 

@@ -212,7 +212,10 @@ class LineLevelFinder {
   std::optional<EventLevel> TakeValue() {
     constexpr auto kKeys = std::to_array<std::string_view>(
         {"level", "lvl", "levelname", "loglevel", "log_level", "severity", "at"});
-    const bool is_level = IsAmongWords(word(), kKeys);
+    // Not the parameter of a URL, nor the option of a command.
+    const bool is_whole =
+        IsOneOfChars(before(), " \t\n\"[{(,") || (before() == '.' && last_word_ == "log");
+    const bool is_level = is_whole && IsAmongWords(word(), kKeys);
     const bool is_json = after() != '=';
     std::size_t first = end_ + (is_json ? 2 : 1);
     if (is_json && At(first) == ' ') ++first;

@@ -61,6 +61,7 @@ std::optional<EventLevel> LevelOfMessage(std::string_view text) {
 }
 
 // Calls `visit(key, value)` for each key=value in `line`. A value in quotes keeps its escapes.
+// The parameters of a URL and the options of a command are no such pairs.
 template <typename Visit>
 void ForEachPairOfLine(std::string_view line, const Visit& visit) {
   for (std::size_t sign = line.find('='); sign != line.npos; sign = line.find('=')) {
@@ -75,7 +76,8 @@ void ForEachPairOfLine(std::string_view line, const Visit& visit) {
       while (end < line.size() && line[end] != '"') end += line[end] == '\\' ? 2 : 1;
       end = std::min(end, line.size());
     }
-    visit(key, line.substr(0, end));
+    const bool is_in_url = key.find_first_of("/?") != key.npos;
+    if (!is_in_url && !key.starts_with('-')) visit(key, line.substr(0, end));
     line.remove_prefix(end);
   }
 }

@@ -1,6 +1,7 @@
 #include "collector/tail/file_scan.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -108,7 +109,10 @@ std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, con
     if (found.too_many) too_many->insert(pattern.paths);
     if (found.paths.empty()) unread->insert(fmt::format("{} matches no file", pattern.paths));
     for (const std::string& path : found.paths) {
-      if (IsPackedName(path)) continue;
+      const auto excludes = [&path](const std::string& excluded) {
+        return ::fnmatch(excluded.c_str(), path.c_str(), 0) == 0;
+      };
+      if (IsPackedName(path) || std::ranges::any_of(pattern.excluded, excludes)) continue;
       SeenFile seen{.path = path, .tail = pattern.tail};
       if (Identify(&seen)) {
         all.push_back(std::move(seen));

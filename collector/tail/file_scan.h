@@ -14,6 +14,8 @@ namespace carillon {
 struct TailPattern {
   std::string tail;   // TailFile::tail
   std::string paths;  // as FindPaths takes them
+  // Patterns of fnmatch(3) for paths that are left out. A * also matches slashes.
+  std::vector<std::string> excluded = {};
 };
 
 // Regular files that the patterns match, each with what TailFiles::Look wants to know. Packed files

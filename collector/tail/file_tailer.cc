@@ -39,6 +39,15 @@ std::optional<std::uint64_t> SizeOf(const OpenFile& file) {
   return size.ok() ? std::optional(size->bytes) : std::nullopt;
 }
 
+// Whether the bytes behind the last newline of `text` may be all that their writer had to say. A
+// runtime ends each line, and a buffered writer stops within an object of JSON.
+bool MayBeWholeLine(LineFormat format, std::string_view text) {
+  if (IsOfContainer(format)) return false;
+  const std::string_view line = text.substr(text.rfind('\n') + 1);
+  JsonDocument document;
+  return !line.starts_with('{') || document.Parse(line).ok();
+}
+
 }  // namespace
 
 FileTailer::FileTailer(std::vector<TailOptions> tails, std::string host, TailStore* store,
@@ -51,7 +60,9 @@ FileTailer::FileTailer(std::vector<TailOptions> tails, std::string host, TailSto
       files_(store->state(), NamesOf(tails_, false), NamesOf(tails_, true)),
       packed_(store->directory()) {
   for (const TailOptions& tail : tails_) {
-    for (const std::string& paths : tail.paths) patterns_.push_back({tail.name, paths});
+    for (const std::string& paths : tail.paths) {
+      patterns_.push_back({tail.name, paths, tail.excluded});
+    }
   }
 }
 
@@ -80,6 +91,7 @@ Duration FileTailer::Poll() {
   if (IsLookDue(now)) {
     const bool siblings = now >= siblings_at_;
     if (Look(siblings)) Look(false);  // a file is read after a look that found it open
+    has_looked_ = true;
     looked_ = now;
     look_at_ = now + std::clamp(kLookShare * (clock_->Now() - now), kPollEvery, kMostLookWait);
     if (siblings) siblings_at_ = now + kSiblingsEvery;
@@ -167,7 +179,10 @@ bool FileTailer::Look(bool siblings) {
       files_.HandleNotOpen(open.number, clock_->Now());
       continue;
     }
-    open_.emplace(open.number, Open{.file = *std::move(file)});
+    const bool is_history = !has_looked_ && files_.Find(open.number)->offset == 0 &&
+                            !FindTail(tails_, files_.Find(open.number)->tail)->from_end;
+    const std::uint64_t history_end = is_history ? SizeOf(*file).value_or(0) : 0;
+    open_.emplace(open.number, Open{.file = *std::move(file), .history_end = history_end});
   }
   packed_.Clear(files_.Missed());
   TellNotes();
@@ -190,6 +205,8 @@ bool FileTailer::CheckOpenFiles() {
     const std::optional<std::uint32_t> before = CrcBeforeOf(open.file, size->bytes);
     if (!before.has_value()) continue;
     open.checked = *size;
+    open.changed_at = clock_->Now();
+    open.is_quiet = false;
     open.end = {.size = size->bytes, .before = *before};
   }
   return open_.size() == were_open;
@@ -287,7 +304,10 @@ bool FileTailer::ReadOne(std::uint64_t number, Batch* batch) {
     return false;
   }
   const bool is_due = open.held.has_value() && clock_->Now() >= open.held->until;
-  if ((open.is_read && !finishing && !is_due) || open.limit.size <= file.offset) return false;
+  const bool is_quiet = open.limit == open.end && looked_ - open.changed_at >= kUnendedLineWait;
+  const bool has_become_quiet = !std::exchange(open.is_quiet, is_quiet) && is_quiet;
+  const bool has_news = !open.is_read || finishing || is_due || has_become_quiet;
+  if (!has_news || open.limit.size <= file.offset) return false;
   const std::size_t before = BytesBefore(file.offset);
   const std::uint64_t rest = open.limit.size - file.offset;
   const std::size_t wanted =
@@ -297,7 +317,8 @@ bool FileTailer::ReadOne(std::uint64_t number, Batch* batch) {
   if (CrcBeforeOf(open.file, open.limit.size) != open.limit.before) return false;
   const std::string_view fresh = std::string_view(block_).substr(before, wanted);
   const bool at_end = wanted == rest || fresh.size() < wanted;
-  const Sequel sequel = !at_end ? Sequel::kMore : finishing ? Sequel::kNothing : Sequel::kUnknown;
+  const bool is_final = finishing || (is_quiet && MayBeWholeLine(batch->tail->format, fresh));
+  const Sequel sequel = !at_end ? Sequel::kMore : is_final ? Sequel::kNothing : Sequel::kUnknown;
   const bool more = TakeLines(number, fresh, sequel, batch);
   open.is_read = !more;
   return more;
@@ -434,11 +455,14 @@ FileTailer::Taken FileTailer::AddLines(std::uint64_t number, const std::vector<S
     origin.local_times = times.has_value() ? &*times : &times.emplace(tail.log.time_format);
     origin.local_times->set_written(static_cast<std::int64_t>(WallSeconds(clock_->WallNow())));
   }
-  const JoinedLines joined = JoinTraces(lines, {.max_bytes = tail.max_line_bytes, .flush = flush});
+  const std::uint64_t history_end = open_.at(number).history_end;
+  const JoinedLines joined =
+      JoinTraces(lines, {.max_bytes = tail.max_line_bytes, .flush = flush, .rule = tail.join});
   Taken taken{.end = file.offset, .in_cut_line = file.in_cut_line, .wait = joined.wait};
   for (const StreamLine& event : joined.events) {
     const std::string id = IdOf(number, event.end, event.rest_is_left_out);
     origin.id = id;
+    origin.is_history = event.end <= history_end;
     const LineResult result = reader_.Add(event, origin, &batch->events);
     if (result == LineResult::kNoJson) ++counts_.no_json;
     if (result == LineResult::kGuessedZone) WarnOfZone(file);
@@ -455,11 +479,18 @@ FileTailer::Taken FileTailer::AddLog(std::uint64_t number, const std::vector<Fil
   std::optional<LogJoiner>& joiner = open_.at(number).log;
   if (!joiner.has_value()) joiner.emplace(tail.log);
   const auto now = static_cast<std::int64_t>(WallSeconds(clock_->WallNow()));
-  JoinedLog joined = joiner->Join(lines, {.max_bytes = tail.max_line_bytes, .flush = flush}, now);
+  const std::uint64_t history_end = open_.at(number).history_end;
+  JoinedLog joined = joiner->Join(
+      lines, {.max_bytes = tail.max_line_bytes, .flush = flush, .rule = tail.join}, now);
   Taken taken{.end = file.offset, .in_cut_line = file.in_cut_line, .wait = joined.wait};
   for (LogEvent& event : joined.events) {
     const std::string id = IdOf(number, event.end, event.cut);
-    reader_.Add(&event, {.stream = tail.stream, .path = file.path, .host = host_, .id = id},
+    reader_.Add(&event,
+                {.stream = tail.stream,
+                 .path = file.path,
+                 .host = host_,
+                 .id = id,
+                 .is_history = event.end <= history_end},
                 &batch->events);
     if (!event.time_us.has_value()) ++counts_.no_json;
     if (event.is_local && !tail.log.time_format.zone.has_value()) WarnOfZone(file);

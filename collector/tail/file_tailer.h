@@ -33,6 +33,8 @@ struct TailOptions {
   bool from_end = true;                   // of files that are there when it is first looked
   std::size_t max_line_bytes = 64 << 10;  // 1..kMaxTailLineBytes
   TailLogOptions log;                     // of LineFormat::kLog; its zone also of JSON
+  JoinRule join;
+  std::vector<std::string> excluded;  // as TailPattern::excluded
 };
 inline constexpr std::size_t kMaxTailLineBytes = std::size_t{1} << 20;
 
@@ -73,6 +75,8 @@ class FileTailer {
   static constexpr int kLookShare = 20;
   static constexpr std::size_t kReadBytes = 1 << 20;   // of a file at a time
   static constexpr std::size_t kBatchBytes = 1 << 20;  // of one tail, about
+  // A last line without a line end is complete once its file has not changed for so long.
+  static constexpr Duration kUnendedLineWait = std::chrono::minutes(1);
   static constexpr Duration kMostRetry = std::chrono::seconds(10);
 
   // `store` and `clock` outlive this.
@@ -125,6 +129,9 @@ class FileTailer {
     std::optional<TimeReader> times;  // of JSON with a configured zone, once it is read
     ContainerJoiner pieces;
     std::optional<Held> held;
+    std::uint64_t history_end = 0;  // the lines up to here are older than the agent's first start
+    Instant changed_at;
+    bool is_quiet = false;  // it was read after kUnendedLineWait without a change
   };
   // Lines of one tail on their way.
   struct Batch {
@@ -183,6 +190,7 @@ class FileTailer {
   std::string block_;
   std::uint64_t next_ = 0;  // the file to begin with
   Duration retry_{0};       // before anything is read again
+  bool has_looked_ = false;
   Instant looked_;
   Instant look_at_;  // at the earliest
   Instant siblings_at_;

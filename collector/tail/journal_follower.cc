@@ -136,7 +136,7 @@ Status JournalFollower::Follow(int input) {
 Duration JournalFollower::KeepEntries(std::deque<JournalEntry>* entries, bool flush) {
   std::vector<StreamLine> lines;
   for (const JournalEntry& entry : *entries) lines.push_back(LineOfEntry(entry, lines.size() + 1));
-  const JoinedLines joined = JoinTraces(lines, {.flush = flush});
+  const JoinedLines joined = JoinTraces(lines, {.flush = flush, .rule = options_.join});
   if (joined.events.empty()) return joined.wait;
   const std::uint64_t stored = store_->position().entries;
   const auto id_at = [&](std::uint64_t end) {
@@ -146,9 +146,16 @@ Duration JournalFollower::KeepEntries(std::deque<JournalEntry>* entries, bool fl
   std::string json;
   std::uint64_t taken = 0;
   for (const StreamLine& event : joined.events) {
-    WriteJournalEvent((*entries)[event.first_end - 1], event, host_, &json);
+    const JournalEntry& first = (*entries)[event.first_end - 1];
+    if (!options_.reads_json || !WriteJournalJson(first, event, host_, &json)) {
+      WriteJournalEvent(first, event, host_, &json);
+    }
     const std::string id = id_at(event.end);
-    events.Add({.stream = options_.stream, .id = id, .time_us = event.time_us, .json = json});
+    events.Add({.stream = options_.stream,
+                .id = id,
+                .time_us = event.time_us,
+                .json = json,
+                .time_origin = TimeOrigin::kHistory});
     taken = std::max(taken, event.end);
   }
   while (true) {

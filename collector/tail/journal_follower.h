@@ -21,6 +21,8 @@ struct JournalOptions {
   std::string stream = "journal";  // EventFields::stream
   std::string directory;           // of the journal's files; empty: the journal of this host
   bool from_end = true;            // the first start skips the existing entries
+  bool reads_json = false;         // a message that is a JSON object becomes the event
+  JoinRule join;
 };
 
 // Follows systemd's journal on one thread, and stores its entries as events. It reads the output of

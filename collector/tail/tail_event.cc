@@ -1,13 +1,45 @@
 #include "collector/tail/tail_event.h"
 
+#include <cstdlib>
+
 #include "base/ingest/event_fields.h"
 #include "base/ingest/json_text.h"
+#include "base/time/event_time.h"
 
 namespace carillon {
 namespace {
 
-// Adds a field of the origin. If `event` has a field of that name, such as `_file` in GELF, the
-// event keeps its value, and the origin's gets the prefix `_agent`.
+void AddContainerNames(JsonValue event, const ContainerNames& names, JsonObjectWriter* writer) {
+  if (!names.pod_namespace.empty()) AddOrigin(event, kOriginNamespace, names.pod_namespace, writer);
+  if (!names.pod.empty()) AddOrigin(event, kOriginPod, names.pod, writer);
+  if (!names.container.empty()) AddOrigin(event, kOriginContainer, names.container, writer);
+}
+
+// An earlier time, before the year 2000, is a duration, or comes from a clock that was never set.
+constexpr std::int64_t kLeastLineTimeUs = 946'684'800 * kSecondUs;
+// A line reaches its runtime within this time.
+constexpr std::int64_t kMaxLineDelayUs = 60 * kSecondUs;
+
+struct LineTime {
+  std::optional<std::int64_t> us;
+  TimeOrigin origin = TimeOrigin::kStated;
+};
+
+// Chooses between the time in a line and the time that a container's runtime has recorded.
+LineTime ChooseTime(std::optional<std::int64_t> own_us, bool is_stated,
+                    std::optional<std::int64_t> recorded_us, const LineOrigin& origin) {
+  if (!recorded_us.has_value()) {
+    const bool is_history = origin.is_history && own_us >= kLeastLineTimeUs;
+    return {own_us, is_history ? TimeOrigin::kHistory : TimeOrigin::kStated};
+  }
+  if (own_us.has_value() && std::abs(*own_us - *recorded_us) <= kMaxLineDelayUs) {
+    return {own_us, TimeOrigin::kHistory};
+  }
+  return is_stated ? LineTime{own_us} : LineTime{recorded_us, TimeOrigin::kHistory};
+}
+
+}  // namespace
+
 void AddOrigin(JsonValue event, std::string_view name, std::string_view value,
                JsonObjectWriter* writer) {
   if (!event[name].exists()) {
@@ -18,32 +50,25 @@ void AddOrigin(JsonValue event, std::string_view name, std::string_view value,
   if (!event[other].exists()) writer->AddText(other, value);
 }
 
-void AddContainerNames(JsonValue event, const ContainerNames& names, JsonObjectWriter* writer) {
-  if (!names.pod_namespace.empty()) AddOrigin(event, kOriginNamespace, names.pod_namespace, writer);
-  if (!names.pod.empty()) AddOrigin(event, kOriginPod, names.pod, writer);
-  if (!names.container.empty()) AddOrigin(event, kOriginContainer, names.container, writer);
-}
-
-}  // namespace
-
 LineResult LineReader::AddJson(const StreamLine& line, const LineOrigin& origin,
                                SentEvents* events) {
   if (!document_.Parse(line.text).ok()) return LineResult::kNoJson;
   const JsonValue event = document_.root();
   if (!event.IsObject() || event.height() > kMaxEventDepth) return LineResult::kNoJson;
   LineResult result = LineResult::kRead;
-  std::optional<std::int64_t> time_us = line.time_us;
-  if (const std::optional<TimeField> field = FindTimeField(event); field.has_value()) {
-    if (!field->time.is_local) {
-      time_us = field->time.time_us;
-    } else if (origin.local_times != nullptr) {
-      time_us = origin.local_times->Read(field->member.value.Text(&time_))
-                    .value_or(time_us.value_or(field->time.time_us));
-    } else if (!time_us.has_value()) {
-      time_us = field->time.time_us;
-      result = LineResult::kGuessedZone;
-    }
+  std::optional<std::int64_t> own_us;
+  const std::optional<TimeField> field = FindTimeField(event);
+  if (field.has_value() && !field->time.is_local) {
+    own_us = field->time.time_us;
+  } else if (field.has_value() && origin.local_times != nullptr) {
+    own_us = origin.local_times->Read(field->member.value.Text(&time_))
+                 .value_or(line.time_us.value_or(field->time.time_us));
+  } else if (field.has_value() && !line.time_us.has_value()) {
+    own_us = field->time.time_us;
+    result = LineResult::kGuessedZone;
   }
+  const bool is_stated = field.has_value() && IsStatedTime(*field) && own_us >= kLeastLineTimeUs;
+  const LineTime time = ChooseTime(own_us, is_stated, line.time_us, origin);
   json_.clear();
   JsonObjectWriter writer(&json_);
   writer.AddMembersOf(event);
@@ -53,7 +78,11 @@ LineResult LineReader::AddJson(const StreamLine& line, const LineOrigin& origin,
   AddContainerNames(event, origin.names, &writer);
   writer.End();
   // The id is the position, whatever the event calls itself.
-  events->Add({.stream = origin.stream, .id = origin.id, .time_us = time_us, .json = json_});
+  events->Add({.stream = origin.stream,
+               .id = origin.id,
+               .time_us = time.us,
+               .json = json_,
+               .time_origin = time.origin});
   return result;
 }
 
@@ -73,7 +102,11 @@ LineResult LineReader::Add(const StreamLine& line, const LineOrigin& origin, Sen
   AddContainerNames(JsonValue(), origin.names, &writer);
   if (line.cut) writer.Add("cut", "true");
   writer.End();
-  events->Add({.stream = origin.stream, .id = origin.id, .time_us = line.time_us, .json = json_});
+  events->Add({.stream = origin.stream,
+               .id = origin.id,
+               .time_us = line.time_us,
+               .json = json_,
+               .time_origin = TimeOrigin::kHistory});
   return is_json ? LineResult::kNoJson : LineResult::kRead;
 }
 
@@ -84,7 +117,12 @@ void LineReader::Add(LogEvent* event, const LineOrigin& origin, SentEvents* even
   if (event->cut) entry.fields += ",\"cut\":true";
   json_.clear();
   entry.AppendJson(&json_);
-  events->Add({.stream = origin.stream, .id = origin.id, .time_us = event->time_us, .json = json_});
+  const LineTime time = ChooseTime(event->time_us, /*is_stated=*/true, std::nullopt, origin);
+  events->Add({.stream = origin.stream,
+               .id = origin.id,
+               .time_us = time.us,
+               .json = json_,
+               .time_origin = time.origin});
 }
 
 }  // namespace carillon

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "base/ingest/json_document.h"
+#include "base/ingest/json_text.h"
 #include "collector/dialects/event_batch.h"
 #include "collector/tail/tail_event_container.h"
 #include "collector/tail/tail_event_log.h"
@@ -35,7 +36,13 @@ struct LineOrigin {
   std::string_view id;
   ContainerNames names;
   TimeReader* local_times = nullptr;  // reads JSON times without a zone; null: no zone is known
+  bool is_history = false;            // the line was written before the agent first started
 };
+
+// Adds a field of the origin. If `event` has a field of that name, such as `_file` in GELF, the
+// event keeps its value, and the origin's gets the prefix `_agent`.
+void AddOrigin(JsonValue event, std::string_view name, std::string_view value,
+               JsonObjectWriter* writer);
 
 enum class LineResult {
   kRead,
@@ -47,7 +54,8 @@ enum class LineResult {
 class LineReader {
  public:
   // Appends the event of the line. Bytes that are no UTF-8 become U+FFFD; a line that was cut has
-  // "cut":true. The runtime's time counts unless the event has a time whose zone is known.
+  // "cut":true. The runtime's time counts, unless the event states a time whose zone is known, or
+  // has a field such as `ts` with nearly the same time.
   LineResult Add(const StreamLine& line, const LineOrigin& origin, SentEvents* events);
   // Appends `event` with "file" and "host"; with "agent_file" or "agent_host" where the log has a
   // field of that name.

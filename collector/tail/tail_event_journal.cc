@@ -6,8 +6,10 @@
 #include <absl/strings/numbers.h>
 
 #include "base/coding.h"
+#include "base/ingest/event_fields.h"
 #include "base/ingest/json_text.h"
 #include "base/time/event_time.h"
+#include "collector/tail/tail_event.h"
 
 namespace carillon {
 namespace {
@@ -24,13 +26,31 @@ std::string_view JournalField(const JournalEntry& entry, std::string_view name,
   return found == entry.fields.end() ? otherwise : std::string_view(found->second);
 }
 
+// Docker and Podman give each line of a container's stdout the priority 6, and of its stderr 3.
+// Empty: the entry is no such line.
+std::string_view ContainerStreamOf(const JournalEntry& entry) {
+  if (!entry.fields.contains("CONTAINER_ID")) return {};
+  const std::string_view priority = JournalField(entry, "PRIORITY");
+  if (priority == "3") return "stderr";
+  return priority == "6" ? "stdout" : "";
+}
+
+// Makes a container's line look like a line that a service has printed.
+void AdoptContainerLine(JournalEntry* entry) {
+  const std::string_view stream = ContainerStreamOf(*entry);
+  if (stream.empty()) return;
+  entry->stream = std::string(JournalField(*entry, "CONTAINER_ID")).append(stream);
+  if (entry->message.ends_with('\n')) entry->message.pop_back();
+}
+
 // Empty: unknown. journald gives each printed line the priority 6, so its text says more.
 std::string_view SeverityOfEntry(const JournalEntry& entry) {
   const std::string_view priority = JournalField(entry, "PRIORITY");
   constexpr std::string_view kNames[] = {"emerg",   "alert",  "crit", "err",
                                          "warning", "notice", "info", "debug"};
   if (priority.size() != 1 || priority[0] < '0' || priority[0] > '7') return {};
-  return priority == "6" && !entry.stream.empty() ? "" : kNames[priority[0] - '0'];
+  const bool is_default = priority == "6" || !ContainerStreamOf(entry).empty();
+  return is_default && !entry.stream.empty() ? "" : kNames[priority[0] - '0'];
 }
 
 }  // namespace
@@ -82,6 +102,7 @@ void JournalParser::TakeName(std::string_view* bytes, std::deque<JournalEntry>* 
   } else if (!name_.empty()) {
     state_ = State::kSize;
   } else if (JournalEntry entry = std::exchange(entry_, {}); !entry.cursor.empty()) {
+    AdoptContainerLine(&entry);
     entries->push_back(std::move(entry));
   }
 }
@@ -120,7 +141,8 @@ StreamLine LineOfEntry(const JournalEntry& entry, std::uint64_t position) {
           .time_us = entry.time_us,
           .first_end = position,
           .end = position,
-          .cut = entry.cut};
+          .cut = entry.cut,
+          .is_alone = entry.stream.empty()};
 }
 
 void WriteJournalEvent(const JournalEntry& entry, const StreamLine& joined, std::string_view host,
@@ -138,11 +160,39 @@ void WriteJournalEvent(const JournalEntry& entry, const StreamLine& joined, std:
   }
   add("severity", SeverityOfEntry(entry));
   add("_unit", JournalField(entry, "_SYSTEMD_UNIT"));
+  add("stream", ContainerStreamOf(entry));
+  add(kOriginContainer, JournalField(entry, "CONTAINER_NAME"));
   for (const auto& [name, value] : entry.fields) {
     if (std::ranges::count(kRenamedJournalFields, name) == 0) writer.AddText(name, value);
   }
   if (joined.cut) writer.Add("cut", "true");
   writer.End();
+}
+
+bool WriteJournalJson(const JournalEntry& entry, const StreamLine& joined, std::string_view host,
+                      std::string* json) {
+  const std::string_view text =
+      entry.stream.empty() ? std::string_view(entry.message) : joined.text;
+  JsonDocument document;
+  if (!text.starts_with('{') || !document.Parse(text).ok()) return false;
+  const JsonValue event = document.root();
+  if (event.height() > kMaxEventDepth) return false;
+  json->clear();
+  JsonObjectWriter writer(json);
+  writer.AddMembersOf(event);
+  const auto add = [&](std::string_view name, std::string_view value) {
+    if (!value.empty()) AddOrigin(event, name, value, &writer);
+  };
+  add(kOriginHost, JournalField(entry, "_HOSTNAME", host));
+  add("_program", JournalField(entry, "SYSLOG_IDENTIFIER", JournalField(entry, "_COMM")));
+  add("_unit", JournalField(entry, "_SYSTEMD_UNIT"));
+  add(kOriginStream, ContainerStreamOf(entry));
+  add(kOriginContainer, JournalField(entry, "CONTAINER_NAME"));
+  if (!event["severity"].exists() && !SeverityOfEntry(entry).empty()) {
+    writer.AddText("severity", SeverityOfEntry(entry));
+  }
+  writer.End();
+  return true;
 }
 
 }  // namespace carillon

@@ -24,7 +24,8 @@ struct JournalEntry {
   std::optional<std::int64_t> time_us;  // when journald received it
   std::string message;
   // If the entry is a line of a service's standard output or error: the id of that output's
-  // connection to journald. Empty for other entries.
+  // connection to journald. For a container's line: the id of the container, and the priority.
+  // Empty for other entries.
   std::string stream;
   std::map<std::string, std::string, std::less<>> fields;  // repeated values are joined by newlines
   std::size_t bytes = 0;
@@ -62,5 +63,9 @@ StreamLine LineOfEntry(const JournalEntry& entry, std::uint64_t position);
 // names. `host` stands in for an entry without one.
 void WriteJournalEvent(const JournalEntry& entry, const StreamLine& joined, std::string_view host,
                        std::string* json);
+// The same for a message that is a JSON object: the event has its members, and `_host`, `_program`,
+// `_unit`, and `_container`. False, and `json` is unchanged: the message is no such object.
+bool WriteJournalJson(const JournalEntry& entry, const StreamLine& joined, std::string_view host,
+                      std::string* json);
 
 }  // namespace carillon

@@ -29,7 +29,7 @@ JoinedLog LogJoiner::Join(const std::vector<FileLine>& lines, const JoinOptions&
   if (last_.has_value() && now - last_read_ > kSameTimeSeconds) last_->entry.time.clear();
   bool is_open = last_.has_value();  // a line has begun an entry
   bool was_open = is_open;           // before the last event
-  TraceMatcher traces;
+  TraceMatcher traces(options.rule);
   for (const FileLine& line : lines) {
     LogEvent event{.end = line.end, .cut = line.cut};
     const LogEvent* const before = !events.empty() ? &events.back() : last_ ? &*last_ : nullptr;
@@ -39,7 +39,7 @@ JoinedLog LogJoiner::Join(const std::vector<FileLine>& lines, const JoinOptions&
             LineFit::kContinues) {
       was_open = std::exchange(is_open, true);
       times_.Learn(event.entry.time);
-    } else if ((is_open || is_trace) && !events.empty() && !before->cut &&
+    } else if (options.rule.is_on && (is_open || is_trace) && !events.empty() && !before->cut &&
                before->entry.message.size() + line.text.size() < options.max_bytes) {
       events.back().entry.Continue(line.text);
       events.back().end = line.end;

@@ -5,6 +5,11 @@
 #include <map>
 #include <span>
 
+#include <re2/re2.h>
+
+#include "base/hash.h"
+#include "base/ingest/event_level.h"
+#include "base/ingest/stack_trace.h"
 #include "base/ingest/written_time.h"
 #include "base/text/ascii.h"
 #include "base/text/split.h"
@@ -12,24 +17,10 @@
 namespace carillon {
 namespace {
 
-constexpr std::string_view kTracebackHead = "Traceback (most recent call last):";
 constexpr std::size_t kErrorWordBytes = 1024;  // of a line, in which such a word is searched
 constexpr std::size_t kMaxMessageLines = 20;   // of an exception, before its frames
 // Lines with their own times do not join across a longer pause.
 constexpr std::int64_t kMaxTraceGapUs = 60'000'000;
-
-std::string_view WithoutIndent(std::string_view line) {
-  return line.substr(std::min(line.find_first_not_of(" \t"), line.size()));
-}
-
-// One space is not enough: some loggers pad their levels, as in " INFO".
-bool IsIndentedLine(std::string_view line) {
-  return line.starts_with('\t') || line.starts_with("  ");
-}
-
-bool IsStackFrame(std::string_view line) {
-  return IsIndentedLine(line) && WithoutIndent(line).starts_with("at ");
-}
 
 bool IsJsonLine(std::string_view line) {
   line = WithoutIndent(line);
@@ -43,25 +34,6 @@ bool ReportsError(std::string_view line) {
   std::ranges::transform(lower, lower.begin(), AsciiLower);
   return std::ranges::any_of(kWords,
                              [&](std::string_view word) { return lower.find(word) != lower.npos; });
-}
-
-// The class that `line` begins with, as in "a.B: text" and "Error [CODE]: text". Empty: none.
-std::string_view LeadingClassName(std::string_view line) {
-  const auto is_name = [](char c) {
-    const char lower = AsciiLower(c);
-    return (lower >= 'a' && lower <= 'z') || IsDigit(c) || c == '.' || c == '_' || c == '$' ||
-           c == '<' || c == '>';
-  };
-  if (line.empty() || IsDigit(line.front())) return {};
-  const auto size =
-      static_cast<std::size_t>(std::ranges::find_if_not(line, is_name) - line.begin());
-  const std::string_view rest = line.substr(size);
-  const bool ends = rest.empty() || rest == ":" || rest.starts_with(": ") || rest.starts_with(" [");
-  return ends ? line.substr(0, size) : std::string_view();
-}
-
-bool IsExceptionName(std::string_view name) {
-  return name.ends_with("Exception") || name.ends_with("Error") || name.ends_with("Throwable");
 }
 
 // "java.io.IOException: text". Without its package, "Error: text" is often an ordinary line.
@@ -84,6 +56,37 @@ bool IsPythonChain(std::string_view line) {
          line.starts_with("The above exception was the direct cause");
 }
 
+// "main.(*order).pay(0x0)" in a panic, "example.com/shop.Pay" in the trace of a logger.
+bool IsGoFunction(std::string_view line) {
+  const std::string_view name = line.substr(0, line.ends_with(')') ? line.rfind('(') : line.npos);
+  if (name == "panic") return name != line;
+  if (name.empty() || AsciiLower(name.front()) == AsciiUpper(name.front())) return false;
+  return name.find_first_of(" \t:=,\"") == name.npos && name.find('.') != name.npos &&
+         !name.ends_with('.') && !IsExceptionName(name);
+}
+
+// "fail: Shop.Pay[0]", perhaps behind a time.
+bool IsAspNetFailure(std::string_view line) {
+  if (!line.ends_with(']')) return false;
+  std::string plain;
+  line = WithoutColors(line, &plain);
+  const std::string_view head = line.substr(0, line.rfind(' '));
+  return head.ends_with("fail:") || head.ends_with("crit:");
+}
+
+// Of Java, Rust, .NET, PHP, and Laravel.
+bool BeginsCause(std::string_view line) {
+  return line.starts_with("Caused by:") || line.starts_with(" ---> ") ||
+         line.starts_with("[previous exception] ") ||
+         (line.starts_with("Next ") && IsExceptionName(LeadingClassName(line.substr(5))));
+}
+
+// Lines that are not indented, among or behind the frames of Node, Laravel, .NET, Xdebug, and Rust.
+bool IsPartOfFrames(std::string_view line) {
+  return line == "}" || line.starts_with("\"}") || line.starts_with("--- End of ") ||
+         line.starts_with("PHP  ") || line.starts_with("note: Some details are omitted");
+}
+
 // The last event of a stream.
 struct OpenTrace {
   TraceMatcher matcher;
@@ -102,7 +105,7 @@ bool IsLaterBy(std::optional<std::int64_t> later_us, std::optional<std::int64_t>
 std::optional<bool> IsRestOfMessage(std::span<const StreamLine> lines) {
   for (const StreamLine& line : lines.first(std::min(lines.size(), kMaxMessageLines))) {
     if (line.stream != lines.front().stream) continue;
-    if (IsStackFrame(line.text)) return true;
+    if (IsFrameLine(line.text)) return true;
     if (!TraceMatcher::MayBeMessage(line.text)) return false;
   }
   return lines.size() < kMaxMessageLines ? std::nullopt : std::optional(false);
@@ -136,17 +139,45 @@ void KeepEventsBefore(std::uint64_t first_end, std::vector<StreamLine>* events) 
 
 }  // namespace
 
+StatusOr<JoinRule> JoinRule::OfFirstLine(const std::string& pattern) {
+  auto first_line = std::make_shared<const RE2>(pattern, RE2::Quiet);
+  if (!first_line->ok()) return InvalidArgument("invalid pattern: {}", first_line->error());
+  return JoinRule{.first_line = std::move(first_line)};
+}
+
 TraceMatcher::State TraceMatcher::First(std::string_view line) {
+  if (IsGoroutineLine(line)) return State::kGo;
+  if (IsFrameLine(line)) return State::kFrames;
   if (IsIndentedLine(line)) {
-    if (IsStackFrame(line) || line.ends_with(kTracebackHead)) return State::kFrames;
+    if (line.ends_with(kTracebackHead)) return State::kFrames;
     return line.starts_with("  File \"") ? State::kPython : State::kText;
   }
   if (line.ends_with(kTracebackHead)) return State::kPython;
   if (IsNodeLocation(line)) return State::kLocation;
-  const bool is_exception = IsExceptionName(LeadingClassName(line)) ||
-                            line.starts_with("Exception in thread ") ||
-                            line.starts_with("Caused by: ");
-  return is_exception ? State::kException : State::kText;
+  if (IsRustPanic(line) && line.ends_with(':')) return State::kRustPanic;
+  if (IsAspNetFailure(line)) return State::kHeader;
+  return BeginsCrash(line) || line.starts_with("Caused by: ") ? State::kException : State::kText;
+}
+
+std::optional<TraceMatcher::State> TraceMatcher::NextAfterText(std::string_view line) const {
+  if (IsIndentedLine(line) && IsFrameLine(line)) return State::kFrames;
+  const bool is_trace = line == kTracebackHead || IsJavaException(line) || IsFrameLine(line) ||
+                        (IsIndentedLine(line) && line.ends_with(kTracebackHead));
+  if ((!is_trace && !IsGoFunction(line)) || !ReportsError(previous_)) return std::nullopt;
+  return is_trace ? First(line) : State::kGo;
+}
+
+std::optional<TraceMatcher::State> TraceMatcher::NextAfterFrames(std::string_view line) const {
+  if (IsPythonChain(line)) return State::kChain;
+  if (line.starts_with("Node.js v")) return State::kClosed;
+  if (IsGoroutineLine(line)) return State::kGo;
+  if (BeginsCause(line)) return State::kException;
+  // Ruby prints a cause as it prints the exception, so only a repetition can be told from it.
+  if (IsRubyException(line) && ruby_exception_ != 0 && Hash64(line) != ruby_exception_) {
+    return State::kException;
+  }
+  if (IsIndentedLine(line) || IsFrameLine(line) || IsPartOfFrames(line)) return State::kFrames;
+  return std::nullopt;
 }
 
 std::optional<TraceMatcher::State> TraceMatcher::Next(std::string_view line) const {
@@ -157,12 +188,7 @@ std::optional<TraceMatcher::State> TraceMatcher::Next(std::string_view line) con
     case State::kClosed:
       return std::nullopt;
     case State::kText:
-      if (IsStackFrame(line)) return State::kFrames;
-      if (line != kTracebackHead && !IsJavaException(line) &&
-          !(IsIndentedLine(line) && line.ends_with(kTracebackHead))) {
-        return std::nullopt;
-      }
-      return only_if(ReportsError(previous_), First(line));
+      return NextAfterText(line);
     case State::kPython:
       if (IsIndentedLine(line)) return State::kPython;
       return only_if(!LeadingClassName(line).empty(), State::kPythonEnd);
@@ -173,31 +199,46 @@ std::optional<TraceMatcher::State> TraceMatcher::Next(std::string_view line) con
       if (line.ends_with(kTracebackHead)) return First(line);
       return only_if(!LeadingClassName(line).empty(), State::kException);
     case State::kException:
-      if (line == kTracebackHead) return State::kPython;
-      if (IsStackFrame(line)) return State::kFrames;
-      return only_if(IsIndentedLine(line) || line.starts_with("Caused by: "), State::kException);
+      if (line == kTracebackHead || IsFrameLine(line)) return First(line);
+      return only_if(IsIndentedLine(line) || BeginsCause(line) || line.starts_with("[signal ") ||
+                         line.starts_with(" right: "),
+                     State::kException);
     case State::kFrames:
-      if (IsPythonChain(line)) return State::kChain;
-      if (line.starts_with("Node.js v")) return State::kClosed;
-      if (line.starts_with("Caused by: ")) return State::kException;
-      return only_if(IsIndentedLine(line) || line == "}", State::kFrames);
+      return NextAfterFrames(line);
     case State::kLocation:
       return only_if(!IsNodeLocation(line), State::kSource);
     case State::kSource:
       return only_if(TrimAny(line, " \t^").empty(), State::kChain);
+    case State::kGo:
+      if (line.starts_with("exit status ")) return State::kClosed;
+      return only_if(IsIndentedLine(line) || IsGoFunction(line) || IsGoroutineLine(line) ||
+                         line.starts_with("created by ") || line.starts_with("..."),
+                     State::kGo);
+    case State::kRustPanic:
+      return only_if(!IsRustPanic(line), State::kException);
+    case State::kHeader:
+      return only_if(IsIndentedLine(line), State::kFrames);
   }
   return std::nullopt;
 }
 
 bool TraceMatcher::Continues(std::string_view line) {
+  if (!rule_.is_on) return false;
+  if (rule_.first_line != nullptr) {
+    const bool is_open = std::exchange(state_, State::kText) == State::kText;
+    return is_open && !RE2::PartialMatch({line.data(), line.size()}, *rule_.first_line);
+  }
   const bool is_source =
       state_ == State::kLocation || (state_ == State::kPython && IsIndentedLine(line));
   if (!is_source && IsJsonLine(line)) {
     state_ = State::kClosed;
     return false;
   }
+  // Only the journal has empty lines.
+  if (line.empty() && state_ != State::kClosed && state_ != State::kText) return true;
   const std::optional<State> next = Next(line);
   state_ = next.has_value() ? *next : First(line);
+  if (!next.has_value()) ruby_exception_ = IsRubyException(line) ? Hash64(line) : 0;
   previous_ = line;
   return next.has_value();
 }
@@ -214,7 +255,7 @@ bool TraceMatcher::MayBeMessage(std::string_view line) {
 Duration TraceMatcher::Wait() const {
   if (state_ == State::kClosed) return Duration(0);
   if (state_ != State::kText) return kTraceWait;
-  return ReportsError(previous_) ? kErrorLineWait : Duration(0);
+  return rule_.first_line != nullptr || ReportsError(previous_) ? kErrorLineWait : Duration(0);
 }
 
 JoinedLines JoinTraces(const std::vector<StreamLine>& lines, const JoinOptions& options) {
@@ -224,16 +265,20 @@ JoinedLines JoinTraces(const std::vector<StreamLine>& lines, const JoinOptions& 
   WaitingEvents waiting{.newest_us = lines.empty() ? std::nullopt : lines.back().time_us};
   for (std::size_t i = 0; i < lines.size(); ++i) {
     const StreamLine& line = lines[i];
-    OpenTrace& open = streams[line.stream];
-    if (IsLaterBy(line.time_us, open.last_us, kMaxTraceGapUs)) open.matcher = {};
+    const auto [entry, is_new] = streams.try_emplace(line.stream);
+    OpenTrace& open = entry->second;
+    if (is_new || IsLaterBy(line.time_us, open.last_us, kMaxTraceGapUs)) {
+      open.matcher = TraceMatcher(options.rule);
+    }
     open.last_us = line.time_us;
     std::optional<bool> is_message = false;
-    if (open.matcher.AwaitsFrames() && !IsIndentedLine(line.text)) {
+    if (open.matcher.AwaitsFrames() && !IsIndentedLine(line.text) && !IsFrameLine(line.text)) {
       is_message = IsRestOfMessage(std::span(lines).subspan(i));
     }
     if (!is_message.has_value())
       waiting.Add(joined.events[open.event], line.time_us, kErrorLineWait);
-    const bool continues = is_message.value_or(false) || open.matcher.Continues(line.text);
+    const bool continues =
+        !line.is_alone && (is_message.value_or(false) || open.matcher.Continues(line.text));
     StreamLine* event = continues ? &joined.events[open.event] : nullptr;
     if (event == nullptr || event->cut ||
         event->text.size() + line.text.size() >= options.max_bytes) {

@@ -4,30 +4,49 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "base/status.h"
 #include "base/time/clock.h"
 
-// Joins the lines of the stack traces of Python, Java, and Node.js. Pure.
+namespace re2 {
+class RE2;
+}  // namespace re2
+
+// Joins the lines of stack traces (base/ingest/stack_trace.h). Pure.
 namespace carillon {
 
 // How long a reader waits for the next line: after a line that reports an error, and in a trace.
 inline constexpr Duration kErrorLineWait = std::chrono::seconds(3);
 inline constexpr Duration kTraceWait = std::chrono::seconds(5);
 
+// Which lines of a source form one event. By default, those of a stack trace do.
+struct JoinRule {
+  bool is_on = true;  // false: each line is an event
+  // If set: a line that matches begins an event, and any other line continues one.
+  std::shared_ptr<const re2::RE2> first_line = nullptr;
+
+  // INVALID_ARGUMENT: `pattern` is no regular expression of RE2.
+  static StatusOr<JoinRule> OfFirstLine(const std::string& pattern);
+};
+
 // Recognizes stack traces in the lines of one output stream. A trace joins the line before it if
 // that line reports an error. A line with a JSON object joins a trace only where the trace quotes
 // source code. Threads: one caller at a time.
 class TraceMatcher {
  public:
+  explicit TraceMatcher(JoinRule rule = {}) : rule_(std::move(rule)) {}
+
   // Whether `line` belongs to the event of the previous line. Keeps the view until the next call.
   bool Continues(std::string_view line);
   // How long to wait for a line that continues the last one; zero: none is expected.
   Duration Wait() const;
-  // Whether the last lines are an exception of Java or Node whose frames have not begun.
+  // Whether the last lines are an exception or a panic whose frames have not begun.
   bool AwaitsFrames() const { return state_ == State::kException; }
   // Whether `line` may be part of an exception's multi-line message: it is not a recognized line of
   // a stack trace, and does not look like a new log record (JSON, or a time or level near its
@@ -45,13 +64,20 @@ class TraceMatcher {
     kFrames,     // "at ..."
     kLocation,   // Node's "/app/main.js:3"; the source line follows
     kSource,     // that source line; the caret follows
+    kGo,         // functions, each with its location in the next line
+    kRustPanic,  // "thread 'main' panicked at main.rs:2:5:"; the message follows
+    kHeader,     // ASP.NET's "fail: Shop.Pay[0]"; the indented message follows
   };
   // The state after a line that continues the event; nullopt: the line begins another event.
   std::optional<State> Next(std::string_view line) const;
+  std::optional<State> NextAfterText(std::string_view line) const;
+  std::optional<State> NextAfterFrames(std::string_view line) const;
   static State First(std::string_view line);
 
+  JoinRule rule_;
   State state_ = State::kClosed;
   std::string_view previous_;
+  std::uint64_t ruby_exception_ = 0;  // the hash of the event's first line, if Ruby has written it
 };
 
 // A line, or the joined lines of an event. Its positions are offsets in a file, or any other
@@ -65,11 +91,13 @@ struct StreamLine {
   std::uint64_t end = 0;          // the position after its last piece
   bool cut = false;               // the text is incomplete
   bool rest_is_left_out = false;  // FileLine::cut of its last piece
+  bool is_alone = false;          // it joins no line; then no line of its stream does
 };
 
 struct JoinOptions {
   std::size_t max_bytes = 64 << 10;  // lines stop joining an event of this size
   bool flush = false;                // no event waits for further lines
+  JoinRule rule = {};
 };
 
 struct JoinedLines {

@@ -88,8 +88,10 @@ TEST(EventMeaningTest, AnEverydayWordIsNoLevel) {
   for (const std::string_view line :
        {"GET /api/ERROR 200", "opened ERROR.log", "set to Level.ERROR", "last error: none",
         "lastError: none", "no error: all is well", "I/O is slow", "battery level=50",
-        "result=ERROR", "Completed 500 jobs", "GET /cart 512 ms", "returns Vec<Error>",
-        "14:05:01 critical section entered", "the job may fail: it is new", "0 errors", ""}) {
+        "result=ERROR", "GET /logs?level=error", "GET /?status=500",
+        "run --level=error --status=500", "Completed 500 jobs", "GET /cart 512 ms",
+        "returns Vec<Error>", "14:05:01 critical section entered", "the job may fail: it is new",
+        "0 errors", ""}) {
     EXPECT_EQ(LevelOfJson(JsonOfMessage(line)), "") << line;
   }
   EXPECT_EQ(LevelOfJson(R"({"properties":{"level":50,"status":503}})"), "");

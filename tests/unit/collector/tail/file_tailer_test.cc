@@ -294,6 +294,27 @@ TEST(FileTailerTest, ASlowTraceIsOneEventInEachFormatDespiteKills) {
   }
 }
 
+TEST(FileTailerTest, ALastLineWithoutAnEndIsStoredOnceItsFileIsQuiet) {
+  PolledTailer agent;
+  const auto poll_for = [&agent](Duration time) {
+    for (const Duration later : {FileTailer::kPollEvery, time, FileTailer::kPollEvery}) {
+      agent.Poll(later);
+    }
+  };
+  agent.Append("app.log", "one\ntw");
+  poll_for(FileTailer::kUnendedLineWait / 2);
+  agent.Append("app.log", "o");
+  poll_for(FileTailer::kUnendedLineWait / 2);
+  EXPECT_EQ(agent.stored().size(), 1U);
+  poll_for(FileTailer::kUnendedLineWait);
+  const std::map<std::string, int> both = {{"one", 1}, {"two", 1}};
+  EXPECT_EQ(agent.stored(), both);
+  agent.Kill();
+  agent.Append("app.log", "\n{\"half\":");
+  poll_for(2 * FileTailer::kUnendedLineWait);
+  EXPECT_EQ(agent.stored(), both);
+}
+
 TEST(FileTailerTest, ATraceThatWaitsIsStoredOnceWhenItsFileIsTruncated) {
   for (const bool copies : {false, true}) {
     PolledTailer agent;

@@ -57,6 +57,28 @@ TEST(JournalParserTest, CutsLargeEntriesAndKeepsTheirMessage) {
   EXPECT_THAT(EventOfEntry(entries[0]), ::testing::EndsWith(R"("cut":true})"));
 }
 
+TEST(JournalParserTest, AContainersLineIsAPrintedLineAndMayBeJson) {
+  const auto entry_of = [](char priority, std::string_view message) {
+    return fmt::format("__CURSOR=1\nCONTAINER_ID=0a\nCONTAINER_NAME=shop\nPRIORITY={}\n{}\n",
+                       priority, BinaryJournalField("MESSAGE", message));
+  };
+  std::deque<JournalEntry> entries;
+  JournalParser().Feed(entry_of('3', "TypeError: x\n") + entry_of('6', R"({"level":"error"})") +
+                           entry_of('3', "  at f\n"),
+                       &entries);
+  std::vector<StreamLine> lines;
+  for (const JournalEntry& entry : entries) lines.push_back(LineOfEntry(entry, lines.size() + 1));
+  const JoinedLines joined = JoinTraces(lines, {.flush = true});
+  ASSERT_EQ(joined.events.size(), 2U);
+  std::string json;
+  EXPECT_FALSE(WriteJournalJson(entries[0], joined.events[0], "web1", &json));
+  WriteJournalEvent(entries[0], joined.events[0], "web1", &json);
+  EXPECT_EQ(json, R"({"message":"TypeError: x\n  at f","host":"web1","stream":"stderr",)"
+                  R"("_container":"shop","CONTAINER_ID":"0a","CONTAINER_NAME":"shop"})");
+  EXPECT_TRUE(WriteJournalJson(entries[1], joined.events[1], "web1", &json));
+  EXPECT_EQ(json, R"({"level":"error","_host":"web1","_stream":"stdout","_container":"shop"})");
+}
+
 TEST(JournalStoreTest, TheLatestOfItsOwnIdsMovesTheSavedPosition) {
   SimulatedFileSystem files;
   ASSERT_TRUE(files.MakeDirectory("/spool").ok());

@@ -85,7 +85,13 @@ TEST_F(LineReaderTest, AZoneBeatsTheRuntimeWhichBeatsAGuess) {
   EXPECT_EQ(time_of(kLocal), 7);
   EXPECT_EQ(result_, LineResult::kRead);
   EXPECT_EQ(time_of(R"({"timestamp":"never"})"), 7);
+  EXPECT_EQ(time_of(R"({"timestamp":1428415043})"), kUtcUs);
+  EXPECT_EQ(events_.event(0).time_origin, TimeOrigin::kStated);
+  line_.time_us = kUtcUs + 1;
   EXPECT_EQ(time_of(R"({"ts":1428415043})"), kUtcUs);
+  EXPECT_EQ(time_of(R"({"date":"2015-04-04T13:57:23Z"})"), kUtcUs + 1);
+  EXPECT_EQ(time_of(R"({"timestamp":12.5})"), kUtcUs + 1);
+  EXPECT_EQ(events_.event(0).time_origin, TimeOrigin::kHistory);
   TimeReader times({.zone = *LocalZone::Parse("-01:00")});
   origin_.local_times = &times;
   EXPECT_EQ(time_of(kLocal), kUtcUs + 3'600'000'000);

@@ -73,6 +73,10 @@ Node.js v18.19.0)",
     // NOLINTNEXTLINE(readability-redundant-parentheses): likewise
     ("a.BadException: one\n at [Source: x]\n\tat a.B.c(B.java:1)\n"
      "Caused by: a.Bad: two\n  Detail: three\nfour\n\tat a.B.d(B.java:2)"),
+    "panic: one\ntwo\ngoroutine 1 [running]:\nmain.main()\n\t/app/main.go:4 +0x1d\nexit status 2",
+    "a.rb:2:in 'f': no (Declined)\n\tfrom a.rb:4:in '<main>'\na.rb:1:in 'g': no (IOError)",
+    "thread 'main' panicked at a.rs:1:2:\nno card\nnote: run with `RUST_BACKTRACE=1`",
+    "PHP Fatal error:  Uncaught A in /a.php:2\nStack trace:\n#0 {main}\n  thrown in /a.php",
 };
 
 TEST(JoinTracesTest, JoinsATraceAndNoLineAroundIt) {
@@ -114,6 +118,16 @@ TEST(JoinTracesTest, AnExceptionWithoutFramesTakesNoOtherLines) {
   std::string text = "Error: a\n";
   for (int i = 0; i < 20; ++i) text += "b\n";
   EXPECT_EQ(JoinedTexts(StreamLinesOf(text)).size(), 21U);
+}
+
+TEST(JoinTracesTest, ARuleNamesTheFirstLinesOrJoinsNothing) {
+  const std::vector<StreamLine> lines = StreamLinesOf("rest\n1 Error\n  at a\n{\"b\":1}\n2 up");
+  const JoinRule rule = JoinRule::OfFirstLine(R"(^\d )").value();
+  EXPECT_THAT(JoinedTexts(lines, {.rule = rule}),
+              ElementsAre("rest", "1 Error\n  at a\n{\"b\":1}"));
+  EXPECT_EQ(JoinedTexts(lines, {.flush = true, .rule = rule}).back(), "2 up");
+  EXPECT_EQ(JoinedTexts(lines, {.rule = {.is_on = false}}).size(), lines.size());
+  EXPECT_FALSE(JoinRule::OfFirstLine("(").ok());
 }
 
 TEST(JoinTracesTest, StopsJoiningAtTheLimit) {

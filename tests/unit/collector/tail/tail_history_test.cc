@@ -83,15 +83,28 @@ class History {
   }
   void Tell(std::string_view what) { story_ += fmt::format("{}\n", what); }
 
+  // The agent takes a line without an end for whole after kUnendedLineWait. So neither the writer
+  // nor a copy pauses that long within a line.
+  void EndLinesBefore(Duration pause) {
+    paused_ += pause;
+    if (paused_ < FileTailer::kUnendedLineWait) return;
+    paused_ = pause < FileTailer::kUnendedLineWait ? pause : Duration::zero();
+    Tell("end the line");
+    FinishLine();
+    while (is_copying_) Rotate();
+  }
+
   void Poll() {
     if (needs_calm_ && rotation_.empty()) {
       Tell("catch up");
       agent_.SetSpoolFull(false);
+      EndLinesBefore(3 * TailFiles::kHoldBack);
       for (int i = 0; i < 3; ++i) agent_.Poll(TailFiles::kHoldBack);
       needs_calm_ = false;
     }
     Duration later = FileTailer::kPollEvery;
     if (random_.OneIn(6)) later += std::chrono::seconds(random_.OneIn(4) ? 61 : random_.Below(9));
+    EndLinesBefore(later);
     Tell(fmt::format("poll after {} ms {{", later / std::chrono::milliseconds(1)));
     int calls = 0;
     agent_.Poll(later, [&] {
@@ -204,9 +217,8 @@ class History {
     const std::size_t part = random_.OneIn(2) ? std::string::npos : 1 + random_.Below(300);
     agent_.Append(to, agent_.BytesOf(kLog).substr(agent_.BytesOf(to).size(), part));
     Tell(fmt::format("copied {} of {}", agent_.BytesOf(to).size(), agent_.BytesOf(kLog).size()));
-    if (agent_.BytesOf(to) != agent_.BytesOf(kLog)) {
-      rotation_.emplace_front([this, to] { CopyPart(to); });
-    }
+    is_copying_ = agent_.BytesOf(to) != agent_.BytesOf(kLog);
+    if (is_copying_) rotation_.emplace_front([this, to] { CopyPart(to); });
   }
 
   void Truncate(const std::string& copy) {
@@ -251,6 +263,8 @@ class History {
   // go on in the shorter of two copies.
   bool needs_calm_ = false;
   bool has_copy_ = false;  // then it is not replaced: the agent could not tell which is the log
+  bool is_copying_ = false;
+  Duration paused_ = {};  // at least as long as any line has been without its end
   int rotations_ = 0;
   int interruptions_ = 0;
   std::string story_;
