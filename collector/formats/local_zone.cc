@@ -1,11 +1,12 @@
 #include "collector/formats/local_zone.h"
 
 #include <algorithm>
-#include <string>
+#include <optional>
 
 #include <absl/time/time.h>
 
 #include "base/time/event_time.h"
+#include "base/time/named_zone.h"
 
 namespace carillon {
 
@@ -19,17 +20,14 @@ StatusOr<LocalZone> LocalZone::Parse(std::string_view text) {
     zone.offset_seconds_ = *offset;
     return zone;
   }
-  // The library also takes paths.
-  const bool is_name =
-      !text.empty() && text.front() != '/' && text.find_first_of(".:") == std::string_view::npos;
-  Rules rules;
-  if (!is_name || !absl::LoadTimeZone(std::string(text), &rules.zone)) {
+  const std::optional<absl::TimeZone> named = FindNamedZone(text);
+  if (!named) {
     return InvalidArgument(
         "unknown time zone '{}': use an offset such as +02:00, or a name such as Europe/Berlin "
         "(names need the package tzdata)",
         text);
   }
-  zone.rules_ = std::make_shared<const Rules>(rules);
+  zone.rules_ = std::make_shared<const Rules>(Rules{*named});
   return zone;
 }
 

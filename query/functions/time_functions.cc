@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "base/time/event_time.h"
+#include "base/time/named_zone.h"
 #include "query/functions/functions.h"
 #include "query/values/time_text.h"
 
@@ -29,9 +30,7 @@ std::optional<absl::TimeZone> ZoneOf(const Value& name, Scratch* scratch) {
     }
     return absl::FixedTimeZone(static_cast<int>(*fixed));
   }
-  absl::TimeZone zone;
-  if (!absl::LoadTimeZone(std::string(name.text), &zone)) return std::nullopt;
-  return zone;
+  return FindNamedZone(name.text);
 }
 
 // What a clock in the zone shows, as if it were UTC.
