@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "query/compute.h"
+#include "query/functions/work_budget.h"
 
 namespace carillon {
 namespace {
@@ -25,27 +26,62 @@ Status WithinCondition(const Status& refusal) {
                          rest.substr(static_cast<std::size_t>(end - rest.data())));
 }
 
+StatusOr<std::shared_ptr<const sql::Query>> ParseFilter(const std::string& text, WallTime now) {
+  const auto now_us =
+      std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
+  auto parsed = sql::ParseSql(text, {now_us});
+  if (!parsed.ok()) return WithinCondition(parsed.status());
+  return std::shared_ptr<const sql::Query>(*std::move(parsed));
+}
+
 }  // namespace
+
+std::function<Status()> TimeLimitOfCondition(const Clock* clock, Duration limit) {
+  return [clock, limit, end = clock->Now() + limit] {
+    if (clock->Now() < end) return OkStatus();
+    return InvalidArgument("the condition takes more than {} s for one chunk; use a query instead",
+                           std::chrono::duration_cast<std::chrono::seconds>(limit).count());
+  };
+}
 
 StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& condition, WallTime now,
                                                          Warn warn) {
-  const auto now_us =
-      std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
-  auto parsed = sql::ParseSql(std::string(kSelectOfFilter) + condition, {now_us});
-  if (!parsed.ok()) return WithinCondition(parsed.status());
-  std::shared_ptr<const sql::Query> query = *std::move(parsed);
+  std::string text = std::string(kSelectOfFilter) + condition;
+  ASSIGN_OR_RETURN(std::shared_ptr<const sql::Query> query, ParseFilter(text, now));
   if (query->groups || !query->order.empty() || query->wanted_rows() != sql::Query::kNoLimit) {
     return InvalidArgument(
         "expected a condition only, without other SQL clauses; use carillon sql for queries");
   }
-  return std::unique_ptr<EventFilter>(new EventFilter(std::move(query), std::move(warn)));
+  return std::unique_ptr<EventFilter>(
+      new EventFilter(std::move(text), std::move(query), std::move(warn)));
+}
+
+StatusOr<sql::Result> EventFilter::Run(const ChunkKey& key, ByteSpan events,
+                                       const sql::Limits& limits) const {
+  if (present_ != nullptr && WallSeconds(present_->WallNow()) != parsed_at_) {
+    // The parser folds now() into constants. The second's end covers all its events so far.
+    const std::uint64_t second = WallSeconds(present_->WallNow());
+    const WallTime end(std::chrono::seconds(second + 1) - std::chrono::microseconds(1));
+    ASSIGN_OR_RETURN(current_, sql::WithPoll(limits.poll, [&] { return ParseFilter(text_, end); }));
+    parsed_at_ = second;
+  }
+  sql::Partial partial(current_.get(), limits);
+  sql::Scan scan(current_.get(), &partial);
+  RETURN_IF_ERROR(scan.Add(key, events));
+  return partial.Finish();
 }
 
 StatusOr<Bytes> EventFilter::Choose(const ChunkKey& key, ByteSpan events) const {
-  sql::Partial partial(query_.get());
-  sql::Scan scan(query_.get(), &partial);
-  RETURN_IF_ERROR(scan.Add(key, events));
-  ASSIGN_OR_RETURN(sql::Result result, partial.Finish());
+  sql::Limits limits;
+  if (timer_ != nullptr) limits.poll = TimeLimitOfCondition(timer_, time_limit_);
+  sql::WorkScope scope(limits.poll);  // NOLINT(misc-const-correctness): expressions change it
+  ASSIGN_OR_RETURN(sql::Result result, Run(key, events, limits));
+  RETURN_IF_ERROR(scope.status());
+  // A null would keep an event that a deletion is meant for.
+  if (scope.has_exceeded()) {
+    return InvalidArgument("the condition needs too much work for an event of chunk {}",
+                           ToString(key));
+  }
   fields_.Add(events, result.warnings.missing_fields().value_or(std::vector<std::uint32_t>()));
   if (warn_) {
     divisions_.Add(events);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -12,6 +13,7 @@
 #include "query/events/division_check.h"
 #include "query/events/field_check.h"
 #include "query/plan/query.h"
+#include "query/result/partial.h"
 
 namespace carillon {
 
@@ -25,8 +27,17 @@ class EventFilter {
   static StatusOr<std::unique_ptr<EventFilter>> Make(const std::string& condition, WallTime now,
                                                      Warn warn = {});
 
+  // For a reader that keeps running: now() and relative times count from each call of Choose.
+  // `clock` outlives the filter, here and below.
+  void FollowClock(const Clock* clock) { present_ = clock; }
+  // For a thread that has other clients to serve: Choose fails when it has taken `limit`.
+  void LimitTime(const Clock* clock, Duration limit) {
+    timer_ = clock;
+    time_limit_ = limit;
+  }
+
   // Returns the chunk's lines that meet the condition, in order. INVALID_ARGUMENT: a field name is
-  // ambiguous.
+  // ambiguous, or the condition needs too much work to be decided.
   StatusOr<Bytes> Choose(const ChunkKey& key, ByteSpan events) const;
   // Returns a warning for each field that no event so far had. Call it at the end of a range.
   // Requires: Make got a `warn`. `is_filtered`: the caller has skipped chunks because of their
@@ -34,16 +45,29 @@ class EventFilter {
   std::vector<std::string> UnknownFields(bool is_filtered) const;
 
  private:
-  EventFilter(std::shared_ptr<const sql::Query> query, Warn warn)
-      : query_(std::move(query)),
+  EventFilter(std::string text, std::shared_ptr<const sql::Query> query, Warn warn)
+      : text_(std::move(text)),
+        query_(std::move(query)),
+        current_(query_),
         warn_(std::move(warn)),
         fields_(query_.get(), warn_ ? sql::FieldsOf(*query_) : std::vector<sql::FieldPath>()),
         divisions_(*query_) {}
+  StatusOr<sql::Result> Run(const ChunkKey& key, ByteSpan events, const sql::Limits& limits) const;
+
+  const std::string text_;  // of the query
   const std::shared_ptr<const sql::Query> query_;
+  mutable std::shared_ptr<const sql::Query> current_;  // as parsed in the second `parsed_at_`
+  mutable std::uint64_t parsed_at_ = 0;
+  const Clock* present_ = nullptr;
+  const Clock* timer_ = nullptr;
+  Duration time_limit_{};
   mutable Warn warn_;  // null once it has been called
   mutable sql::FieldCheck fields_;
   mutable sql::DivisionCheck divisions_;
 };
+
+// Returns a poll (sql::WorkScope) that fails with INVALID_ARGUMENT when `limit` has passed.
+std::function<Status()> TimeLimitOfCondition(const Clock* clock, Duration limit);
 
 inline constexpr char kWhereHelp[] =
     "only events that meet a condition in SQL: \"ms > 100 AND page = 'home'\"";

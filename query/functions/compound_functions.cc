@@ -6,9 +6,11 @@
 #include "base/time/event_time.h"
 #include "query/events/event_reader.h"
 #include "query/functions/functions.h"
+#include "query/functions/work_budget.h"
 #include "query/stages/set_operations.h"
 #include "query/values/compound.h"
 #include "query/values/json_number.h"
+#include "query/values/substring.h"
 
 namespace carillon::sql {
 namespace {
@@ -19,9 +21,12 @@ bool AreSame(const Value& a, const Value& b) {
   return Order(a, b) == 0;
 }
 
+// Callers nest it, so it charges the budget.
 template <typename Test>
 bool AnyMember(const Value& of, Scratch* scratch, const Test& test) {
   for (Members members(of, scratch); members.Next();) {
+    const std::size_t bytes = members.key().size() + members.value().text.size();
+    if (!work_budget.Spend(2 * kWorkOfStep + bytes)) return false;
     if (test(members)) return true;
   }
   return false;
@@ -31,15 +36,6 @@ std::int64_t CountMembers(const Value& of, Scratch* scratch) {
   std::int64_t count = 0;
   for (Members members(of, scratch); members.Next();) ++count;
   return count;
-}
-
-// Whether `whole` can be searched once for each value in `part` in a few milliseconds.
-bool CanSearch(const Value& whole, const Value& part, Scratch* scratch) {
-  constexpr std::size_t kMaxBytes = 16 << 20;
-  const auto values = static_cast<std::size_t>(std::ranges::count(part.text, ',')) + 1;
-  if (values * whole.text.size() <= kMaxBytes) return true;
-  scratch->Warn("two arrays or objects are too large to be compared, which returns null", 1);
-  return false;
 }
 
 // `index` counts from 0.
@@ -117,10 +113,11 @@ Value Exists(Arguments a, Scratch* scratch) {
 // ?| looks for a string that is there, and ?& for one that is not.
 template <bool kAll>
 Value ExistSome(Arguments a, Scratch* scratch) {
-  if (!IsArray(a[1]) || !CanSearch(a[0], a[1], scratch)) return Value::Null();
+  if (!IsArray(a[1])) return Value::Null();
   return Value::Bool(kAll != AnyMember(a[1], scratch, [&](const Members& wanted) {
+                       Scratch texts;  // of one pass
                        return !wanted.value().is_null() &&
-                              kAll != HasString(a[0], wanted.value().text, scratch);
+                              kAll != HasString(a[0], wanted.value().text, &texts);
                      }));
 }
 
@@ -156,9 +153,8 @@ bool HaveSameContents(const Value& a, const Value& b, int depth) {
   });
 }
 
-Value SameContents(Arguments a, Scratch* scratch) {
-  return CanSearch(a[0], a[1], scratch) ? Value::Bool(HaveSameContents(a[0], a[1], 0))
-                                        : Value::Null();
+Value SameContents(Arguments a, Scratch* /*scratch*/) {
+  return Value::Bool(HaveSameContents(a[0], a[1], 0));
 }
 
 bool HasElement(const Value& array, const Value& value, Scratch* scratch) {
@@ -171,14 +167,13 @@ template <std::size_t kWhole>
 Value ContainsJson(Arguments a, Scratch* scratch) {
   const Value& whole = a[kWhole];
   const Value& part = a[1 - kWhole];
-  if (!CanSearch(whole, part, scratch)) return Value::Null();
   return Value::Bool(IsArray(whole) && part.kind != Kind::kJson
                          ? HasElement(whole, part, scratch)
                          : ContainsWithin(whole, part, 0, scratch));
 }
 
 Value Overlap(Arguments a, Scratch* scratch) {
-  if (!IsArray(a[0]) || !IsArray(a[1]) || !CanSearch(a[0], a[1], scratch)) return Value::Null();
+  if (!IsArray(a[0]) || !IsArray(a[1])) return Value::Null();
   return Value::Bool(AnyMember(a[1], scratch, [&](const Members& one) {
     return !one.value().is_null() && HasElement(a[0], one.value(), scratch);
   }));
@@ -253,7 +248,8 @@ Value StringToArray(Arguments a, Scratch* scratch) {
   json->push_back('[');
   std::string_view rest = a[0].text;
   for (bool has_more = !rest.empty(); has_more && json->size() <= scratch->room();) {
-    const std::size_t end = a[1].text.empty() ? std::string_view::npos : rest.find(a[1].text);
+    const std::size_t end =
+        a[1].text.empty() ? std::string_view::npos : FindSubstring(rest, a[1].text, false);
     AppendJson(Value::Text(rest.substr(0, end)), json);
     has_more = end != std::string_view::npos;
     if (has_more) json->push_back(',');

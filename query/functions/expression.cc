@@ -9,18 +9,22 @@
 #include "query/functions/functions.h"
 #include "query/functions/pattern.h"
 #include "query/functions/warnings.h"
+#include "query/functions/work_budget.h"
 #include "query/values/compound.h"
 #include "query/values/lookup_table.h"
 
 namespace carillon::sql {
 namespace {
 
+// As Evaluate, within the budget of the enclosing expression.
+Value EvaluatePart(const Expression& expression, std::span<const Value> row, Scratch* scratch);
+
 // AND stops at what is false, OR at what is true; otherwise null if any is.
 Value EvaluateLogic(const Expression& expression, bool stop, std::span<const Value> row,
                     Scratch* scratch) {
   bool has_null = false;
   for (const Expression& argument : expression.arguments) {
-    const Value value = Evaluate(argument, row, scratch);
+    const Value value = EvaluatePart(argument, row, scratch);
     if (value.kind != Kind::kBool) {
       has_null = true;
     } else if ((value.integer != 0) == stop) {
@@ -31,7 +35,7 @@ Value EvaluateLogic(const Expression& expression, bool stop, std::span<const Val
 }
 
 Value EvaluateIn(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
-  const Value wanted = Evaluate(expression.arguments[0], row, scratch);
+  const Value wanted = EvaluatePart(expression.arguments[0], row, scratch);
   if (wanted.is_null()) return Value::Null();
   if (const auto has = expression.set ? expression.set->Has(wanted) : std::nullopt) {
     return Value::Bool(*has);
@@ -40,7 +44,7 @@ Value EvaluateIn(const Expression& expression, std::span<const Value> row, Scrat
   Warnings* warnings = scratch->warnings();
   const std::uint64_t counted = warnings == nullptr ? 0 : warnings->values();
   for (std::size_t i = 1; i < expression.arguments.size(); ++i) {
-    const Value one = Evaluate(expression.arguments[i], row, scratch);
+    const Value one = EvaluatePart(expression.arguments[i], row, scratch);
     has_null = has_null || one.is_null();
     const std::optional<int> order = CompareOperands(
         {expression.arguments[0], wanted}, {expression.arguments[i], one}, true, warnings);
@@ -53,15 +57,16 @@ Value EvaluateIn(const Expression& expression, std::span<const Value> row, Scrat
 Value EvaluateCase(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
   const std::vector<Expression>& parts = expression.arguments;
   for (std::size_t i = 0; i + 1 < parts.size(); i += 2) {
-    if (Evaluate(parts[i], row, scratch).is_true()) return Evaluate(parts[i + 1], row, scratch);
+    if (EvaluatePart(parts[i], row, scratch).is_true())
+      return EvaluatePart(parts[i + 1], row, scratch);
   }
-  return Evaluate(parts.back(), row, scratch);
+  return EvaluatePart(parts.back(), row, scratch);
 }
 
 Value EvaluateComparison(const Expression& expression, std::span<const Value> row,
                          Scratch* scratch) {
-  const Value a = Evaluate(expression.arguments[0], row, scratch);
-  const Value b = Evaluate(expression.arguments[1], row, scratch);
+  const Value a = EvaluatePart(expression.arguments[0], row, scratch);
+  const Value b = EvaluatePart(expression.arguments[1], row, scratch);
   const std::optional<int> order = CompareOperands(
       {expression.arguments[0], a}, {expression.arguments[1], b},
       expression.op != Op::kLess && expression.op != Op::kLessOrEqual, scratch->warnings());
@@ -93,7 +98,7 @@ Value EvaluateSubject(const Expression& subject, std::span<const Value> row, Scr
     return one.op == Op::kCall && one.function->name == name;
   };
   if (calls(subject, "::text")) return EvaluateSubject(subject.arguments[0], row, scratch);
-  Value value = Evaluate(subject, row, scratch);
+  Value value = EvaluatePart(subject, row, scratch);
   WarnOfPrintedTime({subject, value}, *scratch);
   if (!value.is_null() && calls(subject, "lower") && calls(subject.arguments[0], "::text")) {
     const Expression& inner = subject.arguments[0].arguments[0];
@@ -160,7 +165,9 @@ Value CallWith(const Expression& call, std::span<const Value> values, Scratch* s
     return result;
   }
   if (result.kind == Kind::kTime && !IsInCalendar(result.integer)) result = Value::Null();
-  if (result.is_null()) CountFailure(call, values, scratch->warnings());
+  if (result.is_null() && work_budget.state() == WorkBudget::State::kRunning) {
+    CountFailure(call, values, scratch->warnings());
+  }
   return result;
 }
 
@@ -180,9 +187,9 @@ Value EvaluateArgument(const Function& function, const Expression& argument,
                        std::span<const Value> row, Scratch* scratch) {
   if (argument.op != Op::kCall || argument.function->name != "jsonb_as_text" ||
       !function.name.starts_with("::") || function.kind == Kind::kText) {
-    return Evaluate(argument, row, scratch);
+    return EvaluatePart(argument, row, scratch);
   }
-  const Value value = Evaluate(argument.arguments[0], row, scratch);
+  const Value value = EvaluatePart(argument.arguments[0], row, scratch);
   return value.is_null() ? value : FindFunction("::text")->call({&value, 1}, scratch);
 }
 
@@ -228,7 +235,7 @@ SomeValues EvaluateArguments(const Expression& expression, std::span<const Value
                              Scratch* scratch) {
   SomeValues values;
   for (const Expression& argument : expression.arguments) {
-    values.push_back(Evaluate(argument, row, scratch));
+    values.push_back(EvaluatePart(argument, row, scratch));
   }
   return values;
 }
@@ -258,6 +265,8 @@ Value EvaluateAny(const Expression& expression, std::span<const Value> row, Scra
   bool has_null = false;
   for (Members members(values[1], scratch); members.Next();) {
     const Value& element = members.value();
+    // A comparison with another type may convert the first operand each time.
+    if (element.kind != values[0].kind && !work_budget.Spend(values[0].text.size())) break;
     std::optional<int> order =
         CompareOperands({expression.arguments[0], values[0]}, {AnyField(), element}, for_equality,
                         scratch->warnings());
@@ -272,17 +281,19 @@ Value EvaluateAny(const Expression& expression, std::span<const Value> row, Scra
 // Like OR over the elements.
 Value EvaluateAnyElement(const Expression& expression, std::span<const Value> row,
                          Scratch* scratch) {
-  const Value value = Evaluate(expression.arguments[0], row, scratch);
+  const Value value = EvaluatePart(expression.arguments[0], row, scratch);
   const Expression& condition = expression.arguments[1];
   SomeValues bound = {value};
   for (const Expression& argument : std::span(expression.arguments).subspan(2)) {
-    bound.push_back(Evaluate(argument, row, scratch));
+    bound.push_back(EvaluatePart(argument, row, scratch));
   }
-  if (!IsArray(value)) return Evaluate(condition, bound, scratch);
+  if (!IsArray(value)) return EvaluatePart(condition, bound, scratch);
   bool has_null = false;
-  for (Members members(value, scratch); members.Next();) {
+  Scratch texts(scratch->warnings(), scratch->room());  // of one element
+  for (Members members(value, &texts); work_budget.Spend(kWorkOfStep) && members.Next();
+       texts.Clear()) {
     bound[0] = members.value();
-    const Value holds = Evaluate(condition, bound, scratch);
+    const Value holds = EvaluatePart(condition, bound, &texts);
     if (holds.is_true()) return holds;
     has_null = has_null || holds.is_null();
   }
@@ -429,8 +440,10 @@ bool operator==(const Expression& a, const Expression& b) {
          a.constant.months == b.constant.months && a.arguments == b.arguments;
 }
 
-Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
-  const auto first = [&] { return Evaluate(expression.arguments[0], row, scratch); };
+namespace {
+
+Value EvaluateOp(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  const auto first = [&] { return EvaluatePart(expression.arguments[0], row, scratch); };
   switch (expression.op) {
     case Op::kConstant:
       return expression.constant;
@@ -468,7 +481,8 @@ Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch
       return EvaluateCase(expression, row, scratch);
     case Op::kCoalesce:
       for (const Expression& argument : expression.arguments) {
-        if (const Value value = Evaluate(argument, row, scratch); !value.is_null()) return value;
+        if (const Value value = EvaluatePart(argument, row, scratch); !value.is_null())
+          return value;
       }
       return Value::Null();
     case Op::kCall:
@@ -486,6 +500,26 @@ Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch
       return EvaluateLookup(expression, row, scratch);
   }
   return Value::Null();
+}
+
+// The result is the input of another step, so its length stands for the work of that step.
+Value EvaluatePart(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  Value value = EvaluateOp(expression, row, scratch);
+  if (!work_budget.Spend(kWorkOfStep + value.text.size())) value = Value::Null();
+  return value;
+}
+
+}  // namespace
+
+Value Evaluate(const Expression& expression, std::span<const Value> row, Scratch* scratch) {
+  work_budget.Reset();
+  Value value = EvaluateOp(expression, row, scratch);
+  if (work_budget.state() == WorkBudget::State::kRunning) return value;
+  if (work_budget.state() == WorkBudget::State::kExceeded) {
+    scratch->Warn("an expression needs too much work for one row, and returned null", 1);
+  }
+  value = Value::Null();
+  return value;
 }
 
 }  // namespace carillon::sql

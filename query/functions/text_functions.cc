@@ -16,10 +16,12 @@
 #include "base/byte_vector.h"
 #include "query/functions/functions.h"
 #include "query/functions/pattern.h"
+#include "query/functions/work_budget.h"
 #include "query/values/compound.h"
 #include "query/values/json_scanner.h"
 #include "query/values/json_text.h"
 #include "query/values/letters.h"
+#include "query/values/substring.h"
 
 namespace carillon::sql {
 namespace {
@@ -52,6 +54,14 @@ std::size_t OffsetOf(std::string_view text, std::int64_t number) {
     }
   }
   return offset;
+}
+
+// As std::string_view::find, whose time can grow with the product of the two lengths.
+std::size_t FindPart(std::string_view text, std::string_view part, std::size_t from = 0) {
+  constexpr std::size_t kShortPart = 16;
+  if (part.size() <= kShortPart) return text.find(part, from);
+  const std::size_t at = FindSubstring(text.substr(from), part, false);
+  return at == std::string_view::npos ? at : from + at;
 }
 
 bool AreTexts(Arguments a) {
@@ -101,12 +111,12 @@ Value Trim(Arguments a, Scratch* /*scratch*/) {
   if (!AreTexts(a)) return Value::Null();
   const std::string_view what = a.size() > 1 ? a[1].text : " ";
   std::string_view text = a[0].text;
-  while (kFront && !text.empty()) {
+  while (kFront && !text.empty() && work_budget.Spend(what.size())) {
     const std::string_view first = text.substr(0, OffsetOf(text, 1));
     if (what.find(first) == std::string_view::npos) break;
     text.remove_prefix(first.size());
   }
-  while (kBack && !text.empty()) {
+  while (kBack && !text.empty() && work_budget.Spend(what.size())) {
     std::size_t last = text.size() - 1;
     while (last > 0 && !BeginsCodePoint(text[last])) --last;
     if (what.find(text.substr(last)) == std::string_view::npos) break;
@@ -165,8 +175,9 @@ Value Replace(Arguments a, Scratch* scratch) {
   if (a[1].text.empty()) return a[0];
   std::string* text = scratch->New();
   std::string_view rest = a[0].text;
-  for (std::size_t at = rest.find(a[1].text);
-       at != std::string_view::npos && text->size() <= scratch->room(); at = rest.find(a[1].text)) {
+  for (std::size_t at = FindPart(rest, a[1].text);
+       at != std::string_view::npos && text->size() <= scratch->room();
+       at = FindPart(rest, a[1].text)) {
     text->append(rest.substr(0, at)).append(a[2].text);
     rest.remove_prefix(at + a[1].text.size());
   }
@@ -175,7 +186,7 @@ Value Replace(Arguments a, Scratch* scratch) {
 
 Value Position(Arguments a, Scratch* /*scratch*/) {
   if (!AreTexts(a)) return Value::Null();
-  const std::size_t at = a[0].text.find(a[1].text);
+  const std::size_t at = FindPart(a[0].text, a[1].text);
   return Value::Integer(at == std::string_view::npos ? 0 : CountOf(a[0].text.substr(0, at)) + 1);
 }
 
@@ -190,13 +201,13 @@ Value SplitPart(Arguments a, Scratch* /*scratch*/) {
   if (a[1].text.empty()) return Value::Text(*wanted == 1 || *wanted == -1 ? rest : "");
   if (*wanted < 0) {  // counts from the end
     *wanted += 2;
-    for (std::size_t at = rest.find(a[1].text); at != std::string_view::npos;
-         at = rest.find(a[1].text, at + a[1].text.size())) {
+    for (std::size_t at = FindPart(rest, a[1].text); at != std::string_view::npos;
+         at = FindPart(rest, a[1].text, at + a[1].text.size())) {
       ++*wanted;
     }
   }
   for (std::int64_t part = 1;; ++part) {
-    const std::size_t at = rest.find(a[1].text);
+    const std::size_t at = FindPart(rest, a[1].text);
     if (part == *wanted) return Value::Text(rest.substr(0, at));
     if (at == std::string_view::npos) return Value::Text("");
     rest.remove_prefix(at + a[1].text.size());
@@ -240,6 +251,8 @@ const Pattern* ExpressionOf(std::string_view pattern, bool ignores_case, Scratch
     }
     auto made = Pattern::Make(Pattern::Kind::kSearch, pattern, ignores_case);
     bytes += name.size() + (made.ok() ? (*made)->memory() : name.size());
+    constexpr std::size_t kWorkOfCompiledByte = 16;
+    (void)work_budget.Spend(made.ok() ? kWorkOfCompiledByte * (*made)->memory() : 0);
     found = known.emplace(name, std::move(made)).first;
   }
   if (!found->second.ok()) {
@@ -287,6 +300,19 @@ std::size_t AfterMatch(std::string_view source, std::string_view match) {
   return match.empty() ? end + std::max<std::size_t>(OffsetOf(source.substr(end), 1), 1) : end;
 }
 
+// Charges a search of the flag g that begins at `from`. With a repetition in the pattern, each
+// search may read the rest of the string, as a*b|a does. RE2 does not report how far it has read,
+// and few searches do that, so a small part of the rest counts. False: as WorkBudget::Spend.
+bool SpendOnSearch(std::string_view source, std::size_t from, bool may_read_on) {
+  constexpr std::size_t kBytesPerUnit = 128;
+  return work_budget.Spend(kWorkOfStep +
+                           (may_read_on ? (source.size() - from) / kBytesPerUnit : 0));
+}
+
+bool HasRepetition(std::string_view pattern) {
+  return pattern.find_first_of("*+{") != std::string_view::npos;
+}
+
 // The groups of a match, or the match if there are none, as an array.
 Value GroupsOfMatch(const Pattern& expression, std::span<const std::string_view> found,
                     Scratch* scratch) {
@@ -332,7 +358,9 @@ Value GroupsOfMatches(Arguments a, Scratch* scratch) {
   std::string* json = scratch->New();
   json->push_back('[');
   std::array<std::string_view, Pattern::kMaxGroups> found;
-  for (std::size_t from = 0; from <= source.size() && expression->Find(source, from, found);
+  const bool may_read_on = HasRepetition(a[1].text);
+  for (std::size_t from = 0; from <= source.size() && SpendOnSearch(source, from, may_read_on) &&
+                             expression->Find(source, from, found);
        from = AfterMatch(source, found[0])) {
     Scratch texts;
     json->append(from == 0 ? "" : ",").append(GroupsOfMatch(*expression, found, &texts).text);
@@ -374,7 +402,10 @@ Value ReplaceMatches(Arguments a, Scratch* scratch) {
   std::string* text = scratch->New();
   std::array<std::string_view, Pattern::kMaxGroups> groups;
   std::size_t copied = 0;
-  for (std::size_t from = 0; from <= source.size() && expression->Find(source, from, groups);) {
+  const bool may_read_on = HasRepetition(a[1].text);
+  for (std::size_t from = 0; from <= source.size() && SpendOnSearch(source, from, may_read_on) &&
+                             expression->Find(source, from, groups);) {
+    if (!work_budget.Spend(a[2].text.size())) break;
     const auto begin = static_cast<std::size_t>(groups[0].data() - source.data());
     text->append(source.substr(copied, begin - copied));
     AppendReplacement(a[2].text, groups, scratch->room(), text);

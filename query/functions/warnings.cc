@@ -191,7 +191,7 @@ bool Scratch::Admit(std::size_t first) {
   texts_.resize(first);
   used_ = first;
   Warn(fmt::format("functions {} {} MiB for one row, and returned null", kStringsTooLong,
-                   max_bytes_ >> 20),
+                   (max_bytes_ + (1 << 20) - 1) >> 20),
        1);
   return false;
 }

@@ -2,11 +2,35 @@
 
 #include <algorithm>
 #include <bit>
+#include <vector>
 
 #include "base/byte_vector.h"
+#include "base/text/ascii.h"
 #include "query/events/event_reader.h"
 
 namespace carillon::sql {
+namespace {
+
+// Knuth, Morris, and Pratt's search, from the byte `from` on. Its time is linear for any input.
+std::size_t FindLinearly(std::string_view text, std::size_t from, std::string_view part,
+                         bool ignores_case) {
+  std::vector<std::size_t> borders(part.size());
+  const auto extend = [&](std::size_t matched, char next) {
+    const auto fits = [&] {
+      return ignores_case ? AsciiLower(part[matched]) == AsciiLower(next) : part[matched] == next;
+    };
+    while (matched > 0 && !fits()) matched = borders[matched - 1];
+    return fits() ? matched + 1 : 0;
+  };
+  for (std::size_t i = 1; i < part.size(); ++i) borders[i] = extend(borders[i - 1], part[i]);
+  for (std::size_t at = from, matched = 0; at < text.size(); ++at) {
+    matched = extend(matched, text[at]);
+    if (matched == part.size()) return at + 1 - matched;
+  }
+  return std::string_view::npos;
+}
+
+}  // namespace
 
 bool AreEqual(std::string_view a, std::string_view b, bool ignores_case) {
   return a == b || (ignores_case && EqualFolded(a, b));
@@ -30,6 +54,7 @@ std::size_t FindSubstring(std::string_view text, std::string_view part, bool ign
     }
     return std::string_view::npos;
   }
+  std::size_t compared = 0;  // at most so many bytes, in vain
   for (std::size_t next = 0; next < places; next += kStep) {
     const std::size_t from = std::min(next, places - kStep);  // the last step overlaps
     const char* const bytes = text.data() + from;
@@ -38,6 +63,9 @@ std::size_t FindSubstring(std::string_view text, std::string_view part, bool ign
     for (; found != 0; found &= found - 1) {
       const std::size_t at = from + static_cast<std::size_t>(std::countr_zero(found));
       if (is_at(at)) return at;
+      compared += part.size();
+      if (compared > 4 * kStep * (at + part.size()))
+        return FindLinearly(text, at, part, ignores_case);
     }
   }
   return std::string_view::npos;

@@ -7,8 +7,7 @@
 // other letters still counts. Pure.
 namespace carillon::sql {
 
-// Returns the position of the first `part` in `text`, or npos. Cost: linear, unless both the first
-// and the last byte of `part` match at many positions.
+// Returns the position of the first `part` in `text`, or npos. Cost: linear.
 std::size_t FindSubstring(std::string_view text, std::string_view part, bool ignores_case);
 
 bool AreEqual(std::string_view a, std::string_view b, bool ignores_case);

@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "query/events/expired_range.h"
+#include "query/functions/work_budget.h"
 #include "server/http/event_stream.h"
 #include "server/http/follow_stream.h"
 #include "server/http/problem_json.h"
@@ -13,11 +14,18 @@ namespace carillon {
 
 namespace {
 
+// A condition runs on a thread that serves other clients too.
+constexpr Duration kMaxConditionTime = std::chrono::seconds(5);
+
 StatusOr<EventLines> ParseLines(const QueryString& parameters, const EventFilter::Warn& warn) {
   EventLines lines;
   if (const auto where = parameters.Find("where")) {
-    auto filter = EventFilter::Make(*where, SystemClock().WallNow(), warn);
+    const Clock* const clock = &SystemClock();
+    auto filter = sql::WithPoll(TimeLimitOfCondition(clock, kMaxConditionTime),
+                                [&] { return EventFilter::Make(*where, clock->WallNow(), warn); });
     if (!filter.ok()) return Annotate(filter.status(), "where");
+    (*filter)->LimitTime(clock, kMaxConditionTime);
+    if (parameters.Flag("follow").value_or(false)) (*filter)->FollowClock(clock);
     lines.where = *std::move(filter);
   }
   if (const auto with = parameters.Find("with")) {

@@ -13,6 +13,7 @@
 #include "base/time/event_time.h"
 #include "query/columns/column_scan.h"
 #include "query/columns/member_reads.h"
+#include "query/functions/work_budget.h"
 #include "query/plan/fingerprint.h"
 #include "server/query/columns/column_files.h"
 #include "server/query/compute/compute_pieces.h"
@@ -212,7 +213,9 @@ class ChunkComputer::Job {
   }
 
   Status AddPiece(const ComputePiece& piece, Computed* into) {
-    return piece.block == nullptr ? AddEvents(piece, into) : AddColumns(piece, into);
+    return sql::WithPoll(limits_.poll, [&] {
+      return piece.block == nullptr ? AddEvents(piece, into) : AddColumns(piece, into);
+    });
   }
 
   static Status Merge(Computed from, Computed* into) {

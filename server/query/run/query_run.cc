@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "feed/documents.h"
+#include "query/functions/work_budget.h"
 #include "query/plan/source_codec.h"
 #include "query/plan/versions.h"
 #include "server/query/run/column_reader.h"
@@ -141,7 +142,7 @@ auto QueryRun::RetryAfterDeletion(const Attempt& attempt) {
 
 StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
   maintains_view_ = true;
-  return RetryAfterDeletion([&]() -> StatusOr<Part> {
+  const auto make = [&]() -> StatusOr<Part> {
     RETURN_IF_ERROR(Plan());
     RETURN_IF_ERROR(Read(range));
     if (state_->met_expiry) {  // a stored part has all the events of its list
@@ -153,7 +154,8 @@ StatusOr<QueryRun::Part> QueryRun::MakePart(const EpochRange& range) {
     state_->listed.partial = state_->answer.partial;
     return Part{.partial = EncodeForCluster(parts_, sql::Encoding::kSmall, state_->partial.get()),
                 .listed = state_->listed};
-  });
+  };
+  return sql::WithPoll(limits_.poll, [&] { return RetryAfterDeletion(make); });
 }
 
 StatusOr<Bytes> QueryRun::MergeParts(const std::string& view,
@@ -166,7 +168,8 @@ StatusOr<Bytes> QueryRun::MergeParts(const std::string& view,
 }
 
 StatusOr<QueryAnswer> QueryRun::Answer() {
-  return RetryAfterDeletion([this] { return AnswerOnce(); });
+  return sql::WithPoll(limits_.poll,
+                       [this] { return RetryAfterDeletion([this] { return AnswerOnce(); }); });
 }
 
 StatusOr<QueryAnswer> QueryRun::AnswerOnce() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "query/events/field_survey.h"
+#include "query/functions/work_budget.h"
 #include "query/plan/query_edits.h"
 #include "query/plan/source_codec.h"
 #include "query/stages/stages.h"
@@ -154,7 +155,9 @@ StatusOr<QueryAnswer> AnswerInStages(const NodeContext& parts, const QueryReques
         "joins, window functions, subqueries in expressions, UNION, and grouping sets need a "
         "finished upgrade: run carillon ring upgrade --finish, or use carillon psql");
   }
-  return StagedRun(parts, request, cancelled, progress).Answer();
+  const sql::Limits limits = LimitsOfQuery({}, [&] { return cancelled->load(); });
+  return sql::WithPoll(limits.poll,
+                       [&] { return StagedRun(parts, request, cancelled, progress).Answer(); });
 }
 
 }  // namespace carillon

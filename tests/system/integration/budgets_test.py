@@ -155,6 +155,34 @@ class QueryTest(BudgetTest):
         self.assertEqual(query(node, "SELECT max(n) FROM events").json()["rows"], [[49_999]])
         self.assertLess(peak_memory(node), 256 * MIB)
 
+    def test_strings_that_name_no_time_zone_are_not_remembered(self):
+        node = self.start(config=CONFIG)
+        self.load(node, 4000)
+
+        def peak_after(prefix):
+            sql = f"SELECT count(time AT TIME ZONE ('{prefix}' || n || {PAD})) FROM events"
+            self.assertEqual(query(node, sql).json()["rows"], [[0]])
+            return peak_memory(node)
+
+        first = peak_after("a")
+        self.assertLess(max(map(peak_after, "bc")) - first, 30 * MIB)  # each has 40 MB of names
+
+    def test_a_query_stops_within_one_expression(self):
+        node = self.start(config=CONFIG + "columns_percent = 0\n")
+        event = {"type": "WEB", "ids": list(range(20_000)), "letters": "a" * 400_000}
+        node.output("load", "--time", "-1m", "-", stdin=(json.dumps(event) + "\n").encode() * 60)
+        for condition in ("regexp_replace(letters, 'a*b|a', '', 'g') = 'x'",
+                          "EXISTS (SELECT FROM jsonb_array_elements(ids) a WHERE EXISTS "
+                          "(SELECT FROM jsonb_array_elements(ids) b WHERE a::int + b::int < 0))"):
+            before = node.cpu_seconds()
+            self.send(node.http, http_request(
+                "/v1/query", query_body(f"SELECT count(*) FROM events WHERE {condition}")))
+            self.wait_until(lambda: node.cpu_seconds() > before + 0.5, "the node computes")
+            self.assertGreater(used(node, "queries"), 0)
+            self.assertEqual(query(node, "SELECT max(ids[1]) FROM events").json()["rows"], [[1]])
+            self.sockets.close()
+            self.wait_until(lambda: used(node, "queries") == 0, "the query has stopped")
+
     def test_a_long_query_blocks_no_other_and_stops_on_all_members(self):
         # A member whose column files are ready would begin before the other, and never end.
         nodes = self.start_ring(2, CONFIG + "columns_percent = 0\n")
