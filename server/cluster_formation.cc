@@ -15,6 +15,7 @@
 #include "server/node/membership/formation.h"
 #include "server/node/node.h"
 #include "server/node/node_view.h"
+#include "server/node/seed_calls.h"
 #include "server/peer/peer_client.h"
 #include "server/peer/peer_server.h"
 #include "server/shell/start_files.h"
@@ -166,6 +167,19 @@ StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const M
     if (code != StatusCode::kUnavailable && code != StatusCode::kDeadlineExceeded) break;
   }
   return failure;
+}
+
+TaskGroup::Task SeedSearchOf(const ServerConfig& config, const std::string& address,
+                             ServerCore* core, PeerTransport* peers) {
+  static constexpr Duration kSearchEvery = std::chrono::seconds(2);
+  const auto step = [address, core, peers, seeds = JoinAddresses(config)] {
+    std::vector<AskPeer> calls;
+    core->node()->Look(
+        [&](const Node& node) { calls = SeedCallsOf(node, address, seeds, SystemClock().Now()); });
+    for (AskPeer& call : calls) peers->Ask(std::move(call), [](const PeerReply& /*reply*/) {});
+    return seeds.empty() ? kTaskDone : kSearchEvery;
+  };
+  return {.name = "search for the cluster", .first_pause = kSearchEvery, .step = step};
 }
 
 FormationKeeper::FormationKeeper(ServerCore* core, Scheduler* scheduler, std::size_t expected_nodes)

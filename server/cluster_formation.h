@@ -8,6 +8,7 @@
 #include "feed/scheduler.h"
 #include "net/tls/tls_door.h"
 #include "server/config.h"
+#include "server/shell/peer_transport.h"
 #include "server/shell/server_core.h"
 
 // Performs the network calls and ring changes with which nodes form a cluster by themselves. The
@@ -28,6 +29,11 @@ StatusOr<std::vector<std::string>> FindSeeds(const ServerConfig& config,
 // true. A seed's refusal is returned with the seed's error code.
 StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const Member& self,
                                   const TlsDoor& door, const std::function<bool()>& is_stopped);
+
+// Returns the task with which the node at `address` looks for its cluster at the addresses in
+// `join`, while those in its cluster state do not work (server/node/seed_calls.h).
+TaskGroup::Task SeedSearchOf(const ServerConfig& config, const std::string& address,
+                             ServerCore* core, PeerTransport* peers);
 
 // Commits the first ring plan of a new cluster once `expected_nodes` nodes run, and keeps the node
 // from being ready until the cluster is formed. Threads: one caller at a time.

@@ -42,7 +42,8 @@ const Key kKeys[] = {
      &ServerConfig::name},
     {"join",
      "HOST:PORT of one or more nodes of a cluster: a new node asks them in turn to admit it.\n"
-     "# Read when the data directory is new; empty: the node creates a cluster of its own.",
+     "# A node that cannot reach its cluster looks for it there. Empty: a new node creates a "
+     "cluster.",
      &ServerConfig::join},
     {"expected_nodes",
      "Number of nodes in `join`. They form the cluster by themselves, and accept writes when all\n"

@@ -431,6 +431,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   formation.Start();
   TaskGroup checks(&runtime.scheduler);
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
+  checks.Add(SeedSearchOf(config, core_options.address, core.get(), network.peers()));
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();
   stop.Drain(std::chrono::seconds(config.drain_seconds), http.get(), grpc.get(), kStopGrace);

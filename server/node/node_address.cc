@@ -74,6 +74,8 @@ void Node::HandleAddressTold(const NodeId& member, const PeerReply& reply, Outbo
 
 void Node::HandleUntold(const Status& why, Outbox* out) {
   tell_address_at_ = out->scene().time.now + kTellAgain;
+  const Member* const self = ring_.committed()->FindMember(options_.self);
+  if (self != nullptr && self->address == options_.address) return;  // a seed has told the ring
   // Who is not reached says nothing new.
   const bool is_taken = why.code() == StatusCode::kAlreadyExists;
   if (!untold_address_.ok() && !(is_taken && untold_address_.code() != why.code())) return;

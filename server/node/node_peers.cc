@@ -317,6 +317,13 @@ void Node::HandleJoin(PeerRequest input) {
   const Member member = std::get<JoinCluster>(input.message).member;
   const Member* known = state_->FindMember(member.node);
   const RequestId request = input.request;
+  const bool is_own_word = known != nullptr && input.sender.node == member.node;
+  if (is_own_word && known->address != member.address) HearOfAddress(member.node, member.address);
+  // The sender cannot vote until it knows where the members are that have moved before it.
+  if (is_own_word && !input.sender.cluster.IsNil() && input.sender.version < state_->version) {
+    OutboxOf(kRing).Ask(
+        member.node, RegisterMessage(StateNotice{.header = HeaderAfter(state_), .state = state_}));
+  }
   if (known != nullptr && known->address == member.address) {
     return Reply(request, OkStatus(), StateReply{.state = state_});
   }
@@ -327,9 +334,6 @@ void Node::HandleJoin(PeerRequest input) {
                  Unavailable("cannot join: {} at {} is node {}, which was alive a moment ago",
                              member.name, member.address, unfinished->node),
                  {});
-  }
-  if (known != nullptr && input.sender.node == member.node) {
-    HearOfAddress(member.node, member.address);
   }
   const RingLevel newest = LevelOfNewcomer(input.sender);
   Outbox out = OutboxOf(kRing);
@@ -343,7 +347,12 @@ void Node::HandleJoin(PeerRequest input) {
   };
   ring_.Propose(
       std::nullopt, std::nullopt, maker,
-      [this, request](const RingControl::Outcome& outcome, Outbox* /*out*/) {
+      [this, request, member](const RingControl::Outcome& outcome, Outbox* /*out*/) {
+        // Another member may have proposed the same address first.
+        const Member* const listed = ring_.committed()->FindMember(member.node);
+        if (!outcome.status.ok() && listed != nullptr && listed->address == member.address) {
+          return Reply(request, OkStatus(), StateReply{.state = ring_.committed()});
+        }
         Reply(request, outcome.status, StateReply{.state = outcome.state});
       },
       &out);

@@ -40,7 +40,7 @@ MemberHealth HealthOf(const Member& member, const Node& node, Instant now) {
   return health;
 }
 
-PullView ViewOf(const Transfer& transfer, Instant now) {
+PullView PullViewOf(const Transfer& transfer, Instant now) {
   return {.partition = transfer.partition,
           .source = transfer.source,
           .reason = std::string(ToString(transfer.reason)),
@@ -60,7 +60,7 @@ ClusterView ViewOf(const Node& node, Instant now, std::size_t history) {
   for (const Member& member : view.state->members) {
     view.health.push_back(HealthOf(member, node, now));
   }
-  for (const Transfer& transfer : node.transfers()) view.pulls.push_back(ViewOf(transfer, now));
+  for (const Transfer& transfer : node.transfers()) view.pulls.push_back(PullViewOf(transfer, now));
   view.pulls_waiting = node.schedule().waiting();
   if (const Handoff* handoff = node.FindHandoff()) {
     view.foreign.assign(handoff->holds().begin(), handoff->holds().end());

@@ -93,6 +93,55 @@ class FormationTest(support.NodeTest):
             self.wait_until(lambda: readiness(node).status == 200, node.log)
             self.assertEqual(post(node).status, 200)
 
+    def move(self, nodes, indexes):
+        """Stores an event, stops the cluster, and gives some nodes new addresses."""
+        self.await_formed(nodes)
+        self.wait_until(lambda: post(nodes[0]).status == 200, nodes[0].log)
+        for node in nodes:
+            node.kill()
+        old = str(self.addresses)
+        for index in indexes:
+            self.addresses[index] = support.free_address()
+        self.config = self.config.replace(old, str(self.addresses))
+
+    def await_found(self, nodes):
+        """Waits until each of the nodes knows where all of them are, and serves the event."""
+        def addresses(node):
+            listed = node.cli("ring", "members", "--format", "json")
+            return {one["address"] for one in json.loads(listed.stdout)["members"]}
+
+        self.await_formed(nodes)
+        for node in nodes:
+            self.wait_until(lambda: addresses(node) >= {one.grpc for one in nodes}, node.log)
+        for node in nodes:
+            self.wait_until(lambda: count(node) == 1, node.log)
+
+    def test_a_cluster_finds_itself_when_all_addresses_have_changed(self):
+        self.move([self.launch(index) for index in range(3)], range(3))
+        nodes = [self.launch(index) for index in range(3)]
+        self.await_found(nodes)
+        self.wait_until(lambda: nodes[0].cli("ring", "status").returncode == 0, nodes[0].log)
+
+    def test_a_node_finds_the_others_that_have_moved_while_it_was_down(self):
+        self.move([self.launch(index) for index in range(3)], (0, 1))
+        nodes = [self.launch(0), self.launch(1)]
+        self.await_found(nodes)
+        nodes.append(self.launch(2))
+        nodes[2].await_ready()
+        self.wait_until(lambda: count(nodes[2]) == 1, nodes[2].log)
+
+    def test_force_recover_reaches_a_survivor_at_its_new_address(self):
+        self.move([self.launch(index) for index in range(3)], range(3))
+        survivor = self.launch(0)
+        survivor.await_ready()
+        recover = ("force-recover", "--i-destroyed-the-others", "--survivors")
+        refused = self.assert_done(survivor.cli(*recover, "node0,node1"), 1)
+        self.assertIn(b"survivor node1 (if it has moved, add its address", refused.stderr)
+        self.assert_done(survivor.cli(*recover, "node0"))
+        self.wait_until(lambda: survivor.grpc.encode() in survivor.output("ring", "members"),
+                        survivor.log)
+        self.wait_until(lambda: post(survivor).status == 200, survivor.log)
+
     def test_a_node_joins_through_the_first_address_that_answers(self):
         member = self.start()
         self.start(os.path.join(self.root, "new"),

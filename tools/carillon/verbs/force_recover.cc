@@ -1,3 +1,4 @@
+#include <map>
 #include <memory>
 
 #include <fmt/ranges.h>
@@ -37,19 +38,37 @@ std::vector<std::string> SplitAtCommas(std::string_view text) {
   return parts;
 }
 
+// The nodes that answer at --endpoint. The ring cannot learn a new address without a majority.
+StatusOr<std::map<NodeId, std::string>> NodesAtEndpoints(const Session& session) {
+  ASSIGN_OR_RETURN(const auto endpoints, ParseEndpoints(session.options.endpoint));
+  std::map<NodeId, std::string> nodes;
+  for (const std::string& endpoint : endpoints) {
+    ASSIGN_OR_RETURN(const auto admin, session.AdminOf(endpoint));
+    if (const auto view = admin->View(); view.ok()) nodes.emplace(view->viewer, endpoint);
+  }
+  return nodes;
+}
+
 // The survivor with the newest state: what it knows must not be lost.
 StatusOr<std::unique_ptr<ClusterAdmin>> NewestOf(Session* session,
                                                  const std::vector<std::string>& survivors) {
   ASSIGN_OR_RETURN(ClusterAdmin* const any, session->admin());
   ASSIGN_OR_RETURN(const ClusterView view, any->View());
+  ASSIGN_OR_RETURN(const auto reached, NodesAtEndpoints(*session));
   std::unique_ptr<ClusterAdmin> newest;
   std::pair<std::uint64_t, StateVersion> newest_version;
   for (const std::string& name : survivors) {
     ASSIGN_OR_RETURN(const NodeId node, FindMemberNamed(*view.state, name));
     const Member& member = *view.state->FindMember(node);
-    ASSIGN_OR_RETURN(auto admin, session->AdminOf(member.address));
-    const auto its = admin->View();
-    if (!its.ok()) return Annotate(its.status(), fmt::format("survivor {}", member.name));
+    const std::string& address = reached.contains(node) ? reached.at(node) : member.address;
+    ASSIGN_OR_RETURN(auto admin, session->AdminOf(address));
+    StatusOr<ClusterView> its = admin->View();
+    if (its.ok() && its->viewer != node) its = FailedPrecondition("another node is at {}", address);
+    if (!its.ok()) {
+      return Annotate(
+          its.status(),
+          fmt::format("survivor {} (if it has moved, add its address to --endpoint)", member.name));
+    }
     const std::pair version(its->state->generation, its->state->version);
     if (newest != nullptr && version <= newest_version) continue;
     newest = std::move(admin);

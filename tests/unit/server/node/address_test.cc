@@ -1,5 +1,6 @@
 #include "ring/changes/staging.h"
 #include "server/node/node_view.h"
+#include "server/node/seed_calls.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {
@@ -150,6 +151,55 @@ TEST_F(AddressTest, ANodeWhoseAddressIsTakenIsNotReadyAndSaysOnceWhatToDo) {
   EXPECT_EQ(Take<Alarm>().size(), 1u);
   HearState(Moved(1, "new:1"), 3);
   EXPECT_NE(WhyNotServing(*node_), "");
+}
+
+TEST_F(AddressTest, ANodeThatFailsToTellItsAddressTellsTheSeeds) {
+  const std::vector<std::string> seeds = {"new:1", "new:2", "new:3"};
+  StartAt("new:1");
+  EXPECT_TRUE(SeedCallsOf(*node_, "new:1", seeds, time_.now).empty());
+  const std::vector<AskPeer> asked = TakeAsked<JoinCluster>();
+  ASSERT_EQ(asked.size(), 1U);
+  ReplyWith(asked[0], Unavailable("no answer"));
+  const std::vector<AskPeer> calls = SeedCallsOf(*node_, "new:1", seeds, time_.now);
+  ASSERT_EQ(calls.size(), 2U);
+  EXPECT_EQ(calls[0].address, "new:2");
+  EXPECT_EQ(calls[1].address, "new:3");
+  EXPECT_EQ(std::get<JoinCluster>(calls[0].message).member.address, "new:1");
+  HearState(Moved(1, "new:1"));
+  EXPECT_TRUE(SeedCallsOf(*node_, "new:1", seeds, time_.now).empty());
+}
+
+TEST_F(AddressTest, ANodeThatReachesNobodyAsksTheSeedsForTheStateAndNotToJoin) {
+  StartAt("h:1");
+  Pass(seconds(60));
+  const std::vector<AskPeer> calls = SeedCallsOf(*node_, "h:1", {"new:2"}, time_.now);
+  ASSERT_EQ(calls.size(), 1U);
+  EXPECT_TRUE(
+      std::holds_alternative<FetchStateRequest>(std::get<RegisterMessage>(calls[0].message)));
+}
+
+TEST_F(AddressTest, ARefusalThatComesAfterTheRingKnowsTheAddressDoesNotStopTheNode) {
+  StartAt("new:1");
+  const std::vector<AskPeer> asked = TakeAsked<JoinCluster>();
+  ASSERT_EQ(asked.size(), 1U);
+  HearState(Moved(1, "new:1"), 3);
+  ReplyWith(asked[0], AlreadyExists("n1 is at new:1 already"));
+  EXPECT_EQ(WhyNotServing(*node_), "");
+}
+
+TEST_F(AddressTest, AMemberThatHasMovedAndIsBehindGetsTheStateAtItsNewAddress) {
+  Start();
+  const PeerSender behind = SenderOf(2);
+  HearState(Moved(3, "new:3"), 3);
+  (void)Take<AskPeer>();
+  Member member = MemberOf(2);
+  member.address = "new:2";
+  Step(PeerRequest{
+      .request = RequestId(901), .sender = behind, .message = JoinCluster{.member = member}});
+  const std::vector<AskPeer> asked = TakeAsked<RegisterMessage>();
+  ASSERT_FALSE(asked.empty());
+  EXPECT_EQ(asked[0].address, "new:2");
+  EXPECT_TRUE(std::holds_alternative<StateNotice>(std::get<RegisterMessage>(asked[0].message)));
 }
 
 TEST_F(AddressTest, WhoIsKnownToBeACopyIsNotFollowedToItsAddress) {
