@@ -14,6 +14,7 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_rewrite.h"
 #include "base/chunk/dictionary_maker.h"
+#include "base/model/epoch_refusal.h"
 #include "base/model/removed_chunk.h"
 #include "base/process/resource_limits.h"
 #include "base/random.h"
@@ -108,6 +109,10 @@ class ClientSecondWriter final : public SecondWriter {
   void DropWaiting();
   bool AreJobsFull() const { return job_bytes_ >= kMaxWaitingChunks * options_.max_chunk_bytes; }
   bool MayCommit(const Commit& commit) const;
+  bool IsSkipped(const Status& refusal) const {
+    return options_.skips_expired && refusal.code() == StatusCode::kOutOfRange &&
+           !SaysEpochIsAhead(refusal);
+  }
   void EndOne();
   void SendCommits(std::vector<CommitOrder> orders);
   void SendReady();
@@ -406,8 +411,8 @@ void ClientSecondWriter::HandlePut(Put put, const Status& status) {
     if (put.was_removed) return HandleStored(std::move(put));
     if (Renumber(&put)) return SendPut(std::move(put));
   }
-  if (!status.ok()) return Break(Annotate(status, fmt::format("put {}", ToString(put.info.key))));
-  HandleStored(std::move(put));
+  if (status.ok() || IsSkipped(status)) return HandleStored(std::move(put));  // see HandleCommit
+  Break(Annotate(status, fmt::format("put {}", ToString(put.info.key))));
 }
 
 // Somebody stored a chunk under the number that follows from these lines: an interrupted load of
@@ -550,6 +555,12 @@ void ClientSecondWriter::HandleCommit(CommitOrder order, Status status) {
   {
     const std::lock_guard lock(mutex_);
     --committing_;
+    if (IsSkipped(status)) {
+      for (const ChunkInfo& chunk : order.commit.chunks) {
+        acknowledged_.expired_events += chunk.events;
+      }
+      status = OkStatus();
+    }
   }
   if (!status.ok()) return Break(Annotate(status, "commit of a second"));
   std::vector<CommitOrder> orders;

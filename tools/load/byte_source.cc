@@ -40,10 +40,9 @@ class DescriptorSource final : public ByteSource {
  private:
   Status AwaitBytes() {
     pollfd entry{descriptor_, POLLIN, 0};
-    RETURN_IF_ERROR(hook_(false));
     // A signal ends the waiting too, and it is the hook that knows what it means.
     while (::poll(&entry, 1, kIdleMs) <= 0) RETURN_IF_ERROR(hook_(true));
-    return OkStatus();
+    return hook_(false);
   }
 
   const int descriptor_;

@@ -37,8 +37,8 @@ class ByteSource {
   virtual ArchivedFile file() const { return {}; }
 };
 
-// Called before each read of a file, and about ten times a second while one waits for bytes
-// (`idle`). An error ends the reading.
+// Called about ten times a second while a read waits for bytes (`idle`), and then just before the
+// read. An error ends the reading.
 using ReadHook = std::function<Status(bool idle)>;
 
 // Reads `descriptor` and closes it at the end.

@@ -255,7 +255,7 @@ struct EventParser::State {
     return found && !value.is_null() ? NameOf(value, rules.subtype_pointer, &subtype) : OkStatus();
   }
 
-  const FieldRules rules;
+  FieldRules rules;
   const std::vector<TimeSource> time_sources;
   TimeReader times;
   std::string time_text;
@@ -307,6 +307,14 @@ std::vector<FieldText> EventParser::Fields() const {
 
 const TimeReader& EventParser::times() const {
   return state_->times;
+}
+
+void EventParser::set_written(std::int64_t seconds) {
+  state_->times.set_written(seconds);
+}
+
+void EventParser::set_time(Epoch time) {
+  if (state_->rules.time.has_value()) state_->rules.time = time;
 }
 
 }  // namespace carillon

@@ -79,6 +79,10 @@ class EventParser {
 
   const TimeReader& times() const;
 
+  // Replace FieldRules::written, and FieldRules::time if it is set.
+  void set_written(std::int64_t seconds);
+  void set_time(Epoch time);
+
  private:
   struct State;
   std::unique_ptr<State> state_;

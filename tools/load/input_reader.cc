@@ -62,7 +62,14 @@ StatusOr<std::unique_ptr<InputReader>> InputReader::Open(std::unique_ptr<ByteSou
       PlanInput(sample, format, choices, archived > kYear1990 ? FileAge{.written = archived} : age);
   if (buffer->view().starts_with(kByteOrderMark)) buffer->Consume(kByteOrderMark.size());
   std::unique_ptr<RecordReader> records = OpenRecords(std::move(buffer), plan);
-  return std::unique_ptr<InputReader>(new InputReader(std::move(records), std::move(plan)));
+  std::unique_ptr<InputReader> reader(new InputReader(std::move(records), std::move(plan)));
+  reader->has_own_date_ = archived > kYear1990;
+  return reader;
+}
+
+void InputReader::SetPresent(Epoch now, std::optional<Epoch> time) {
+  if (!has_own_date_) parser_.set_written(static_cast<std::int64_t>(now.value()));
+  if (time.has_value()) parser_.set_time(*time);
 }
 
 InputReader::InputReader(std::unique_ptr<RecordReader> records, InputPlan plan)

@@ -45,6 +45,10 @@ class InputReader {
   // The next event; nullopt at the end. An error is the source's.
   StatusOr<std::optional<InputEvent>> Next();
 
+  // For a pipe, whose lines are written as they are read: `now` decides the year of the following
+  // times that have none, and `time` replaces FieldChoices::time. A ReadHook may call it.
+  void SetPresent(Epoch now, std::optional<Epoch> time);
+
   const InputPlan& plan() const { return plan_; }
   // A sentence for each guess so far that the user should check.
   std::vector<std::string> Warnings() const;
@@ -68,6 +72,7 @@ class InputReader {
   std::uint64_t records_read_ = 0;
   bool counts_from_1970_ = false;  // a time has shown that the file has small numbers of seconds
   bool may_have_days_ = false;
+  bool has_own_date_ = false;  // it is a file in an archive
 };
 
 }  // namespace carillon

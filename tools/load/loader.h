@@ -36,7 +36,8 @@ struct LoadSinks {
   std::function<void(const LoadCounts&, std::uint64_t position)> progress;  // now and then
 };
 
-// Carries all events of an input to the sinks; adds to `counts`. Cost: that of parsing.
+// Carries all events of an input to the sinks; adds to `counts`. The input's ReadHook may change
+// `rules`. Cost: that of parsing.
 // INVALID_ARGUMENT with strict: the first bad event, with its line. Other errors are the source's
 // or the sinks'.
 Status Load(InputReader* input, const LoadRules& rules, const LoadSinks& sinks, LoadCounts* counts);

@@ -4,17 +4,14 @@ namespace carillon {
 
 StatusOr<SecondWriter*> CellWriters::Of(const DcAndCell& cell) {
   if (const auto found = open_.find(cell); found != open_.end()) return found->second.get();
-  if (open_.size() == kMaxOpen) {
-    RETURN_IF_ERROR(Finish());
-    closed_ = stats();
-    open_.clear();
-  }
+  if (open_.size() == kMaxOpen) RETURN_IF_ERROR(Reopen(options_));
   SecondWriterOptions options = options_;
   options.dc = cell.first;
   options.cell = cell.second;
   // Several cells mean an export, whose events come by time and need little room.
   constexpr std::size_t kShare = 8;
   if (!open_.empty()) options.max_buffered_bytes /= kShare;
+  const std::lock_guard lock(mutex_);
   return (open_[cell] = SecondWriter::Create(client_, std::move(options))).get();
 }
 
@@ -24,7 +21,18 @@ Status CellWriters::Finish() {
   return status;
 }
 
+Status CellWriters::Reopen(const SecondWriterOptions& options) {
+  RETURN_IF_ERROR(Finish());
+  const SecondWriterStats all = stats();
+  const std::lock_guard lock(mutex_);
+  closed_ = all;
+  open_.clear();
+  options_ = options;
+  return OkStatus();
+}
+
 SecondWriterStats CellWriters::stats() const {
+  const std::lock_guard lock(mutex_);
   SecondWriterStats all = closed_;
   for (const auto& [cell, writer] : open_) {
     const SecondWriterStats one = writer->stats();
@@ -35,6 +43,7 @@ SecondWriterStats CellWriters::stats() const {
     all.seconds += one.seconds;
     all.dictionaries += one.dictionaries;
     all.deleted_events += one.deleted_events;
+    all.expired_events += one.expired_events;
   }
   return all;
 }

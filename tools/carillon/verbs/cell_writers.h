@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 
@@ -13,7 +14,8 @@ namespace carillon {
 using DcAndCell = std::pair<std::string, std::string>;
 
 // Holds one SecondWriter for each dc and cell that `carillon load` writes to. Only the files of
-// `export --with-key` can have events of more than one. Threads: one caller at a time.
+// `export --with-key` can have events of more than one. Threads: one caller at a time, but any
+// thread may call stats().
 class CellWriters {
  public:
   // The limit of open writers. When it is exceeded, all are finished, and reopened on demand.
@@ -29,10 +31,13 @@ class CellWriters {
   // Finish() finishes all open writers, and stats() sums the statistics of all writers.
   Status Finish();
   SecondWriterStats stats() const;
+  // Finishes and closes all writers. Those that are opened later get `options`.
+  Status Reopen(const SecondWriterOptions& options);
 
  private:
   Client* const client_;
-  const SecondWriterOptions options_;
+  SecondWriterOptions options_;
+  mutable std::mutex mutex_;  // guards changes of what follows
   std::map<DcAndCell, std::unique_ptr<SecondWriter>> open_;
   SecondWriterStats closed_;
 };

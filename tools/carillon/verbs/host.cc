@@ -8,6 +8,7 @@
 
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
+#include "base/time/backoff.h"
 #include "client/second_writer.h"
 #include "collector/host/host_sampler.h"
 #include "tools/carillon/stop_signal.h"
@@ -54,8 +55,12 @@ std::string HostName() {
 // Samples and stores, a second at a time.
 class HostLogger {
  public:
-  HostLogger(Client* client, SecondWriterOptions writer_options, HostSampler sampler)
-      : client_(client), writer_options_(std::move(writer_options)), sampler_(std::move(sampler)) {}
+  HostLogger(Session* session, Client* client, SecondWriterOptions writer_options,
+             HostSampler sampler)
+      : session_(session),
+        client_(client),
+        writer_options_(std::move(writer_options)),
+        sampler_(std::move(sampler)) {}
 
   // The first call has nothing to compare with and stores nothing.
   Status LogSecond(Epoch epoch, Instant now) {
@@ -70,6 +75,7 @@ class HostLogger {
     if (!stored.ok()) {
       ++counts_.lost;
       writer_.reset();  // broken: the next second begins anew
+      if (!IsAway(stored)) ReadChunkLimit();
     }
     return stored;
   }
@@ -77,6 +83,12 @@ class HostLogger {
   const HostCounts& counts() const { return counts_; }
 
  private:
+  void ReadChunkLimit() {
+    const StatusOr<NamedBucket> bucket = session_->FindBucket();
+    if (!bucket.ok() || bucket->properties.max_chunk_bytes == 0) return;  // it is being removed
+    writer_options_.max_chunk_bytes = bucket->properties.max_chunk_bytes;
+  }
+
   Status Store(Epoch epoch, const std::vector<HostEvent>& events) {
     if (writer_ == nullptr) writer_ = SecondWriter::Create(client_, writer_options_);
     std::uint64_t bytes = 0;
@@ -93,8 +105,9 @@ class HostLogger {
     return OkStatus();
   }
 
+  Session* const session_;
   Client* const client_;
-  const SecondWriterOptions writer_options_;
+  SecondWriterOptions writer_options_;
   HostSampler sampler_;
   std::unique_ptr<SecondWriter> writer_;
   std::optional<Instant> last_;
@@ -165,7 +178,7 @@ Outcome RunHost(Session* session, const HostOptions& options) {
   writer_options.cell = options.cell;
   writer_options.max_chunk_bytes = bucket.properties.max_chunk_bytes;
   HostLogger logger(
-      client, writer_options,
+      session, client, writer_options,
       HostSampler(options.proc, options.host.empty() ? HostName() : options.host, ProbeSpace));
   return LogUntilStopped(session, &logger, end);
 }

@@ -7,8 +7,7 @@
 
 #include "base/chunk/chunk_rewrite.h"
 #include "base/hash.h"
-#include "base/model/disk_overhead.h"
-#include "base/text/json_writer.h"
+#include "base/model/expiry.h"
 #include "base/text/units.h"
 #include "client/read/client_bucket_store.h"
 #include "client/retry.h"
@@ -19,7 +18,9 @@
 #include "tools/carillon/verbs/cell_writers.h"
 #include "tools/carillon/verbs/load_input.h"
 #include "tools/carillon/verbs/load_options.h"
+#include "tools/carillon/verbs/load_pipe.h"
 #include "tools/carillon/verbs/load_preview.h"
+#include "tools/carillon/verbs/load_summary.h"
 #include "tools/carillon/verbs/repeated_commits.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/loader.h"
@@ -34,6 +35,12 @@ constexpr std::uint64_t kTtlMarginSeconds = 30;
 // How long events of a pipe may wait to be stored: while nothing comes, and while more does.
 constexpr auto kIdleFlush = std::chrono::seconds(1);
 constexpr auto kBusyFlush = std::chrono::seconds(5);
+// How often the load of a pipe reads the bucket's properties, while lines come.
+constexpr auto kBucketRefresh = std::chrono::seconds(1);
+// Of a pipe: the size of each of its two reject files, and the pause between further rejects that
+// are printed.
+constexpr std::uint64_t kPipeRejectBytes = std::uint64_t{32} << 20;
+constexpr auto kShowRejectEvery = std::chrono::minutes(10);
 // Between two looks whether another load of an input has ended; inputs that are locked at once.
 constexpr auto kLockPoll = std::chrono::milliseconds(100);
 constexpr std::size_t kMaxLocked = 256;
@@ -58,6 +65,7 @@ const VerbText kLoadText = {
         "Lines that cannot be loaded are kept in the reject file, and the exit code is 3.\n"
         "An input that cannot be read to its end does not keep the others from being loaded.\n"
         "A pipe's events are stored within seconds; Ctrl-C ends a load and stores what was read.\n"
+        "While a pipe is open, the load waits for a cluster that has become unreachable.\n"
         "A file can be loaded again, after an interruption or when it has grown: only new lines "
         "are\n"
         "stored. A file that was moved, or is read from another host, counts as new, unless\n"
@@ -90,29 +98,31 @@ class LoadRun {
   Outcome Run() {
     ASSIGN_OR_RETURN(const NamedBucket bucket, FindBucket());
     RETURN_IF_ERROR(CheckOpen(bucket.name, bucket.properties));
-    ASSIGN_OR_RETURN(client_, session_->client());
     bucket_ = bucket.name;
-    opener_.emplace(&store_.emplace(client_));
-    repeated_.emplace(client_, bucket_);
-    SetRules(bucket.properties);
+    properties_ = bucket.properties;
+    bucket_read_at_ = SystemClock().Now();
     ASSIGN_OR_RETURN(const LoadFiles files, ListLoadFiles(options_.files));
     for (const std::string& file : files.paths) {
       ASSIGN_OR_RETURN(LoadInput input, LoadInput::Prepare(file, options_.shifts()));
       total_bytes_ += input.size_bytes();
       inputs_.push_back(std::move(input));
     }
+    const std::optional<int> pipe = inputs_.size() == 1 ? inputs_[0].OpenPipe() : std::nullopt;
+    RETURN_IF_ERROR(Connect(pipe.has_value()));
     stop_.emplace(StopSignal::Exit::kWhenDone);  // lines from a pipe cannot be read again
     if (options_.shifts()) RETURN_IF_ERROR(FindShift());
-    writer_ = std::make_unique<CellWriters>(client_, WriterOptions(bucket));
+    writer_ = std::make_unique<CellWriters>(client_, WriterOptions(pipe.has_value()));
+    if (pipe) Watch(*pipe);
     const Status loaded = LoadAll();
+    if (pipe_) pipe_->Close();
     Status finished = writer_->Finish();  // also after an error: what was taken is kept
     if (finished.ok()) finished = repeated_->Flush();
     EraseProgress();
     PrintSummary(loaded.ok() ? finished : loaded, /*stopped=*/MustEnd() || !finished.ok());
     RETURN_IF_ERROR(finished);
     RETURN_IF_ERROR(loaded);
-    return counts_.bad + counts_.expired == 0 && !files.lacks_some ? ExitCode::kDone
-                                                                   : ExitCode::kPartial;
+    const std::uint64_t left_out = counts_.bad + counts_.expired + writer_->stats().expired_events;
+    return left_out == 0 && !files.lacks_some ? ExitCode::kDone : ExitCode::kPartial;
   }
 
  private:
@@ -125,37 +135,93 @@ class LoadRun {
     return session_->FindBucket();
   }
 
+  // The client for a pipe retries until a PipeWatch ends that.
+  Status Connect(bool for_pipe) {
+    ASSIGN_OR_RETURN(client_, session_->client());
+    if (for_pipe) {
+      ASSIGN_OR_RETURN(ClientOptions patient, session_->MakeClientOptions());
+      timeout_ = std::exchange(patient.timeout, PipeWatch::kEndless);
+      ASSIGN_OR_RETURN(pipe_client_, Client::Connect(std::move(patient)));
+      client_ = pipe_client_.get();
+    }
+    opener_.emplace(&store_.emplace(client_));
+    repeated_.emplace(client_, bucket_);
+    return OkStatus();
+  }
+
+  void Watch(int pipe) {
+    const auto acknowledged = [this] {
+      const SecondWriterStats stats = writer_->stats();
+      return stats.chunks + stats.seconds;
+    };
+    pipe_.emplace(PipeWatch::Options{.pipe = pipe,
+                                     .timeout = timeout_,
+                                     .is_stopped = [this] { return stop_->IsRaised(); },
+                                     .acknowledged = acknowledged,
+                                     .retries = [this] { return client_->counters().retries; }});
+  }
+
   // Before each read of an input, and while one waits.
   Status HandleRead(bool live, bool idle) {
     if (stop_->IsRaised()) return Unavailable("stopped");
-    const Instant now = SystemClock().Now();
-    if (!live || writer_ == nullptr || counts_.events == flushed_events_) {
-      flushed_ = now;
+    RETURN_IF_ERROR(writer_status_);
+    if (live && writer_ != nullptr) RETURN_IF_ERROR(writer_status_ = FlushIfDue(idle));
+    if (idle) {
+      pipe_time_.HandlePause();
+      if (rejects_ != nullptr) rejects_->Flush();
       return OkStatus();
     }
+    if (pipe_ && pipe_->IsOpen()) RETURN_IF_ERROR(writer_status_ = FollowBucket());
+    SetRules();  // last: the calls above may have waited for days
+    return OkStatus();
+  }
+
+  Status FlushIfDue(bool idle) {
+    const Instant now = SystemClock().Now();
+    if (counts_.events == flushed_events_) flushed_ = now;
     if (now - flushed_ < (idle ? Duration(kIdleFlush) : Duration(kBusyFlush))) return OkStatus();
     flushed_events_ = counts_.events;
-    return writer_status_ = writer_->Finish();
-  }
-
-  void SetRules(const BucketProperties& properties) {
-    const std::uint64_t now = Now().value();
-    if (properties.ttl_seconds != 0 && now > properties.ttl_seconds) {
-      rules_.oldest = Epoch{now - properties.ttl_seconds + kTtlMarginSeconds};
+    RETURN_IF_ERROR(writer_->Finish());
+    const std::uint64_t lost = writer_->stats().expired_events;
+    if (const std::uint64_t before = std::exchange(lost_events_, lost); lost > before) {
+      PrintWarning(fmt::format("lost {} that left the ttl of bucket {} while waiting to be stored",
+                               Counted(lost - before, "event"), bucket_));
     }
-    rules_.newest = Epoch{now + options_.max_future};
-    rules_.max_chunk_bytes = properties.max_chunk_bytes;
-    rules_.strict = options_.strict;
+    return OkStatus();
   }
 
-  SecondWriterOptions WriterOptions(const NamedBucket& bucket) const {
+  // If the bucket is gone or cannot be listed, the next write reports why.
+  Status FollowBucket() {
+    if (SystemClock().Now() - bucket_read_at_ < kBucketRefresh) return OkStatus();
+    const auto buckets = client_->ListBuckets().value_or(std::vector<NamedBucket>());
+    bucket_read_at_ = SystemClock().Now();
+    const auto found = std::ranges::find(buckets, bucket_, &NamedBucket::name);
+    if (found == buckets.end() || IsClosed(found->properties)) return OkStatus();
+    const BucketProperties before = std::exchange(properties_, found->properties);
+    const bool is_same = before.max_chunk_bytes == properties_.max_chunk_bytes &&
+                         before.quota_bytes_per_second == properties_.quota_bytes_per_second;
+    return is_same ? OkStatus() : writer_->Reopen(WriterOptions(/*for_pipe=*/true));
+  }
+
+  // Sets all that depends on the time or on the bucket.
+  void SetRules() {
+    const Epoch now = Now();
+    rules_.oldest = FirstKept(properties_.ttl_seconds, now.value() + kTtlMarginSeconds);
+    rules_.newest = Epoch{now.value() + options_.max_future};
+    rules_.max_chunk_bytes = properties_.max_chunk_bytes;
+    rules_.strict = options_.strict;
+    if (pipe_ && reader_ != nullptr) reader_->SetPresent(now, pipe_time_.At(now));
+  }
+
+  SecondWriterOptions WriterOptions(bool for_pipe) const {
     SecondWriterOptions writer;
-    writer.bucket = bucket.name;
-    writer.max_chunk_bytes = bucket.properties.max_chunk_bytes;
+    writer.bucket = bucket_;
+    writer.max_chunk_bytes = properties_.max_chunk_bytes;
     // Sparse seconds must fill the batches of several nodes. A quota would refuse most of so many.
-    writer.max_in_flight = bucket.properties.quota_bytes_per_second == 0 ? 2048 : 128;
+    writer.max_in_flight = properties_.quota_bytes_per_second == 0 ? 2048 : 128;
     writer.dictionaries = options_.dictionaries == "on";
     writer.wait_for_dictionaries = true;
+    writer.skips_expired = for_pipe;
     return writer;
   }
 
@@ -264,6 +330,7 @@ class LoadRun {
       const std::string path =
           options_.reject.empty() ? DefaultRejectPath(input.path()) : options_.reject;
       rejects_ = std::make_unique<RejectFile>(path, !reject_paths_.insert(path).second);
+      if (pipe_) rejects_->RotateAt(kPipeRejectBytes);
     }
     befores_.clear();
     const LoadSinks sinks{
@@ -271,7 +338,10 @@ class LoadRun {
         [&](const InputEvent& event, const Status& why) { return Reject(name, event, why); },
         [&](const LoadCounts& counts, std::uint64_t position) { Draw(counts, position); }};
     counts_.line = 0;
+    reader_ = reader;
+    SetRules();
     Status loaded = Load(reader, rules_, sinks, &counts_);
+    reader_ = nullptr;
     for (const std::string& warning : reader->Warnings()) Report(name, warning, &warnings_);
     if (archive_ && writer_status_.ok()) writer_status_ = archive_->Flush();
     archive_records_ += reader->records();
@@ -392,9 +462,12 @@ class LoadRun {
   }
 
   Status Reject(const std::string& name, const InputEvent& event, const Status& why) {
-    if (++shown_rejects_ <= kMaxShownRejects) {
+    const bool is_early = ++rejected_ <= kMaxShownRejects;
+    if (is_early || (pipe_ && SystemClock().Now() - reject_shown_at_ >= kShowRejectEvery)) {
+      reject_shown_at_ = SystemClock().Now();
       EraseProgress();
-      PrintError(DescribeReject(name, event, why));
+      PrintError(DescribeReject(name, event, why) +
+                 (is_early ? "" : fmt::format(" ({} rejected so far)", FormatCount(rejected_))));
     }
     const Status kept = rejects_->Add(event.source);
     if (!kept.ok() && !std::exchange(rejects_lost_, true)) {
@@ -417,52 +490,23 @@ class LoadRun {
   }
 
   void PrintSummary(const Status& status, bool stopped) const {
-    const SecondWriterStats stats = writer_->stats();
-    const double seconds = Elapsed();
-    const std::uint64_t disk_bytes =
-        stats.value_bytes + EstimateOverhead({.chunks = stats.chunks, .commits = stats.seconds});
+    const LoadSummary summary{.counts = counts_,
+                              .stats = writer_->stats(),
+                              .seconds = Elapsed(),
+                              .stored_before = stored_before_,
+                              .decisions = decisions_,
+                              .warnings = warnings_,
+                              .reject_path = reject_path_,
+                              .reject_files = reject_files_,
+                              .rejects_lost = rejects_lost_,
+                              .rejects_rotated = rejects_ != nullptr && rejects_->rotations() > 0,
+                              .ok = status.ok(),
+                              .stopped = stopped};
     if (session_->json()) {
-      JsonWriter json;
-      json.BeginObject().Field("events", counts_.events).Field("bytes", counts_.bytes);
-      json.Field("stored_before", stored_before_);
-      json.Field("bad", counts_.bad).Field("expired", counts_.expired);
-      json.Field("local_times", counts_.local_times).Field("chunks", stats.chunks);
-      json.Field("stored_bytes", stats.value_bytes).Field("seconds", stats.seconds);
-      json.Field("disk_bytes", disk_bytes).Field("dictionaries", stats.dictionaries);
-      json.Key("elapsed_seconds").Decimal(seconds);
-      json.Field("events_per_second", PerSecond(counts_.events, seconds));
-      for (const auto& [key, lines] :
-           {std::pair("decisions", &decisions_), {"warnings", &warnings_}}) {
-        json.Key(key).BeginArray();
-        for (const std::string& line : *lines) json.Text(line);
-        json.EndArray();
-      }
-      json.Field("rejects", reject_path_).Key("ok").Bool(status.ok()).EndObject();
-      std::fprintf(stderr, "%s\n", json.Take().c_str());
+      std::fprintf(stderr, "%s\n", LoadSummaryJson(summary).c_str());
       return;
     }
-    std::string line =
-        fmt::format("{} {} in {} ({}/s), {} as {} in {} of {}",
-                    stopped ? "stopped after" : "loaded", Counted(counts_.events, "event"),
-                    FormatSeconds(seconds), FormatCount(PerSecond(counts_.events, seconds)),
-                    FormatBytes(counts_.bytes), FormatBytes(stats.value_bytes),
-                    Counted(stats.chunks, "chunk"), Counted(stats.seconds, "second"));
-    if (terminal_ && disk_bytes > 0) {
-      line += fmt::format(", about {} on disk", FormatBytes(disk_bytes));
-    }
-    if (stored_before_ > 0) {
-      line += fmt::format("; {} of them were stored before", FormatCount(stored_before_));
-    }
-    if (counts_.expired > 0) line += fmt::format("; {} expired", FormatCount(counts_.expired));
-    if (counts_.bad > 0) line += fmt::format("; {} bad", FormatCount(counts_.bad));
-    if (counts_.bad + counts_.expired > 0) {
-      line += rejects_lost_ ? ", not kept"
-              : reject_files_ == 1
-                  ? fmt::format(", kept in {}", reject_path_)
-                  : fmt::format(", kept in {} files named FILE.rejects", reject_files_);
-    }
-    if (!status.ok() && !stopped) line += "; at least one file failed";
-    PrintError(line);
+    PrintError(LoadSummaryText(summary, terminal_));
     WarnOfLocalTimes(options_, counts_);
   }
 
@@ -474,12 +518,19 @@ class LoadRun {
   LoadRules rules_;
   std::vector<LoadInput> inputs_;
   std::optional<StopSignal> stop_;  // while inputs are read
+  std::unique_ptr<Client> pipe_client_;
   Client* client_ = nullptr;
+  Duration timeout_{};  // --timeout, for a pipe
   std::string bucket_;
+  BucketProperties properties_;
+  Instant bucket_read_at_;
   std::optional<ClientBucketStore> store_;
   std::optional<ChunkOpener> opener_;
   std::optional<RepeatedCommits> repeated_;
   std::unique_ptr<CellWriters> writer_;
+  std::optional<PipeWatch> pipe_;  // if the only input is a pipe
+  PipeTime pipe_time_{options_.time};
+  InputReader* reader_ = nullptr;              // while a file is loaded
   DcAndCell cell_;                             // of the last event
   std::map<DcAndCell, StoredBefore> befores_;  // of the current input
   // Version 0.2.0 loaded the files of an archive as one input. This recognizes what it stored.
@@ -493,6 +544,7 @@ class LoadRun {
   Status writer_status_;
   Instant flushed_;
   std::uint64_t flushed_events_ = 0;
+  std::uint64_t lost_events_ = 0;  // that have been reported
   std::unique_ptr<RejectFile> rejects_;
   std::set<std::string> reject_paths_;
   std::string reject_path_;  // of the last input that has some
@@ -506,7 +558,8 @@ class LoadRun {
   std::vector<std::string> warnings_;   // likewise
   LoadCounts counts_;
   DrawPacer pacer_;
-  std::uint64_t shown_rejects_ = 0;
+  std::uint64_t rejected_ = 0;
+  Instant reject_shown_at_;
   std::uint64_t total_bytes_ = 0;
   std::uint64_t position_before_ = 0;  // of the files before this one
 };

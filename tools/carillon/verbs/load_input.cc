@@ -1,5 +1,6 @@
 #include "tools/carillon/verbs/load_input.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <climits>
@@ -77,6 +78,7 @@ LoadInput::LoadInput(std::string path, int spool) : path_(std::move(path)), spoo
 LoadInput::LoadInput(LoadInput&& other) noexcept
     : path_(std::move(other.path_)),
       spool_(std::exchange(other.spool_, -1)),
+      pipe_(std::exchange(other.pipe_, -1)),
       lock_(std::exchange(other.lock_, -1)),
       size_bytes_(other.size_bytes_) {}
 
@@ -92,7 +94,18 @@ std::string LoadInput::Name() const {
 
 LoadInput::~LoadInput() {
   if (spool_ >= 0) ::close(spool_);
+  if (pipe_ >= 0) ::close(pipe_);
   Unlock();
+}
+
+std::optional<int> LoadInput::OpenPipe() {
+  struct stat info {};
+  const int found = path_ == "-" ? ::fstat(0, &info) : ::stat(path_.c_str(), &info);
+  const bool is_pipe = S_ISFIFO(info.st_mode) || S_ISSOCK(info.st_mode) || S_ISCHR(info.st_mode);
+  if (spool_ >= 0 || found != 0 || !is_pipe) return std::nullopt;
+  pipe_ = path_ == "-" ? ::dup(0) : ::open(path_.c_str(), O_RDONLY | O_CLOEXEC);
+  return pipe_ < 0 ? std::nullopt
+                   : std::optional(pipe_);  // the attempt to read it reports an error
 }
 
 bool LoadInput::TryLock() {
@@ -105,8 +118,8 @@ void LoadInput::Unlock() {
 }
 
 StatusOr<std::unique_ptr<ByteSource>> LoadInput::Open(ReadHook hook) const {
-  if (path_ == "-" || spool_ >= 0) {
-    const int descriptor = ::dup(spool_ >= 0 ? spool_ : 0);
+  if (path_ == "-" || spool_ >= 0 || pipe_ >= 0) {
+    const int descriptor = ::dup(spool_ >= 0 ? spool_ : std::max(pipe_, 0));
     if (descriptor < 0) return Unavailable("standard input: {}", std::strerror(errno));
     if (spool_ >= 0) (void)::lseek(descriptor, 0, SEEK_SET);  // a plain file: cannot fail
     return ReadText(ReadDescriptor(descriptor, std::move(hook)));

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,10 @@ class LoadInput {
   static StatusOr<LoadInput> Prepare(const std::string& path, bool twice);
   LoadInput(LoadInput&& other) noexcept;
   ~LoadInput();
+
+  // If the input is a pipe, a socket, or a terminal that is not spooled, opens it, and returns a
+  // descriptor that lives as long as this object. Waits for the writer of a named pipe.
+  std::optional<int> OpenPipe();
 
   // Visits its files from the beginning. Requires: a pipe that is not spooled is read once.
   void ForEachFile(const LoadPlan& plan, ReadHook hook, const FileVisitor& visit) const;
@@ -45,6 +50,7 @@ class LoadInput {
 
   std::string path_;
   int spool_ = -1;
+  int pipe_ = -1;
   int lock_ = -1;
   std::uint64_t size_bytes_ = 0;
 };
