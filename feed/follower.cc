@@ -81,6 +81,14 @@ void Follower::AddPending(EpochSet changed) {
   for (const EpochRange& range : changed.ranges()) state_->unquiet.Add(WholeHoursOf(range));
 }
 
+// Before new changes are added: a comparison of tokens adds whole hours, with or without events.
+void Follower::NoteMissedSeconds() {
+  const std::optional<std::uint64_t> oldest = sink_->BacklogOf(state_->pending).undelivered;
+  const std::optional<BucketProperties> bucket =
+      oldest ? store_->FindBucket(spec_.bucket) : std::nullopt;
+  if (oldest && bucket) missed_.Observe(Epoch(*oldest), bucket->ttl_seconds, store_->NowSeconds());
+}
+
 Status Follower::CompareTokens() {
   const StatusOr<HoursAnswer> hours = feed_->Tokens(spec_.bucket, kEveryEpoch);
   if (hours.status().code() == StatusCode::kFailedPrecondition && !store_->IsUpgraded()) {
@@ -105,6 +113,7 @@ StatusOr<Duration> Follower::RunTurn(const Subscription::Inbox& inbox, std::uint
     Unload(loaded);
     return loaded;
   }
+  NoteMissedSeconds();
   EpochSet changed = inbox.changed;
   if (mutations_.ignores_late) changed.Erase(EpochsFrom(0, known_until - kHourSeconds));
   AddPending(std::move(changed));

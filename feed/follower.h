@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "feed/documents.h"
+#include "feed/missed_seconds.h"
 #include "feed/shared_feed.h"
 #include "feed/sink.h"
 
@@ -69,6 +70,8 @@ class Follower {
   std::optional<Sink::Backlog> backlog() const {
     return state_ ? std::optional(sink_->BacklogOf(state_->pending)) : std::nullopt;
   }
+  // The seconds that expired before the sink delivered them, while this node ran the follower.
+  MissedSeconds& missed() { return missed_; }
   // Stops the follower on this node; no other call may follow. `why` is passed to its Sink. With
   // `is_kept`, the follower continues on another node, so its progress is stored first.
   void Close(const Status& why, bool is_kept);
@@ -79,6 +82,7 @@ class Follower {
   Status Load();
   Status Prepare();
   void Unload(const Status& why);
+  void NoteMissedSeconds();
   Status CompareTokens();
   void AddPending(EpochSet changed);
   StatusOr<Duration> UpdateCheckpoint(const PeekInbox& peek);
@@ -102,6 +106,7 @@ class Follower {
     Instant look_at{};
   };
   std::optional<Loaded> state_;
+  MissedSeconds missed_;
 };
 
 }  // namespace carillon

@@ -110,7 +110,8 @@ std::vector<FollowerStatus> FollowerSet::Statuses() {
                         .lagging_for = now - entry->lagging_since.value_or(now),
                         .trouble = entry->backlog.trouble,
                         .failing_for = now - entry->trouble_since.value_or(now),
-                        .firing = entry->backlog.firing});
+                        .firing = entry->backlog.firing,
+                        .missed = entry->missed.Recent(now_seconds)});
   }
   return statuses;
 }
@@ -137,7 +138,12 @@ void FollowerSet::RunTurn(const SharedEntry& entry) {
   });
   const Instant now = store_->clock().Now();
   std::optional<Sink::Backlog> backlog = entry->follower->backlog();
+  if (const auto missed = entry->follower->missed().TakeReport(store_->NowSeconds())) {
+    const FollowerSpec& spec = entry->follower->spec();
+    LogWarning("{}", DescribeMissed(spec.name, spec.bucket, *missed));
+  }
   lock.lock();
+  entry->missed = entry->follower->missed();
   // A follower that cannot load has at least the work that it had.
   if (backlog || next.ok()) entry->backlog = std::move(backlog).value_or(Sink::Backlog());
   if (!next.ok()) entry->backlog.trouble = Message(next.status());

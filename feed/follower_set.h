@@ -21,6 +21,7 @@ struct FollowerStatus {
   std::string trouble = {};       // why it fails; empty: it does not
   Duration failing_for{0};
   std::optional<std::uint64_t> firing = {};  // as of Sink::Backlog
+  std::optional<EpochRange> missed = {};     // as of MissedSeconds::Recent
 };
 inline constexpr std::uint64_t kFollowerLagSeconds = 15 * 60;
 
@@ -69,6 +70,7 @@ class FollowerSet {
     bool is_kept = false;  // as of Follower::Close
     bool is_failing = false;
     Sink::Backlog backlog;
+    MissedSeconds missed;  // a copy of the follower's, as of its last turn
     std::optional<Instant> trouble_since;
     std::optional<Instant> lagging_since;
   };

@@ -49,6 +49,8 @@ class Sink {
     std::optional<std::uint64_t> since;        // the second in which the oldest work became due
     std::string trouble;                       // why it fails; empty: it does not
     std::optional<std::uint64_t> firing = {};  // of an alert: the number of its rows that fire
+    // Of a hook or a group: the oldest second with events that it has not delivered yet.
+    std::optional<std::uint64_t> undelivered = {};
   };
 
   virtual ~Sink() = default;

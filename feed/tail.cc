@@ -84,6 +84,22 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
   has_listed_ = false;
 }
 
+std::optional<Epoch> Tail::OldestUnread() const {
+  if (!polled_at_) return std::nullopt;
+  Epoch oldest = std::max(*polled_at_, floor_);
+  for (const EpochSet* seconds : {&pending_, &again_}) {
+    if (const auto first = seconds->FirstIn(kEveryEpoch)) oldest = std::min(oldest, first->first);
+  }
+  return oldest;
+}
+
+void Tail::CheckTtl(std::string_view bucket, std::uint64_t ttl_seconds, Epoch second) {
+  if (const auto oldest = OldestUnread()) missed_.Observe(*oldest, ttl_seconds, second.value());
+  if (const auto missed = missed_.TakeReport(second.value())) {
+    notices_.push_back(DescribeMissed("this tail", bucket, *missed));
+  }
+}
+
 void Tail::AddChanges(const BucketChanges& changes) {
   cursor_ = changes.cursor;
   for (const auto& [epoch, hashes] : changes.added) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "base/model/chunk_info.h"
 #include "base/model/epoch_set.h"
 #include "base/time/clock.h"
+#include "feed/missed_seconds.h"
 
 namespace carillon {
 
@@ -71,6 +73,11 @@ class Tail {
   // has put its other events into a new chunk, the tail prints that chunk.
   void HandleRemoved(const ChunkKey& chunk);
 
+  // The oldest second whose events the tail may have yet to print. nullopt: it has not begun.
+  std::optional<Epoch> OldestUnread() const;
+  // Call it before HandleChanges. Gives a notice if that second has left the ttl of `bucket`.
+  void CheckTtl(std::string_view bucket, std::uint64_t ttl_seconds, Epoch second);
+
   // Whether the tail has listed all chunks that were already stored when it started.
   bool has_caught_up() const { return has_caught_up_; }
   // Warnings for the user about events that may be missing; one line each.
@@ -110,6 +117,7 @@ class Tail {
   AddedChunks named_;  // by the log, and not listed yet
   std::size_t named_count_ = 0;
   Hashes unread_;  // of HandleRemoved
+  MissedSeconds missed_;
   std::vector<std::string> notices_;
 };
 

@@ -266,6 +266,16 @@ std::optional<EpochRange> GroupWindow::SecondsOf(const BatchId& id) const {
   return EpochRange{.first = first->epoch, .limit = Epoch(last->epoch.value() + 1)};
 }
 
+std::optional<Epoch> GroupWindow::OldestUndelivered() const {
+  std::optional<Epoch> oldest;
+  for (const GroupBatch& batch : batches_) {
+    if (batch.done || batch.revision > 0) continue;
+    const std::optional<EpochRange> seconds = SecondsOf({.number = batch.number});
+    if (seconds) oldest = std::min(seconds->first, oldest.value_or(seconds->first));
+  }
+  return oldest;
+}
+
 bool GroupWindow::Finish(const BatchId& id, std::string result) {
   if (id.number > batches_.size()) return false;
   if (id.number == 0) {

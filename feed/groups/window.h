@@ -88,6 +88,9 @@ class GroupWindow {
   // of earlier ones.
   std::optional<EpochRange> SecondsOf(const BatchId& id) const;
 
+  // The oldest second in the batches whose events no consumer has finished yet.
+  std::optional<Epoch> OldestUndelivered() const;
+
   // Marks the batch `id` as done, and records the consumer's `result`. False: there is no such
   // batch, or its revision is not that of `id`. Requires: `id` belongs to this time window, and has
   // the same `generation` as the consumer group.

@@ -16,6 +16,7 @@ inline constexpr char kSmallClockErrorMark[] = "differ as much";
 // enough for the nodes to compensate. No restart or repair ends such a problem, so a script must
 // not wait for its end.
 inline bool IsAdvice(const ClusterProblem& problem) {
+  if (problem.kind == "follower_missed") return true;  // nothing brings expired events back
   return problem.kind == "gossip_key" ||
          (problem.kind == "clock" && problem.text.find(kSmallClockErrorMark) != std::string::npos);
 }

@@ -14,9 +14,20 @@ ClusterProblems ProblemsOfFollowers(const std::string& node,
                                     const std::vector<FollowerStatus>& followers) {
   ClusterProblems problems;
   for (const FollowerStatus& follower : followers) {
+    const FollowerName named = SplitFollowerName(follower.name);
+    const std::string next = named.kind == "hook"
+                                 ? "carillon hook status"
+                                 : fmt::format("carillon {} show {}", named.kind, named.name);
+    if (follower.missed) {
+      const std::string who = fmt::format("{}, which {} runs,", follower.name, node);
+      problems.push_back({.kind = "follower_missed",
+                          .node = node,
+                          .buckets = {follower.bucket},
+                          .text = DescribeMissed(who, follower.bucket, *follower.missed),
+                          .next = next});
+    }
     const bool fails = !follower.trouble.empty() && follower.failing_for >= kFollowerFailsFor;
     if (!fails && follower.lagging_for < kFollowerLagsFor) continue;
-    const FollowerName named = SplitFollowerName(follower.name);
     const std::string what =
         fails
             ? "fails: " + follower.trouble
@@ -25,9 +36,7 @@ ClusterProblems ProblemsOfFollowers(const std::string& node,
                         .node = node,
                         .buckets = {follower.bucket},
                         .text = fmt::format("{}, which {} runs, {}", follower.name, node, what),
-                        .next = named.kind == "hook"
-                                    ? "carillon hook status"
-                                    : fmt::format("carillon {} show {}", named.kind, named.name)});
+                        .next = next});
   }
   return problems;
 }

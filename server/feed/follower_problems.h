@@ -17,7 +17,8 @@ inline constexpr Duration kFollowerFailsFor = std::chrono::seconds(10);
 // long. A shorter time does not count, because late events make the lag jump briefly.
 inline constexpr Duration kFollowerLagsFor = std::chrono::minutes(5);
 
-// The views, hooks, consumer groups, and alerts that fail or lag, of those that `node` runs. Pure.
+// The views, hooks, consumer groups, and alerts that fail, lag, or have missed events, of those
+// that `node` runs. Pure.
 ClusterProblems ProblemsOfFollowers(const std::string& node,
                                     const std::vector<FollowerStatus>& followers);
 

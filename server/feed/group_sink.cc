@@ -163,6 +163,14 @@ Sink::Backlog GroupSink::BacklogOf(const EpochSet& pending) const {
   }
   if (backlog.since && group_.files)
     backlog.since = group_.WindowOf(*backlog.since) + group_.window;
+  const auto unbatched = pending.FirstIn(EpochsFrom(std::min(end_, kMaxEpoch), kMaxEpoch));
+  if (unbatched) backlog.undelivered = unbatched->first.value();
+  for (auto held = open; held != windows_.end(); ++held) {
+    const std::optional<Epoch> oldest = held->second.window.OldestUndelivered();
+    if (!oldest) continue;
+    backlog.undelivered = std::min(oldest->value(), backlog.undelivered.value_or(kMaxEpoch));
+    break;
+  }
   return backlog;
 }
 

@@ -77,6 +77,7 @@ StatusOr<std::uint64_t> HookSink::Load(const Checkpoint& checkpoint) {
     limit = *newest;
     if (hour->delivered.end() == 0) continue;
     state_.noted_end = state_.end = std::max(state_.end, hour->delivered.end());
+    state_.was_failing = !hour->delivered.trouble.empty();
     return std::min(state_.end, HourStartOf(now - std::min(now, kOldLookBack)) + kHourSeconds);
   }
 }
@@ -148,10 +149,14 @@ std::optional<std::uint64_t> HookSink::NoteIfDone(std::uint64_t hour) const {
 
 Sink::Backlog HookSink::BacklogOf(const EpochSet& pending) const {
   Backlog backlog = Sink::BacklogOf(pending);
+  const std::optional<EpochRange> next = pending.FirstIn(EpochsFrom(state_.end, kMaxEpoch));
+  if (next) backlog.undelivered = next->first.value();
+  if (state_.was_failing) backlog.undelivered = state_.end;
   for (const auto& [first, hour] : state_.hours) {
     if (hour.delivered.put_off().empty()) continue;
     const std::uint64_t postponed = hour.delivered.put_off().begin()->first;
     backlog.since = std::min(postponed, backlog.since.value_or(postponed));
+    backlog.undelivered = std::min(postponed, backlog.undelivered.value_or(postponed));
   }
   if (backlog.since) backlog.trouble = state_.trouble;
   return backlog;
@@ -209,6 +214,7 @@ StatusOr<std::optional<HookSink::Work>> HookSink::NextWork(const EpochSet& pendi
 }
 
 StatusOr<Duration> HookSink::Follow(const Turn& turn) {
+  state_.was_failing = false;
   const std::uint64_t retry_at = QueueRetries();
   const StatusOr<Duration> more = turn.trouble.ok() ? DeliverSome(turn) : kNoTurn;
   if (more.status().code() == StatusCode::kAborted) return more;

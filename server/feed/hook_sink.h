@@ -66,7 +66,8 @@ class HookSink final : public Sink {
     std::uint64_t saved_at = 0;
     bool is_first_owner = false;  // false: more may have been delivered than the records show
     HookBackoff backoff;
-    std::string trouble;  // of the last request; empty: it succeeded
+    std::string trouble;       // of the last request; empty: it succeeded
+    bool was_failing = false;  // when the record of `end` was stored; until the first turn
     Instant paused_until{};
     std::optional<Work> failed;  // the second to retry before any other work
     EpochSet retries;            // postponed seconds that are due

@@ -101,8 +101,13 @@ void FollowStream::BeginStep() {
 void FollowStream::Take(const Answer& answer) {
   if (const auto* changes = std::get_if<ChangesAnswer>(&answer.value)) {
     cursor_ = changes->cursor;
-    tail_.HandleChanges(ChangesOfBucket(*changes, request_.range.bucket), context_.clock->Now(),
-                        Epoch(WallSeconds(context_.clock->WallNow())));
+    const std::string& name = request_.range.bucket;
+    const Epoch second(WallSeconds(context_.clock->WallNow()));
+    const SharedState state = context_.core->node()->state();
+    if (const BucketProperties* bucket = state->FindBucket(name)) {
+      tail_.CheckTtl(name, bucket->ttl_seconds, second);
+    }
+    tail_.HandleChanges(ChangesOfBucket(*changes, name), context_.clock->Now(), second);
     return;
   }
   const auto& page = std::get<SecondsAnswer>(answer.value);

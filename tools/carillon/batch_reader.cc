@@ -2,31 +2,70 @@
 
 #include <algorithm>
 
+#include "base/model/epoch_set.h"
 #include "base/model/event_origin.h"
+#include "base/model/expiry.h"
+#include "base/model/removed_chunk.h"
 #include "client/read/client_bucket_store.h"
+#include "feed/groups/window.h"
 #include "tools/carillon/session.h"
 
 namespace carillon {
 
 Status BatchReader::Read(const TakenBatch& batch, const Visitor& each, std::uint64_t* damaged) {
   constexpr std::size_t kAtOnce = 64;  // values of one call
-  *damaged = 0;
+  Skipped skipped;
   for (std::size_t at = 0; at < batch.chunks.size(); at += kAtOnce) {
     const auto first = batch.chunks.begin() + static_cast<std::ptrdiff_t>(at);
     const std::size_t count = std::min(kAtOnce, batch.chunks.size() - at);
-    RETURN_IF_ERROR(ReadChunks({first, first + static_cast<std::ptrdiff_t>(count)}, each, damaged));
+    RETURN_IF_ERROR(
+        ReadChunks({first, first + static_cast<std::ptrdiff_t>(count)}, each, &skipped));
+  }
+  *damaged = skipped.damaged;
+  RETURN_IF_ERROR(NoteMissed(batch, skipped));
+  ReportMissed();
+  return OkStatus();
+}
+
+// The group skips the seconds that expire while earlier batches are open. So the gap reaches from
+// the first expired chunk to the first second that the bucket shows.
+Status BatchReader::NoteMissed(const TakenBatch& batch, const Skipped& skipped) {
+  const bool is_repeat =
+      !batch.removed.empty() || ParseBatchId(batch.id).value_or(BatchId()).revision > 0;
+  if (!skipped.oldest_gone || is_repeat) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client_->ListBuckets());
+  const auto bucket = std::ranges::find(buckets, bucket_, &NamedBucket::name);
+  const std::uint64_t now = Now().value();
+  const std::lock_guard lock(mutex_);
+  if (bucket != buckets.end()) {
+    missed_.Observe(*skipped.oldest_gone, bucket->properties.ttl_seconds, now);
+  }
+  if (skipped.newest_expired) {  // also if the ttl has been raised since
+    missed_.Add(EpochsFrom(skipped.oldest_gone->value(), skipped.newest_expired->value() + 1), now);
   }
   return OkStatus();
 }
 
+void BatchReader::ReportMissed() {
+  const std::lock_guard lock(mutex_);
+  if (const auto missed = missed_.TakeReport(Now().value())) {
+    PrintWarning(DescribeMissed(who_, bucket_, *missed));
+  }
+}
+
 Status BatchReader::ReadChunks(const std::vector<ChunkKey>& keys, const Visitor& each,
-                               std::uint64_t* damaged) {
+                               Skipped* skipped) {
   Status failure;
   RETURN_IF_ERROR(
       client_->GetChunks(bucket_, keys, [&](const ChunkKey& key, StatusOr<Bytes> value) {
         if (!failure.ok()) return;
         if (value.status().code() == StatusCode::kNotFound) {
-          failure = ReadRemainders(key, each, damaged);
+          const bool has_expired = SaysExpired(value.status());
+          if (has_expired) skipped->newest_expired = key.epoch;
+          if (!skipped->oldest_gone && (has_expired || !SaysRemoved(value.status()))) {
+            skipped->oldest_gone = key.epoch;
+          }
+          failure = ReadRemainders(key, each, skipped);
           return;
         }
         if (value.ok()) value = decoder_.Decode(key, *value);
@@ -34,7 +73,7 @@ Status BatchReader::ReadChunks(const std::vector<ChunkKey>& keys, const Visitor&
         if (value.ok()) {
           failure = each(key, *std::move(value));
         } else if (code == StatusCode::kDataLoss || code == StatusCode::kNotFound) {
-          ++*damaged;
+          ++skipped->damaged;
           PrintError(fmt::format("skipped chunk {}: {}", ToString(key), Explain(value.status())));
         } else {
           failure = value.status();
@@ -44,8 +83,7 @@ Status BatchReader::ReadChunks(const std::vector<ChunkKey>& keys, const Visitor&
 }
 
 // Of a chunk that is not found. One that is listed will be found later.
-Status BatchReader::ReadRemainders(const ChunkKey& key, const Visitor& each,
-                                   std::uint64_t* damaged) {
+Status BatchReader::ReadRemainders(const ChunkKey& key, const Visitor& each, Skipped* skipped) {
   const EpochRange range{.first = key.epoch, .limit = Epoch(key.epoch.value() + 1)};
   ASSIGN_OR_RETURN(const SecondsAnswer page,
                    ClientBucketStore(client_).ListSeconds(bucket_, range, {}));
@@ -61,7 +99,7 @@ Status BatchReader::ReadRemainders(const ChunkKey& key, const Visitor& each,
     }
   }
   if (reading_ != BatchReading::kEvents || remainders.empty()) return OkStatus();
-  return ReadChunks(remainders, each, damaged);
+  return ReadChunks(remainders, each, skipped);
 }
 
 }  // namespace carillon

@@ -2,11 +2,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "client/chunk_decoder.h"
 #include "client/client.h"
+#include "feed/missed_seconds.h"
 
 namespace carillon {
 
@@ -15,8 +18,14 @@ class BatchReader {
  public:
   using Visitor = std::function<Status(const ChunkKey&, Bytes)>;
 
-  BatchReader(Client* client, std::string bucket, BatchReading reading = BatchReading::kChunks)
-      : client_(client), bucket_(std::move(bucket)), reading_(reading), decoder_(client, bucket_) {}
+  // `who` names the consumer in the warning that it has missed events.
+  BatchReader(Client* client, std::string bucket, std::string who,
+              BatchReading reading = BatchReading::kChunks)
+      : client_(client),
+        bucket_(std::move(bucket)),
+        who_(std::move(who)),
+        reading_(reading),
+        decoder_(client, bucket_) {}
 
   // Calls `each` with the events of every chunk in time order, until it fails. A chunk that a
   // deletion has removed is skipped; with BatchReading::kEvents, the chunks that replaced it (with
@@ -24,15 +33,28 @@ class BatchReader {
   // standard error, and counted in `*damaged`. An error that is not from `each` means that a chunk
   // cannot be read at the moment.
   Status Read(const TakenBatch& batch, const Visitor& each, std::uint64_t* damaged);
+  // Prints a warning about the events that had expired when Read came to them, if one is due.
+  // Read calls it too.
+  void ReportMissed();
 
  private:
-  Status ReadChunks(const std::vector<ChunkKey>& keys, const Visitor& each, std::uint64_t* damaged);
-  Status ReadRemainders(const ChunkKey& key, const Visitor& each, std::uint64_t* damaged);
+  struct Skipped {
+    std::uint64_t damaged = 0;
+    std::optional<Epoch> oldest_gone;     // of the chunks that are gone without a deletion
+    std::optional<Epoch> newest_expired;  // of those, by the word of a node
+  };
+
+  Status ReadChunks(const std::vector<ChunkKey>& keys, const Visitor& each, Skipped* skipped);
+  Status ReadRemainders(const ChunkKey& key, const Visitor& each, Skipped* skipped);
+  Status NoteMissed(const TakenBatch& batch, const Skipped& skipped);
 
   Client* const client_;
   const std::string bucket_;
+  const std::string who_;
   const BatchReading reading_;
   ChunkDecoder decoder_;
+  std::mutex mutex_;  // guards `missed_`
+  MissedSeconds missed_;
 };
 
 }  // namespace carillon

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "feed/missed_seconds.h"
 #include "feed/services/backup/backup_side.h"
 #include "feed/services/cluster/cluster_side.h"
 #include "feed/services/copy/copier.h"
@@ -22,7 +23,27 @@ struct BackupPasses::BucketCopy {
   Copier copier;
   HourSchedule schedule;
   bool has_noted_pass = false;
+  std::optional<Epoch> last_pass;  // when the last pass began that reached the bucket's end
+  MissedSeconds missed;
 };
+
+namespace {
+
+// When the newest catalog file of the bucket before `time` was written. nullopt: it is not known.
+std::optional<Epoch> LastWriteBefore(Repository* repository, const BucketLife& bucket,
+                                     std::uint64_t time) {
+  const auto hours = repository->ListHours(bucket);
+  if (!hours.ok()) return std::nullopt;
+  std::optional<Epoch> last;
+  for (const auto& [hour, set] : *hours) {
+    for (const FileId& id : set.files) {
+      if (id.time < time) last = std::max(last.value_or(Epoch()), Epoch(id.time));
+    }
+  }
+  return last;
+}
+
+}  // namespace
 
 BackupPasses::BackupPasses(Client* client, carillon::Catalog* catalog, ReadState read_state,
                            Repository* repository, Options options)
@@ -153,6 +174,9 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
     copy->has_noted_pass = status.ok();
   }
 
+  FindMissedSeconds(bucket, now, copy.get(), result);
+  if (has_ended && status.ok()) copy->last_pass = Epoch(now);
+
   const CopyTotals& totals = copy->copier.totals();
   result->chunks += totals.chunks - before.chunks;
   if (!bucket.is_system()) result->events += copy->target.events() - events_before;
@@ -164,6 +188,19 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
   std::ranges::copy(totals.conflicts, std::back_inserter(result->conflicts));
   std::ranges::copy(copy->target.damage(), std::back_inserter(result->damage));
   return Annotate(status, "bucket " + bucket.life.name);
+}
+
+// A pass without changes writes no file. So the files count only if the bucket has new events.
+void BackupPasses::FindMissedSeconds(const SavedBucket& bucket, std::uint64_t began,
+                                     BucketCopy* copy, BackupPassResult* result) {
+  const std::uint64_t ttl = bucket.properties.ttl_seconds;
+  if (ttl == 0 || bucket.is_system()) return;
+  std::optional<Epoch> last = copy->last_pass ? copy->last_pass : last_pass_;
+  if (!last && copy->target.events() > 0) last = LastWriteBefore(repository_, bucket.life, began);
+  if (last) copy->missed.Observe(*last, ttl, began);
+  if (const auto missed = copy->missed.TakeReport(began)) {
+    result->missed.push_back(DescribeMissed("this backup", bucket.life.name, *missed));
+  }
 }
 
 BackupPassResult BackupPasses::RunPass() {
@@ -179,6 +216,7 @@ BackupPassResult BackupPasses::RunPass() {
     if (status.code() == StatusCode::kCancelled) break;
   }
   packs_.FreeMemory();
+  if (result.failure.ok()) last_pass_.reset();  // it says nothing about buckets that come later
   if (result.has_saved_state || result.chunks + result.removals > 0) {
     result.failure.Update(CheckDestination());
   }

@@ -28,6 +28,7 @@ struct BackupPassResult {
   Status last_left_out;
   std::vector<ChunkKey> conflicts;  // the backup has these keys with other bytes
   std::vector<Damage> damage;
+  std::vector<std::string> missed;  // a sentence for each bucket whose events expired unsaved
   // The first error. The pass continues with the other buckets, unless it is cancelled.
   Status failure;
 };
@@ -55,6 +56,9 @@ class BackupPasses {
   // destination as this cluster's backup. True: the destination held no backup yet. Errors: as
   // Repository::Claim.
   StatusOr<bool> Begin();
+  // Sets when the last complete pass of an earlier process began. Without it, the time of a
+  // bucket's newest file shows whether events have expired unsaved.
+  void SetLastPass(Epoch began) { last_pass_ = began; }
   // Requires: Begin was OK.
   BackupPassResult RunPass();
 
@@ -65,6 +69,8 @@ class BackupPasses {
   Status CheckDestination();
   Status SaveState(BackupPassResult* result);
   Status SaveBucket(const SavedBucket& bucket, BackupPassResult* result);
+  void FindMissedSeconds(const SavedBucket& bucket, std::uint64_t began, BucketCopy* copy,
+                         BackupPassResult* result);
 
   Client* const client_;
   carillon::Catalog* const catalog_;
@@ -74,6 +80,7 @@ class BackupPasses {
   PackWriter packs_;
   std::optional<SeenState> seen_;
   std::optional<ClusterVersion> saved_version_;  // `state_` is right for it
+  std::optional<Epoch> last_pass_;
   Instant check_state_at_;
   SavedState state_;
   std::map<BucketLife, std::unique_ptr<BucketCopy>> buckets_;

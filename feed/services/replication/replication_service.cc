@@ -5,6 +5,7 @@
 #include <mutex>
 
 #include "base/time/backoff.h"
+#include "feed/missed_seconds.h"
 #include "feed/services/replication/deletions_to_repeat.h"
 
 namespace carillon {
@@ -101,6 +102,7 @@ class ReplicationRun {
   Status RunUpkeep();
   Status RefuseRemovedSource();
   void NoteTrouble(const Status& trouble);
+  void WarnOfMissedSeconds();
   void Report(const ReplicationWorker::State& state);
   Instant Now() const { return link_->environment()->Now(); }
   Duration ReportPause() const {
@@ -120,6 +122,7 @@ class ReplicationRun {
   std::set<std::string> unreplicated_dcs_;  // that it has warned of
   bool has_checked_ = false;
   std::string missing_dc_;  // why --dc looks mistaken
+  MissedSeconds missed_;
 };
 
 Status ReplicationRun::SetUp(const std::optional<v1::Copy>& earlier) {
@@ -211,6 +214,18 @@ void ReplicationRun::NoteTrouble(const Status& trouble) {
   report_.set_trouble(text);
 }
 
+// Before the report takes the worker's progress, which passes over expired seconds.
+void ReplicationRun::WarnOfMissedSeconds() {
+  const v1::Replication& link = report_.replication();
+  if (!has_checked_ || report_.current_at() == 0) return;
+  const std::uint64_t now = link_->environment()->NowSeconds();
+  const Epoch oldest(std::max({report_.current_at(), link.complete_to() + 1, link.since()}));
+  missed_.Observe(oldest, link.source_ttl_seconds(), now);
+  if (const auto missed = missed_.TakeReport(now)) {
+    console_.Warn(DescribeMissed("this replication", options_.bucket, *missed));
+  }
+}
+
 // Regularly, and soon after a change that an admin waits for.
 void ReplicationRun::Report(const ReplicationWorker::State& state) {
   const ReplicationProgress& progress = state.progress;
@@ -268,6 +283,7 @@ Status ReplicationRun::Run() {
     if (state.chunks != 0) missing_dc_.clear();
     if (!missing_dc_.empty()) trouble.Update(NotFound("{}", missing_dc_));
     NoteTrouble(trouble);
+    WarnOfMissedSeconds();
     Report(state);
   } while (!console_.wait_until(Now() + kReplicationTick));
   return OkStatus();

@@ -112,6 +112,9 @@ class BackupReporter {
     if (last != copies.end() || trouble.empty()) Send();
   }
 
+  // When the last complete pass began. 0: it is not known.
+  Epoch current_at() const { return Epoch(copy_.current_at()); }
+
   void HandleBatch(std::uint64_t bytes) {
     copy_.set_copied_bytes(copy_.copied_bytes() + bytes);
     if (SystemClock().Now() - sent_at_ >= std::chrono::minutes(1)) Send();
@@ -143,11 +146,40 @@ class BackupReporter {
   bool is_failing_ = false;
 };
 
-StatusOr<ClusterState> ReadClusterState(Session* session) {
-  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
-  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
-  return *view.state;
-}
+// Reads the cluster state from the endpoints. A service may outlive those nodes, so it falls back
+// on the nodes of the last state.
+class ClusterStateReader {
+ public:
+  explicit ClusterStateReader(Session* session) : session_(session) {}
+
+  StatusOr<ClusterState> operator()() {
+    StatusOr<ClusterView> view = substitute_ == nullptr ? AskEndpoints() : substitute_->View();
+    // A node that has left the ring keeps its last state.
+    const auto is_member = [](const ClusterView& one) { return one.state->IndexOf(one.viewer); };
+    if (view.ok() && last_ && !is_member(*view)) view = Unavailable("the node has left the ring");
+    if (!view.ok()) substitute_.reset();
+    for (std::size_t i = 0; last_ && IsAway(view.status()) && i < last_->members.size(); ++i) {
+      auto admin = session_->AdminOf(last_->members[i].address);
+      StatusOr<ClusterView> other = admin.ok() ? (*admin)->View() : admin.status();
+      if (!other.ok() || other->state->cluster != last_->cluster || !is_member(*other)) continue;
+      view = std::move(other);
+      substitute_ = *std::move(admin);
+    }
+    RETURN_IF_ERROR(view.status());
+    last_ = view->state;
+    return *last_;
+  }
+
+ private:
+  StatusOr<ClusterView> AskEndpoints() {
+    ASSIGN_OR_RETURN(ClusterAdmin* const admin, session_->admin());
+    return admin->View();
+  }
+
+  Session* session_;
+  std::shared_ptr<const ClusterState> last_;
+  std::shared_ptr<ClusterAdmin> substitute_;  // null: the endpoints are asked
+};
 
 class BackupRun {
  public:
@@ -158,7 +190,7 @@ class BackupRun {
         times_(times),
         reporter_(catalog, repository->place(), options.only_bucket.value_or(""),
                   times.max_lag_seconds),
-        passes_(client, catalog, std::bind_front(ReadClusterState, session), repository,
+        passes_(client, catalog, ClusterStateReader(session), repository,
                 WithProgress(std::move(options))) {}
 
   Outcome RunOnce() {
@@ -209,6 +241,7 @@ class BackupRun {
     const Status& begun = is_new.status();
     if (begun.ok() || begun.code() == StatusCode::kDataLoss) {
       reporter_.Begin(std::string(Message(begun)));
+      if (reporter_.current_at() != Epoch()) passes_.SetLastPass(reporter_.current_at());
     }
     return begun;
   }
@@ -228,6 +261,7 @@ class BackupRun {
     meter_.emplace("saving");
     BackupPassResult pass = passes_.RunPass();
     meter_.reset();
+    for (const std::string& missed : pass.missed) PrintWarning(missed);
     if (pass.failure.code() != StatusCode::kCancelled) {
       reporter_.HandlePass(began, pass, TroubleOfPass(*session_, pass));
     }

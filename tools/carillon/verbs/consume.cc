@@ -57,7 +57,7 @@ class Consumer {
       : session_(session),
         options_(options),
         lines_(std::move(lines)),
-        reader_(client, group.bucket, ReadingOf(options)),
+        reader_(client, group.bucket, "group " + group.name, ReadingOf(options)),
         member_(client, group.name, MemberName(), ReadingOf(options)) {}
 
   // UNAVAILABLE: the last try has failed.
@@ -70,6 +70,7 @@ class Consumer {
       // A pause counts from here: an attempt that has waited long for a node needs none.
       const Instant began = SystemClock().Now();
       const Status status = TakeOne();
+      reader_.ReportMissed();
       if (session_->out().closed()) return OkStatus();
       const bool is_final = status.code() == StatusCode::kNotFound ||
                             status.code() == StatusCode::kInvalidArgument ||
@@ -231,8 +232,10 @@ Outcome RunConsume(Session* session, const ConsumeOptions& options) {
   }
   EventLines lines{.with_key = options.with_key};
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(lines.where,
+    ASSIGN_OR_USAGE(auto where,
                     EventFilter::Make(options.where, SystemClock().WallNow(), PrintWarning));
+    where->FollowClock(&SystemClock());
+    lines.where = std::move(where);
   }
   Instant end = Instant::max();
   if (!options.run_for.empty()) {

@@ -287,7 +287,7 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
       .with_key = options.with_key,
       .is_new = opened->created(),
       .overwrite = options.overwrite};
-  BatchReader reader(client, settings.group.bucket);
+  BatchReader reader(client, settings.group.bucket, "this export");
   auto member = std::make_unique<ExportMember>(client, catalog, settings.group, MemberName(),
                                                std::bind_front(&BatchReader::Read, &reader));
   const ExportResult result = Export(

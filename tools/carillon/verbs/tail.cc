@@ -97,8 +97,10 @@ class TailPrinter {
       if (!changes.ok() && changes.status().code() != StatusCode::kUnimplemented) {
         return changes.status();
       }
+      const Epoch second = Now();
+      RETURN_IF_ERROR(CheckTtl(second));
       tail_.HandleChanges(changes.ok() ? std::optional(*std::move(changes)) : std::nullopt,
-                          SystemClock().Now(), Now());
+                          SystemClock().Now(), second);
       return OkStatus();
     }
     const EpochRange range = tail_.NextRange();
@@ -116,6 +118,19 @@ class TailPrinter {
                             .partial = page.partial})) {
       chunks_.push_back(std::move(chunk.key));
     }
+    return OkStatus();
+  }
+
+  // Asks for the ttl only while the tail is behind.
+  Status CheckTtl(Epoch second) {
+    const bool is_behind = tail_.OldestUnread().value_or(second).value() + 1 < second.value();
+    std::uint64_t ttl_seconds = 0;
+    if (is_behind) {
+      const StatusOr<NamedBucket> bucket = session_->FindBucket();
+      if (IsRetryable(bucket.status())) return bucket.status();
+      if (bucket.ok()) ttl_seconds = bucket->properties.ttl_seconds;
+    }
+    tail_.CheckTtl(session_->options.bucket, ttl_seconds, second);
     return OkStatus();
   }
 
@@ -182,6 +197,7 @@ Outcome RunTail(Session* session, const TailOptions& options) {
   if (!condition.empty()) {
     ASSIGN_OR_USAGE(auto where,
                     EventFilter::Make(condition, SystemClock().WallNow(), PrintWarning));
+    where->FollowClock(&SystemClock());
     printer.SetFilter(std::move(where));
   }
   constexpr std::uint64_t kHintSeconds = 300;
