@@ -22,7 +22,7 @@ std::string ExpressionOfLike(std::string_view like) {
   std::string expression = "\\A(?:";
   for (std::size_t i = 0; i < like.size(); ++i) {
     if (like[i] == '%') {
-      expression += ".*";
+      expression += "\\C*";  // also bytes that are not UTF-8, as in MatchesPieces
     } else if (like[i] == '_') {
       expression += ".";
     } else {
@@ -184,6 +184,29 @@ bool EndsInEscape(std::string_view like) {
   return (like.size() - (like.find_last_not_of('\\') + 1)) % 2 == 1;
 }
 
+// It takes some literal characters for anchors.
+bool MayHaveAnchor(std::string_view expression) {
+  Translation unused;
+  bool in_brackets = false;
+  for (std::string_view rest = expression; !rest.empty();) {
+    const std::string_view token = rest.substr(0, NoteToken(rest, &in_brackets, &unused));
+    const bool is_escaped_anchor = token.size() == 2 && token[0] == '\\' &&
+                                   std::string_view("AzZbBQ").find(token[1]) != std::string::npos;
+    if (is_escaped_anchor || (!in_brackets && (token == "^" || token == "$"))) return true;
+    rest.remove_prefix(token.size());
+  }
+  return false;
+}
+
+// Whether a string of `json` has \u, or an escape that JSON lacks. Only these stand for letters.
+bool HasEscapedLetter(std::string_view json) {
+  constexpr std::string_view kShortEscapes = R"("\/bfnrt)";
+  for (std::size_t at = json.find('\\'); at < json.size() - 1; at = json.find('\\', at + 2)) {
+    if (kShortEscapes.find(json[at + 1]) == std::string_view::npos) return true;
+  }
+  return false;
+}
+
 struct Outline {
   // No flags, word boundaries, quoted parts, or single bytes. So a match depends on the text around
   // it only through ^ and $.
@@ -290,6 +313,7 @@ StatusOr<std::shared_ptr<const Pattern>> Pattern::Make(Kind kind, std::string_vi
     made->SplitLike(pattern);
   } else {
     made->substrings_ = LiteralsOfExpression(pattern);
+    made->is_unanchored_ = !MayHaveAnchor(pattern);
   }
   if (kind != Kind::kSearch) made->PrepareForJson(pattern);
   if (!ignores_case && !made->pieces_.empty()) {
@@ -354,6 +378,7 @@ void Pattern::SplitLike(std::string_view like) {
       pieces.back() += like[i];
     }
   }
+  is_unanchored_ = like.starts_with('%') && like.ends_with('%') && pieces.back().empty();
   if (!has_underscore) pieces_ = pieces;
   std::erase(pieces, "");
   substrings_ = {std::move(pieces)};
@@ -466,9 +491,7 @@ bool Pattern::Matches(std::string_view text) const {
 bool Pattern::MatchesJson(std::string_view json) const {
   const bool has_escapes = json.find('\\') != std::string_view::npos;
   if (!has_escapes && !sees_spaces_ && !spells_escapes_) return Matches(json);
-  const bool may_hide_words =
-      spells_escapes_ ||
-      (has_escapes && FindSubstring(json, "\\u", false) != std::string_view::npos);
+  const bool may_hide_words = spells_escapes_ || (has_escapes && HasEscapedLetter(json));
   if (!may_hide_words && CanCompareBytes(json) && !MayHaveAny(words_, json)) return false;
   std::string buffer;
   const auto matches = [&](bool escapes) {

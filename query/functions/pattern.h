@@ -45,6 +45,10 @@ class Pattern {
   // inner list; it may be empty.
   const std::vector<std::vector<std::string>>& substrings() const { return substrings_; }
   bool ignores_case() const { return ignores_case_; }
+  // True only if the pattern matches every text that has a matching part.
+  bool is_unanchored() const { return is_unanchored_; }
+  // Whether MatchesJson also tries JSON with escapes, because the pattern searches for a backslash.
+  bool spells_escapes() const { return spells_escapes_; }
   // About the bytes that the compiled pattern takes.
   std::size_t memory() const;
   // A warning, if PostgreSQL may read the pattern in another way; otherwise empty.
@@ -67,6 +71,7 @@ class Pattern {
   std::string_view caveat_;
   bool ignores_case_ = false;
   bool is_ascii_ = false;
+  bool is_unanchored_ = false;
   std::vector<std::vector<std::string>> substrings_;
   std::vector<std::string> pieces_;  // for a LIKE without _: the literal parts around each %
   std::unique_ptr<re2::RE2> expression_;
