@@ -72,6 +72,7 @@ bool BlockColumns::Has(const Expression& expression) const {
 BlockColumns::Lack BlockColumns::LackOf(std::uint32_t slot) const {
   const Slot& one = slots_[slot];
   if (one.is_left_out) return Lack::kLeftOut;
+  if (SourceOf(slot) == Column::Source::kResult) return Lack::kNothing;
   const FieldPlace::Kind kind = one.place.kind;
   const bool has_it = !IsOfEvent(slot) || kind == FieldPlace::Kind::kKept ||
                       kind == FieldPlace::Kind::kNowhere ||
@@ -92,8 +93,7 @@ Status BlockColumns::FindMissingFields(RowSpan rows, const Warnings& known) {
         (ids && !Contains(*ids, FieldIdOf(query_->columns[slot].path)))) {
       continue;
     }
-    ASSIGN_OR_RETURN(ColumnValues values,
-                     ColumnValues::Open(read_, field.form, field.part, block_->events()));
+    ASSIGN_OR_RETURN(ColumnValues values, OpenField(stored(), field));
     ASSIGN_OR_RETURN(const bool is_met, IsInSomeRow(stored(), field, &values, rows));
     slots_[slot].is_missing = !is_met;
     if (place.kind == FieldPlace::Kind::kKept) slots_[slot].values = std::move(values);
@@ -127,7 +127,7 @@ StatusOr<ColumnValues*> BlockColumns::FieldOf(std::uint32_t slot) {
   }
   const ColumnBlock::Field& field = (*fields_)[place.field];
   if (place.kind == FieldPlace::Kind::kLeftOut && field.part.size == 0) return nullptr;
-  ASSIGN_OR_RETURN(values, ColumnValues::Open(read_, field.form, field.part, block_->events()));
+  ASSIGN_OR_RETURN(values, OpenField(stored(), field));
   return &*values;
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "query/columns/column_file.h"
@@ -44,6 +45,10 @@ class BlockColumns {
   // stored columns, such as an element of an array. Requires: `expression` is part of the query,
   // and later calls of any function of this object pass only subsets of `rows`.
   Status Derive(const Expression& expression, RowSpan rows);
+  // Sets the values of an input column with the source kResult, which the caller computes.
+  void SetResult(std::uint32_t slot, ColumnValues values) {
+    slots_[slot].values = std::move(values);
+  }
   // Whether the block has the values of all input columns (slots) that `expression` reads. InputsOf
   // and all functions that take a slot, except FieldOf, require that.
   bool Has(const Expression& expression) const;
@@ -108,10 +113,11 @@ class BlockColumns {
     return SourceOf(slot) == Column::Source::kEvent ||
            slots_[slot].place.kind == FieldPlace::Kind::kObjects;
   }
-  // Whether input column `slot` is a field of the event or the whole event, so that FieldOf has its
+  // Whether input column `slot` is a field, the whole event, or a result, so that FieldOf has its
   // values. The other inputs, such as the time and the parts of the chunk key, are not fields.
   bool IsOfEvent(std::uint32_t slot) const {
-    return SourceOf(slot) == Column::Source::kField || SourceOf(slot) == Column::Source::kEvent;
+    return SourceOf(slot) == Column::Source::kField || SourceOf(slot) == Column::Source::kEvent ||
+           SourceOf(slot) == Column::Source::kResult;
   }
   Column::Source SourceOf(std::uint32_t slot) const { return query_->columns[slot].source; }
   const ColumnBlock::Chunk& ChunkAt(std::uint32_t row) const {

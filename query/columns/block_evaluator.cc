@@ -42,9 +42,10 @@ std::uint64_t CountLowNumbers(std::uint64_t least, std::uint64_t greatest, const
   return low;
 }
 
-// How deep AND, OR, and NOT are nested at the top of a condition.
+// How deep AND, OR, NOT, and IS TRUE are nested at the top of a condition.
 int DepthOfLogic(const Expression& condition) {
-  if (condition.op != Op::kAnd && condition.op != Op::kOr && condition.op != Op::kNot) return 0;
+  const Op op = condition.op;
+  if (op != Op::kAnd && op != Op::kOr && op != Op::kNot && op != Op::kIsTrue) return 0;
   int depth = 0;
   for (const Expression& one : condition.arguments) depth = std::max(depth, DepthOfLogic(one));
   return depth + 1;
@@ -283,6 +284,11 @@ StatusOr<BlockEvaluator::Truths> BlockEvaluator::Test(const Expression& conditio
     for (std::uint8_t& truth : truths) truth ^= (truth & kUnknown) == 0 ? kTrue : kFalse;
     return truths;
   }
+  if (condition.op == Op::kIsTrue) {
+    ASSIGN_OR_RETURN(Truths truths, Test(condition.arguments[0], rows, Nulls::kMayBeFalse));
+    for (std::uint8_t& truth : truths) truth &= kTrue | kWarns;
+    return truths;
+  }
   if (condition.op == Op::kAnd || condition.op == Op::kOr) return TestLogic(condition, rows, nulls);
   std::optional<Truths> truths;
   if (condition.op == Op::kIsNull) {
@@ -422,15 +428,17 @@ StatusOr<std::optional<BlockEvaluator::Truths>> BlockEvaluator::TestBySearch(
       std::ranges::none_of(condition.arguments, [](const Expression& argument) {
         return argument.is_constant() && argument.constant.is_null();
       });
-  if (!is_strict) return std::nullopt;
+  const bool is_of_elements = condition.op == Op::kAnyElement;
+  if (!is_strict && !(is_of_elements && nulls == Nulls::kMayBeFalse)) return std::nullopt;
   const std::vector<std::uint32_t> slots = columns_->InputsOf(condition).slots;
   if (slots.size() != 1) return std::nullopt;
   ASSIGN_OR_RETURN(ColumnValues* const values, columns_->FieldOf(slots[0]));
   if (values == nullptr) return std::nullopt;
-  const bool pays = values->form() == ColumnValues::Form::kWords
-                        ? values->word_count() > kFewWords &&
-                              values->word_count() <= rows.size() * kMaxWordsPerRow
-                        : nulls == Nulls::kMayBeFalse && condition.op == Op::kIn;
+  const bool pays =
+      values->form() == ColumnValues::Form::kWords
+          ? values->word_count() > kFewWords &&
+                values->word_count() <= rows.size() * kMaxWordsPerRow
+          : nulls == Nulls::kMayBeFalse && (condition.op == Op::kIn || is_of_elements);
   const std::optional<WordSearch> search = pays ? WordSearch::Of(condition) : std::nullopt;
   if (!search) return std::nullopt;
   if (shortcuts_.words && values->form() == ColumnValues::Form::kWords) {

@@ -76,7 +76,27 @@ std::vector<std::string> AsciiRunsOf(const std::vector<std::string>& parts) {
   return runs;
 }
 
+// One search through the text of all words. A match across two words makes a needless candidate.
+void AppendWordsWith(std::string_view part, bool ignores_case, const WordPage& page,
+                     std::uint32_t first, std::vector<std::uint32_t>* codes) {
+  const std::span<const std::uint32_t> starts = page.starts();
+  for (std::uint32_t word = 0; word + 1 < starts.size(); ++word) {
+    const std::size_t found = FindSubstring(page.text().substr(starts[word]), part, ignores_case);
+    if (found == std::string_view::npos) return;
+    for (const std::size_t at = starts[word] + found; starts[word + 1] <= at;) ++word;
+    codes->push_back(first + word);
+  }
+}
+
 }  // namespace
+
+const Expression& WithoutTextCast(const Expression& expression) {
+  const Expression* inner = &expression;
+  while (inner->op == Op::kCall && inner->function->name == "::text") {
+    inner = &inner->arguments.front();
+  }
+  return *inner;
+}
 
 Bytes EncodeValueFilter(std::span<const Word> words, std::size_t bits_per_word) {
   std::vector<std::uint64_t> hashes;
@@ -92,10 +112,11 @@ Bytes EncodeValueFilter(std::span<const Word> words, std::size_t bits_per_word) 
 
 Bytes EncodeTrigramFilter(std::span<const Word> words, std::size_t max_bytes) {
   std::vector<std::uint64_t> bits(kMaxTrigramBits / 64);
+  const auto set_bit = [&](std::size_t bit) { bits[bit / 64] |= std::uint64_t{1} << bit % 64; };
   for (const Word& word : words) {
-    if (!word.is_string || HasLetterWithAsciiCase(word.bytes)) return {};
-    ForEachTrigram(word.bytes,
-                   [&](std::size_t bit) { bits[bit / 64] |= std::uint64_t{1} << bit % 64; });
+    if (!word.is_string) return {};
+    ForEachTrigram(word.bytes, set_bit);
+    if (HasLetterWithAsciiCase(word.bytes)) ForEachTrigram(WithAsciiCases(word.bytes), set_bit);
   }
   // The filter is halved while at most 40 % of its bits are set. Then a word with five trigrams
   // that are not there passes once in a hundred times.
@@ -129,28 +150,57 @@ std::optional<WordSearch> WordSearch::Of(const Expression& condition) {
   return search;
 }
 
+WordSearch WordSearch::OfSubstring(std::string_view part, bool ignores_case) {
+  WordSearch search;
+  search.patterns_.emplace_back(std::vector{std::string(part)}, ignores_case);
+  return search;
+}
+
+WordSearch::Substrings::Substrings(const std::vector<std::string>& parts, bool any_case)
+    : all(any_case ? AsciiRunsOf(parts) : parts), ignores_case(any_case) {
+  constexpr std::size_t kMaxProbes = 4;
+  std::ranges::stable_sort(all, std::greater(), &std::string::size);
+  for (std::size_t i = 0; i < std::min(all.size(), kMaxProbes); ++i) probes.emplace_back(all[i]);
+  needs_non_ascii = std::ranges::any_of(parts, [](const std::string& part) {
+    return !IsAscii(part) && !IsAscii(WithAsciiCases(part));
+  });
+}
+
 bool WordSearch::Add(const Expression& condition) {
   const std::vector<Expression>& arguments = condition.arguments;
   if (condition.op == Op::kOr) {
     return std::ranges::all_of(arguments, [this](const Expression& one) { return Add(one); });
   }
   if (condition.op == Op::kMatches) return AddPattern(condition);
+  // Each array is a candidate anyway, and any other value is its own only element.
+  if (condition.op == Op::kAnyElement) {
+    if (arguments.size() != 2 || arguments[0].op != Op::kSlot || !AddField(arguments[0])) {
+      return false;
+    }
+    is_in_elements_ = true;
+    const bool is_added = Add(arguments[1]);
+    is_in_elements_ = false;
+    return is_added;
+  }
   if (condition.op != Op::kEqual && condition.op != Op::kIn) return false;
   const bool is_turned = condition.op == Op::kEqual && arguments[0].is_constant();
   const Expression& field = arguments[is_turned ? 1 : 0];
   return AddField(field) && std::ranges::all_of(arguments, [&](const Expression& one) {
-           return &one == &field || AddConstant(one);
+           return &one == &field || AddConstant(one, field.op == Op::kCall);
          });
 }
 
-bool WordSearch::AddField(const Expression& field) {
+bool WordSearch::AddField(const Expression& operand) {
+  const Expression& field = WithoutTextCast(operand);
+  if (is_in_elements_) return field.op == Op::kElement && field.slot == 0;
   if (field.op != Op::kSlot || (has_slot_ && field.slot != slot_)) return false;
   slot_ = field.slot;
   has_slot_ = true;
   return true;
 }
 
-bool WordSearch::AddConstant(const Expression& constant) {
+bool WordSearch::AddConstant(const Expression& constant, bool is_cast) {
+  constexpr std::size_t kMaxTexts = 16;
   const Value& value = constant.constant;
   // A time has many spellings.
   if (!constant.is_constant() || constant.as_time) return false;
@@ -160,51 +210,68 @@ bool WordSearch::AddConstant(const Expression& constant) {
   if (number) numbers_.push_back(*number);
   if (!number) sizes_ |= std::uint64_t{1} << value.text.size() % 64;
   hashes_.push_back(number ? HashOfNumber(*number) : Hash64(value.text));
+  are_all_cast_ = are_all_cast_ && is_cast;
+  // An array that is cast keeps its escapes.
+  if (value.kind == Kind::kText && (is_cast || !number) && texts_.size() < kMaxTexts &&
+      value.text.find('\\') == std::string_view::npos) {
+    texts_.emplace_back(value.text);
+  }
   return true;
 }
 
 bool WordSearch::AddPattern(const Expression& match) {
-  const Expression& subject = match.arguments[0];
+  const Expression& subject = WithoutTextCast(match.arguments[0]);
   const bool changes_case = subject.op == Op::kCall && (subject.function->name == "lower" ||
                                                         subject.function->name == "upper");
   if (!AddField(changes_case ? subject.arguments[0] : subject)) return false;
   const bool ignores_case = changes_case || match.pattern->ignores_case();
   for (const std::vector<std::string>& parts : match.pattern->substrings()) {
-    Substrings pattern{.all = ignores_case ? AsciiRunsOf(parts) : parts,
-                       .ignores_case = ignores_case};
+    Substrings& pattern = patterns_.emplace_back(parts, ignores_case);
     if (pattern.all.empty()) return false;
-    std::ranges::stable_sort(pattern.all, std::greater(), &std::string::size);
-    patterns_.push_back(std::move(pattern));
+    pattern.needs_strings = changes_case || match.pattern->spells_escapes();
   }
   return true;
 }
 
-bool WordSearch::MayMatch(const PageFilter& filter) const {
-  const auto may_have_value = [&](std::uint64_t hash) {
-    return filter.values.empty() || MayHaveWord(filter.values, hash);
+bool WordSearch::Substrings::MayMatch(const PageFilter& filter) const {
+  const auto has_trigrams = [&](const std::string& part) {
+    return MayHaveSubstring(filter.trigrams, part);
   };
-  const auto may_have_part = [&](const std::string& part) {
-    return filter.trigrams.empty() || MayHaveSubstring(filter.trigrams, part);
-  };
-  return std::ranges::any_of(hashes_, may_have_value) ||
-         std::ranges::any_of(patterns_, [&](const Substrings& pattern) {
-           return std::ranges::all_of(pattern.all, may_have_part);
-         });
+  if (!filter.trigrams.empty() && !std::ranges::all_of(all, has_trigrams)) return false;
+  if (filter.grams.empty() || (needs_strings && !CoversOnlyStrings(filter.grams))) return true;
+  return !(needs_non_ascii && CoversOnlyAscii(filter.grams)) &&
+         std::ranges::all_of(probes, [&](const auto& part) { return part.MayBeIn(filter.grams); });
 }
 
-// One search through the text of all words. A match across two words makes a needless candidate.
+bool WordSearch::MayHaveValue(const PageFilter& filter) const {
+  if (hashes_.empty()) return false;
+  if (!filter.values.empty()) {
+    return std::ranges::any_of(
+        hashes_, [&](std::uint64_t hash) { return MayHaveWord(filter.values, hash); });
+  }
+  if (filter.grams.empty() || texts_.size() != hashes_.size()) return true;
+  return (!are_all_cast_ && !CoversOnlyStrings(filter.grams)) ||
+         std::ranges::any_of(texts_, [&](const auto& text) { return text.MayBeIn(filter.grams); });
+}
+
+bool WordSearch::MayMatch(const PageFilter& filter) const {
+  return MayHaveValue(filter) ||
+         std::ranges::any_of(patterns_, [&](const auto& one) { return one.MayMatch(filter); });
+}
+
 void WordSearch::AppendMatches(const Substrings& pattern, const WordPage& page, std::uint32_t first,
                                std::vector<std::uint32_t>* codes) {
-  const std::span<const std::uint32_t> starts = page.starts();
-  const bool takes_all = pattern.ignores_case && HasLetterWithAsciiCase(page.text());
-  for (std::uint32_t word = 0; word + 1 < starts.size(); ++word) {
-    if (!takes_all) {
-      const std::size_t found =
-          FindSubstring(page.text().substr(starts[word]), pattern.all[0], pattern.ignores_case);
-      if (found == std::string_view::npos) return;
-      for (const std::size_t at = starts[word] + found; starts[word + 1] <= at;) ++word;
+  if (pattern.all.empty()) {
+    for (std::uint32_t word = 0; word + 1 < page.starts().size(); ++word) {
+      const bool may_match = !pattern.needs_non_ascii || !IsAscii(page.StoredAt(word).bytes);
+      if (may_match) codes->push_back(first + word);
     }
-    codes->push_back(first + word);
+    return;
+  }
+  AppendWordsWith(pattern.all[0], pattern.ignores_case, page, first, codes);
+  if (!pattern.ignores_case || IsAscii(page.text())) return;
+  for (const std::string_view letter : kLettersWithAsciiCase) {
+    AppendWordsWith(letter, false, page, first, codes);
   }
 }
 

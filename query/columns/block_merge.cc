@@ -46,7 +46,7 @@ StatusOr<std::vector<FieldPath>> FindLeftOut(const BlockInMemory& made,
   std::vector<FieldPath> paths;
   for (const FieldPath& path : used) {
     const std::string outline = OutlineOf(path.parts);
-    const auto is_needed = [&](const std::string& field) { return outline.starts_with(field); };
+    const auto is_needed = [&](const std::string& field) { return NeedsColumn(outline, field); };
     const bool is_lacking = LogColumnAt(path.parts).has_value()
                                 ? Find(fields, path).kind != FieldPlace::Kind::kKept
                                 : std::ranges::any_of(left_out, is_needed);
@@ -82,6 +82,9 @@ StatusOr<BlockInMemory> MergeBlocks(const BlockInMemory& base, const BlockInMemo
     ASSIGN_OR_RETURN(field.part, CopyColumn(*one.from, field.part, out));
     ASSIGN_OR_RETURN(const ByteSpan marks, BytesOfPart(*one.from, field.marks));
     field.marks = AppendPart(marks, 0, out);
+    ASSIGN_OR_RETURN(const ByteSpan search, BytesOfPart(*one.from, field.search));
+    field.search = AppendPart(search, 0, out);
+    merged.block.has_search_parts = merged.block.has_search_parts || !search.empty();
   }
   merged.block.table = AppendPart(EncodeFieldTable(fields, 0), 0, out);
   merged.block.size = out->size();

@@ -14,7 +14,8 @@
 namespace carillon::sql {
 namespace {
 
-constexpr std::string_view kMagic = "CRLNCOL4";
+constexpr std::string_view kMagic = "CRLNCOL5";
+constexpr std::string_view kMagicOfVersion4 = "CRLNCOL4";
 constexpr std::string_view kMagicOfVersion3 = "CRLNCOL3";
 constexpr std::string_view kMagicOfVersion2 = "CRLNCOL2";
 // Bounds the memory of a directory, whose chunks may take no bits at all.
@@ -24,6 +25,10 @@ constexpr std::uint8_t kHasLists = 2;
 constexpr std::uint8_t kHidesMembers = 4;
 constexpr std::uint8_t kIsInAllRows = 8;
 constexpr std::uint8_t kHasMarks = 16;
+constexpr std::uint8_t kHasSearchPart = 32;
+// The flags of a block.
+constexpr std::uint8_t kIsOldBlock = 1;
+constexpr std::uint8_t kHasSearchParts = 2;
 
 // "a_b" of b in a.
 std::string JoinPath(const std::vector<std::string>& path) {
@@ -93,7 +98,8 @@ void PutEntry(const ColumnBlock& block, Bytes* out) {
   });
   PutEntry(block.table, out);
   PutEntry(block.times, out);
-  PutFixed(out, static_cast<std::uint8_t>(block.is_old ? 1 : 0));
+  PutFixed(out, static_cast<std::uint8_t>((block.is_old ? kIsOldBlock : 0) |
+                                          (block.has_search_parts ? kHasSearchParts : 0)));
   PutEntry(block.texts, out);
 }
 
@@ -120,8 +126,10 @@ bool TakeFields(Decoder* decoder, const ColumnBlock& block, std::uint64_t origin
     field.part.offset += origin;
     if ((flags & kHasMarks) != 0) field.marks = TakePart(decoder);
     field.marks.offset += block.offset;
+    if ((flags & kHasSearchPart) != 0) field.search = TakePart(decoder);
+    field.search.offset += block.offset;
     if (field.path.empty() || !IsInside(field.part, block) || !IsInside(field.marks, block) ||
-        field.form > ColumnValues::Form::kNumbers) {
+        !IsInside(field.search, block) || field.form > ColumnValues::Form::kNumbers) {
       return false;
     }
   }
@@ -180,8 +188,10 @@ bool TakeBlock(Decoder* decoder, ByteSpan trailer, ColumnBlock* block) {
     block->table = TakePart(decoder);
   }
   block->times = TakePart(decoder);
-  const bool is_current = trailer.ends_with(kMagic);
-  block->is_old = !is_current || decoder->Fixed<std::uint8_t>() != 0;
+  const bool is_current = trailer.ends_with(kMagic) || trailer.ends_with(kMagicOfVersion4);
+  const std::uint8_t flags = is_current ? decoder->Fixed<std::uint8_t>() : kIsOldBlock;
+  block->is_old = (flags & kIsOldBlock) != 0;
+  block->has_search_parts = (flags & kHasSearchParts) != 0;
   block->texts = is_current ? TakePart(decoder) : FilePart{.offset = block->offset};
   return !decoder->failed();
 }
@@ -233,13 +243,15 @@ Bytes EncodeFieldTable(const BlockFields& fields, std::uint64_t offset) {
                                                (field.has_lists ? kHasLists : 0) |
                                                (field.hides_members ? kHidesMembers : 0) |
                                                (field.is_in_all_rows ? kIsInAllRows : 0) |
-                                               (field.marks.size > 0 ? kHasMarks : 0)));
+                                               (field.marks.size > 0 ? kHasMarks : 0) |
+                                               (field.search.size > 0 ? kHasSearchPart : 0)));
     const auto put = [&](FilePart part) {
       part.offset -= offset;
       PutEntry(part, &table);
     };
     put(field.part);
     if (field.marks.size > 0) put(field.marks);
+    if (field.search.size > 0) put(field.search);
   }
   return EncodeChunkValue(table);
 }
@@ -329,7 +341,8 @@ Bytes EncodeColumnDirectory(const ColumnFile& file) {
   const std::uint32_t crc = Crc32c(out);
   PutFixed(&out, size);
   PutFixed(&out, crc);
-  return out += kMagic;
+  const bool is_of_version_5 = std::ranges::any_of(file.blocks, &ColumnBlock::has_search_parts);
+  return out += is_of_version_5 ? kMagic : kMagicOfVersion4;
 }
 
 StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_bytes) {
@@ -337,7 +350,8 @@ StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_byte
   const auto size = decoder.Fixed<std::uint32_t>();
   const auto crc = decoder.Fixed<std::uint32_t>();
   const ByteSpan magic = decoder.Take(kMagic.size());
-  const bool is_known = magic == kMagic || magic == kMagicOfVersion3 || magic == kMagicOfVersion2;
+  const bool is_known = magic == kMagic || magic == kMagicOfVersion4 || magic == kMagicOfVersion3 ||
+                        magic == kMagicOfVersion2;
   if (!is_known && magic.starts_with(kMagic.substr(0, kMagic.size() - 1))) {
     return DataLoss("the column file has another format version");
   }

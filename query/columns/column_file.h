@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
@@ -46,6 +47,9 @@ struct ColumnBlock {
     bool is_in_all_rows = false;  // every row has the field, perhaps as null
     FilePart part;                // the column's head; may be empty for kLeftOut
     FilePart marks = {};          // packed numbers: a RowMark for each row; empty: no marks
+    // Only searches for substrings read this part. Of kWords: a gram filter for each page. Of
+    // kNumbers: their NumberSpellings. It may be empty.
+    FilePart search = {};
   };
 
   std::vector<Chunk> chunks;    // in the order in which they were added
@@ -58,6 +62,8 @@ struct ColumnBlock {
   // The block has a format before version 4. It lacks the text of small chunks (`texts`), the
   // RowMarks that tell JSON null from a missing field, and columns for fields that hold objects.
   bool is_old = false;
+  // Some field has a search part, so the block's file needs format version 5.
+  bool has_search_parts = false;
   // Format version 2 lists a block's fields in the file's directory, not in the block. For such a
   // file this holds that list, as EncodeFieldTable writes it.
   Bytes held_table = {};
@@ -106,6 +112,11 @@ FieldPlace Find(const BlockFields& fields, const FieldPath& path);
 // which also replaces dots. {"Http", "a.b"} gives "http_a_b_". If a query's path can refer to a
 // field, or to something inside it, the field's outline is a prefix of the path's outline.
 std::string OutlineOf(const std::vector<std::string>& names);
+// Whether a path in use, with the outline `path`, needs the column of the field with the outline
+// `field`. A path without names stands for a search of the whole event, which needs all columns.
+inline bool NeedsColumn(std::string_view path, std::string_view field) {
+  return path.empty() || path.starts_with(field);
+}
 
 struct ColumnFile {
   std::string bucket;

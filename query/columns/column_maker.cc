@@ -59,7 +59,8 @@ std::vector<std::string> OutlinesOf(std::span<const FieldPath> paths) {
 // Whether one of the paths with these outlines can mean the member, or something inside it.
 bool IsNeeded(const Member& member, std::span<const std::string> outlines) {
   const std::string outline = OutlineOf(member.path);
-  return std::ranges::any_of(outlines, [&](const auto& path) { return path.starts_with(outline); });
+  return std::ranges::any_of(outlines,
+                             [&](const auto& path) { return NeedsColumn(path, outline); });
 }
 
 // Empty: the block needs none.
@@ -103,6 +104,7 @@ struct ColumnMaker::State {
   std::vector<std::int64_t> times;
   FieldColumn texts;  // a row for each chunk
   bool has_texts = false;
+  bool makes_search_parts = true;
   Scratch scratch;
   std::array<std::string_view, std::size(kTimeNames)> told;  // tokens of this event
   std::array<std::string, std::size(kTimeNames)> last_told;
@@ -171,6 +173,10 @@ bool ColumnMaker::State::ReadLogColumns(std::string_view line, std::size_t reada
     if (!member.column.Add(rows, word)) return false;
   }
   return true;
+}
+
+void ColumnMaker::OmitSearchParts() {
+  state_->makes_search_parts = false;
 }
 
 // The member whose name comes next. nullptr: none does, or there are too many.
@@ -404,15 +410,16 @@ std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room,
   std::vector<Stored> all;
   for (const Member& member : members) {
     if (member.met_rows == 0) continue;
-    all.push_back({&member, member.is_read ? member.column.Encode(rows) : EncodedColumn()});
+    all.push_back({&member, member.is_read ? member.column.Encode(rows, makes_search_parts)
+                                           : EncodedColumn()});
   }
   const std::vector<std::string> outlines = OutlinesOf(used);
   std::size_t bytes = 0;
   std::priority_queue<std::pair<std::size_t, std::size_t>> by_size;  // bytes, and index in `all`
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (IsNeeded(*all[i].member, outlines)) continue;
-    bytes += all[i].column.bytes.size();
-    by_size.emplace(all[i].column.bytes.size(), i);
+    bytes += all[i].column.size();
+    by_size.emplace(all[i].column.size(), i);
   }
   while (bytes > room) {
     const auto [before, index] = by_size.top();
@@ -421,9 +428,9 @@ std::vector<Stored> ColumnMaker::State::EncodeFields(std::size_t room,
     const bool may_filter =
         largest.column.form != ColumnValues::Form::kLeftOut && !largest.member->has_objects;
     largest.column = may_filter ? largest.member->column.EncodeFilters(rows) : EncodedColumn();
-    if (largest.column.bytes.size() >= before) largest.column = EncodedColumn();
-    bytes -= before - largest.column.bytes.size();
-    by_size.emplace(largest.column.bytes.size(), index);
+    if (largest.column.size() >= before) largest.column = EncodedColumn();
+    bytes -= before - largest.column.size();
+    by_size.emplace(largest.column.size(), index);
   }
   return all;
 }
@@ -469,6 +476,8 @@ ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file,
   for (const Stored& one : state_->EncodeFields(limit - std::min(limit, taken), used)) {
     fields.push_back(FieldOf(one, state_->rows, append(one.column)));
     fields.back().marks = AppendPart(EncodeMarks(one, state_->rows), origin, file);
+    fields.back().search = AppendPart(one.column.search, origin, file);
+    block.has_search_parts = block.has_search_parts || !one.column.search.empty();
   }
   block.texts = append(state_->has_texts ? state_->texts.EncodeWithoutFilters(state_->chunks.size())
                                          : EncodedColumn());

@@ -12,6 +12,7 @@
 #include "query/columns/block_evaluator.h"
 #include "query/columns/block_filters.h"
 #include "query/columns/block_top.h"
+#include "query/columns/event_search.h"
 
 namespace carillon::sql {
 namespace {
@@ -86,42 +87,73 @@ RowClasses ClassesOfKeys(std::span<const ValueVector* const> keys, std::size_t r
   return classifier.Finish();
 }
 
+// Both ascend, and so does the result.
+std::vector<std::uint32_t> UnionOfRows(RowSpan some, RowSpan others) {
+  std::vector<std::uint32_t> all;
+  std::ranges::set_union(some, others, std::back_inserter(all));
+  return all;
+}
+
+std::vector<std::uint32_t> IntersectionOfRows(RowSpan some, RowSpan others) {
+  std::vector<std::uint32_t> both;
+  std::ranges::set_intersection(some, others, std::back_inserter(both));
+  return both;
+}
+
 // The scan of one block.
 class BlockScan {
  public:
-  BlockScan(const Query* query, Partial* partial, const ColumnBlock* block,
-            const BlockFields* fields, const ReadPart* read, Shortcuts shortcuts)
+  // `searching` is null, or has `query`. `freed_bytes`: as of ColumnScan.
+  BlockScan(const Query* query, const SearchingQuery* searching, Partial* partial,
+            const StoredBlock& stored, Shortcuts shortcuts, std::uint64_t* freed_bytes)
       : query_(*query),
+        searching_(searching),
         partial_(partial),
-        block_(*block),
+        stored_(stored),
+        block_(*stored.block),
         shortcuts_(shortcuts),
-        columns_(query, block, fields, read),
+        freed_bytes_(freed_bytes),
+        columns_(query, stored.block, stored.fields, stored.read),
         evaluator_(&columns_, partial, shortcuts) {}
 
   // As ColumnScan::Add. Adds the events that it answers for to `*events`.
   StatusOr<std::vector<std::uint32_t>> Run(std::span<const std::uint32_t> asked,
                                            std::uint64_t* events);
-  const BlockColumns& columns() const { return columns_; }
+  BlockColumns::Lack LackOf(std::uint32_t slot) const {
+    const bool is_event = query_.columns[slot].source == Column::Source::kEvent;
+    return is_event && is_search_left_out_ ? BlockColumns::Lack::kLeftOut : columns_.LackOf(slot);
+  }
 
  private:
   StatusOr<std::vector<std::uint32_t>> SelectChunks(std::span<const std::uint32_t> asked);
   Status SelectTimes(std::span<const std::uint32_t> chunks);
   Status Select(const Expression& condition);
-  std::vector<std::uint32_t> ChunksOfRows();
+  StatusOr<EventMatches> SearchRows(const EventPattern& pattern);
+  StatusOr<std::vector<std::uint32_t>> Search(const Expression& expression);
+  std::vector<std::uint32_t> TakeUndecidedChunks();
+  std::vector<std::uint32_t> ChunksOf(RowSpan rows);
   Status AddEachRow();
-  Status AddToGroups();
+  Status AddToGroups(std::span<const std::uint32_t> left);
   StatusOr<std::optional<RowBatch>> ComputeBatch(RowSpan rows);
   using Weighings = std::map<const ColumnValues*, std::shared_ptr<const WeightedRows>>;
   StatusOr<bool> ComputeWeighted(const Aggregate& aggregate, RowSpan rows, Weighings* known,
                                  RowBatch* batch, std::size_t* room);
 
   const Query& query_;
+  const SearchingQuery* const searching_;
   Partial* const partial_;
+  const StoredBlock stored_;
   const ColumnBlock& block_;
   const Shortcuts shortcuts_;
+  std::uint64_t* const freed_bytes_;
   BlockColumns columns_;
   BlockEvaluator evaluator_;
   std::vector<std::uint32_t> rows_;  // that may still count
+  // The rows in which the columns cannot decide a pattern on the whole event: for the slot of each
+  // pattern that was searched, and for all expressions so far.
+  std::map<std::uint32_t, std::vector<std::uint32_t>> undecided_of_slots_;
+  std::vector<std::uint32_t> undecided_;
+  bool is_search_left_out_ = false;
 };
 
 StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_t> asked,
@@ -142,6 +174,7 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_
   }
   const bool are_rows_exact =
       std::ranges::all_of(conditions, [&](const Expression& one) { return columns_.Has(one); });
+  std::vector<std::uint32_t> left = TakeUndecidedChunks();
   if (are_rows_exact && !query_.groups) {
     for (const SortKey& key : query_.order) RETURN_IF_ERROR(columns_.Derive(key.value, rows_));
   }
@@ -153,13 +186,16 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_
   for (const Expression* one : ExpressionsBehindWhere(query_)) {
     RETURN_IF_ERROR(columns_.Derive(*one, rows_));
   }
-  std::vector<std::uint32_t> left;
   if (!are_rows_exact || !std::ranges::all_of(ExpressionsBehindWhere(query_), [&](const auto* one) {
         return columns_.Has(*one);
       })) {
-    left = ChunksOfRows();
-  } else if (!rows_.empty()) {
-    RETURN_IF_ERROR(query_.groups ? AddToGroups() : AddEachRow());
+    left = UnionOfRows(left, ChunksOf(rows_));
+  } else {
+    for (const Expression* one : ExpressionsBehindWhere(query_)) {
+      RETURN_IF_ERROR(Search(*one).status());
+    }
+    left = UnionOfRows(left, TakeUndecidedChunks());
+    if (!rows_.empty()) RETURN_IF_ERROR(query_.groups ? AddToGroups(left) : AddEachRow());
   }
   RETURN_IF_ERROR(evaluator_.ReportWarnings(left));
   if (has_events && left.size() < chunks.size()) {
@@ -220,22 +256,82 @@ Status BlockScan::SelectTimes(std::span<const std::uint32_t> chunks) {
 Status BlockScan::Select(const Expression& condition) {
   if (rows_.empty()) return OkStatus();
   RETURN_IF_ERROR(columns_.Derive(condition, rows_));
-  if (columns_.Has(condition)) return evaluator_.Narrow(condition, &rows_);
+  if (columns_.Has(condition)) {
+    // Undecided rows pass, so that later conditions can still rule them out.
+    ASSIGN_OR_RETURN(const std::vector<std::uint32_t> undecided, Search(condition));
+    if (undecided.empty()) return evaluator_.Narrow(condition, &rows_);
+    std::vector<std::uint32_t> decided;
+    std::ranges::set_difference(rows_, undecided, std::back_inserter(decided));
+    RETURN_IF_ERROR(evaluator_.Narrow(condition, &decided));
+    rows_ = UnionOfRows(decided, undecided);
+    return OkStatus();
+  }
   const std::optional<WordSearch> search = WordSearch::Of(condition);
   if (!search) return OkStatus();
   ASSIGN_OR_RETURN(ColumnValues* const values, columns_.FiltersOf(search->slot()));
   if (values == nullptr) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<std::uint32_t> candidates, values->Find(*search));
-  std::vector<std::uint32_t> both;
-  std::ranges::set_intersection(rows_, candidates, std::back_inserter(both));
-  rows_ = std::move(both);
+  rows_ = IntersectionOfRows(rows_, candidates);
   return OkStatus();
 }
 
-std::vector<std::uint32_t> BlockScan::ChunksOfRows() {
+StatusOr<EventMatches> BlockScan::SearchRows(const EventPattern& pattern) {
+  // To read a smaller part of the block's events costs less than to search its columns.
+  constexpr std::size_t kOneIn = 16;
+  if (rows_.size() * kOneIn < block_.events()) {
+    std::size_t events = 0;
+    for (const std::uint32_t chunk : ChunksOf(rows_)) events += block_.chunks[chunk].events;
+    if (events * kOneIn < block_.events()) return EventMatches{.matching = {}, .undecided = rows_};
+  }
+  std::uint64_t held_bytes = 0;
+  const ReadPart read = [&](const FilePart& part) {
+    held_bytes += part.size;
+    return (*stored_.read)(part);
+  };
+  const auto after_field = [&] {
+    *freed_bytes_ += std::exchange(held_bytes, 0);
+    return partial_->Poll();
+  };
+  return SearchEvents({.block = &block_, .fields = stored_.fields, .read = &read}, pattern, rows_,
+                      after_field);
+}
+
+// Derives the columns of the patterns in `expression`. Returns the rows in which one is undecided.
+StatusOr<std::vector<std::uint32_t>> BlockScan::Search(const Expression& expression) {
+  std::vector<std::uint32_t> undecided;
+  if (searching_ == nullptr || rows_.empty()) return undecided;
+  for (const std::uint32_t slot : columns_.InputsOf(expression).slots) {
+    if (slot < searching_->first_slot) continue;
+    if (!undecided_of_slots_.contains(slot)) {
+      ASSIGN_OR_RETURN(EventMatches matches,
+                       SearchRows(searching_->patterns[slot - searching_->first_slot]));
+      std::vector<std::uint32_t> codes(block_.events());  // null stands for false
+      for (const std::uint32_t row : matches.matching) codes[row] = 1;
+      const Value yes = Value::Bool(true);
+      columns_.SetResult(slot, ColumnValues::OfWords({&yes, 1}, std::move(codes)));
+      undecided_of_slots_[slot] = std::move(matches.undecided);
+      is_search_left_out_ = is_search_left_out_ || matches.is_left_out;
+    }
+    undecided = UnionOfRows(undecided, IntersectionOfRows(undecided_of_slots_[slot], rows_));
+  }
+  undecided_ = UnionOfRows(undecided_, undecided);
+  return undecided;
+}
+
+// Returns the chunks in which an undecided row is left, and drops all their rows.
+std::vector<std::uint32_t> BlockScan::TakeUndecidedChunks() {
+  std::vector<std::uint32_t> chunks = ChunksOf(IntersectionOfRows(undecided_, rows_));
+  if (chunks.empty()) return chunks;
+  std::vector<std::uint8_t> is_taken(block_.chunks.size());
+  for (const std::uint32_t chunk : chunks) is_taken[chunk] = 1;
+  std::erase_if(rows_, [&](std::uint32_t row) { return is_taken[columns_.ChunkOf(row)] != 0; });
+  return chunks;
+}
+
+std::vector<std::uint32_t> BlockScan::ChunksOf(RowSpan rows) {
   std::vector<std::uint32_t> chunks;
-  if (!rows_.empty()) columns_.LoadChunks();
-  for (const std::uint32_t row : rows_) {
+  if (!rows.empty()) columns_.LoadChunks();
+  for (const std::uint32_t row : rows) {
     const std::uint32_t chunk = columns_.ChunkOf(row);
     if (chunks.empty() || chunks.back() != chunk) chunks.push_back(chunk);
   }
@@ -257,15 +353,16 @@ Status BlockScan::AddEachRow() {
   return OkStatus();
 }
 
-// All rows are one batch, unless their values take too much memory.
-Status BlockScan::AddToGroups() {
+// All rows are one batch, unless their values take too much memory. The chunks `left` are read as
+// events, which counts their warnings.
+Status BlockScan::AddToGroups(std::span<const std::uint32_t> left) {
   std::size_t size = rows_.size();
   for (RowSpan rest = rows_; !rest.empty();) {
     const std::size_t notes = evaluator_.notes();
     ASSIGN_OR_RETURN(const auto batch, ComputeBatch(rest.first(std::min(size, rest.size()))));
     if (batch) {
       RETURN_IF_ERROR(partial_->AddBatch(*batch));
-      RETURN_IF_ERROR(evaluator_.ReportWarnings({}));
+      RETURN_IF_ERROR(evaluator_.ReportWarnings(left));
       rest = rest.subspan(batch->classes.of_rows.size());
       continue;
     }
@@ -359,16 +456,22 @@ StatusOr<std::optional<RowBatch>> BlockScan::ComputeBatch(RowSpan rows) {
 }  // namespace
 
 ColumnScan::ColumnScan(const Query* query, Partial* partial, ReadPart read, Shortcuts shortcuts)
-    : query_(query), partial_(partial), read_(std::move(read)), shortcuts_(shortcuts) {}
+    : searching_(SearchingQuery::Of(*query)),
+      query_(query),
+      partial_(partial),
+      read_(std::move(read)),
+      shortcuts_(shortcuts) {}
 
 StatusOr<std::vector<std::uint32_t>> ColumnScan::Add(const ColumnBlock& block,
                                                      std::span<const std::uint32_t> chunks) {
   lacking_.clear();
   ASSIGN_OR_RETURN(const BlockFields fields, ReadFields(block, read_));
-  BlockScan scan(query_, partial_, &block, &fields, &read_, shortcuts_);
+  const SearchingQuery* const searching = searching_ ? &*searching_ : nullptr;
+  BlockScan scan(searching != nullptr ? &searching->query : query_, searching, partial_,
+                 {.block = &block, .fields = &fields, .read = &read_}, shortcuts_, &freed_bytes_);
   ASSIGN_OR_RETURN(std::vector<std::uint32_t> left, scan.Run(chunks, &events_));
   for (std::uint32_t slot = 0; !left.empty() && slot < query_->columns.size(); ++slot) {
-    const BlockColumns::Lack lack = scan.columns().LackOf(slot);
+    const BlockColumns::Lack lack = scan.LackOf(slot);
     if (lack == BlockColumns::Lack::kNothing) continue;
     lacking_.push_back({.slot = slot, .is_left_out = lack == BlockColumns::Lack::kLeftOut});
   }

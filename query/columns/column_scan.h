@@ -1,10 +1,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
 #include "query/columns/column_file.h"
+#include "query/columns/event_pattern.h"
 #include "query/columns/shortcuts.h"
 #include "query/plan/query.h"
 #include "query/result/partial.h"
@@ -30,6 +32,10 @@ class ColumnScan {
   // match the query (MayCount), and those that Add returned for the caller to read.
   std::uint64_t events() const { return events_; }
 
+  // The bytes from `read` that the scan has already freed, with all that it decoded from them. It
+  // holds the other bytes of a block until Add returns. `read` may call it.
+  std::uint64_t freed_bytes() const { return freed_bytes_; }
+
   // An input of the query, either a field or the whole event, for which a block has no column.
   struct Lacking {
     std::uint32_t slot = 0;
@@ -40,11 +46,13 @@ class ColumnScan {
   const std::vector<Lacking>& lacking() const { return lacking_; }
 
  private:
+  const std::optional<SearchingQuery> searching_;
   const Query* const query_;
   Partial* const partial_;
   const ReadPart read_;
   const Shortcuts shortcuts_;
   std::uint64_t events_ = 0;
+  std::uint64_t freed_bytes_ = 0;
   std::vector<Lacking> lacking_;
 };
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 #include <numeric>
+#include <utility>
 
 #include "base/coding.h"
 #include "query/columns/packed_numbers.h"
@@ -88,8 +89,9 @@ class ColumnValues::HeadReader : public Decoder {
 };
 
 StatusOr<ColumnValues> ColumnValues::Open(const ReadPart* read, Form form, const FilePart& head,
-                                          std::size_t rows) {
+                                          std::size_t rows, const FilePart& search) {
   ColumnValues values;
+  if (form == Form::kWords) values.unread_grams_ = search;
   values.read_ = read;
   values.form_ = form;
   values.rows_ = rows;
@@ -227,10 +229,45 @@ Status ColumnValues::Load(std::span<const std::uint32_t> rows) {
   return OkStatus();
 }
 
-StatusOr<std::vector<std::uint32_t>> ColumnValues::FindCodes(const WordSearch& search) {
-  std::vector<std::uint32_t> found;
+Status ColumnValues::LoadGramFilters() {
+  ASSIGN_OR_RETURN(Bytes bytes, (*read_)(std::exchange(unread_grams_, {})));
+  grams_ = SharedBytes(std::move(bytes));
+  Decoder decoder(grams_.view());
+  for (Page& page : pages_) {
+    const ByteSpan filter = decoder.String();
+    if (!IsGramFilter(filter)) return MalformedColumn("filters");
+    page.filter.grams = filter;
+  }
+  return decoder.Done() ? OkStatus() : MalformedColumn("filters");
+}
+
+// The pages that may have a match for one of `rows`, or for any row if `rows` is empty.
+StatusOr<std::vector<std::size_t>> ColumnValues::FindPages(const WordSearch& search,
+                                                           std::span<const std::uint32_t> rows) {
+  std::vector<std::size_t> found;
   for (std::size_t page = 0; page < pages_.size(); ++page) {
-    if (!search.MayMatch(pages_[page].filter)) continue;
+    const PageFilter& filter = pages_[page].filter;
+    if (unread_grams_.size > 0 && search.UsesGrams(filter) && search.MayMatch(filter)) {
+      RETURN_IF_ERROR(LoadGramFilters());
+    }
+    if (search.MayMatch(filter)) found.push_back(page);
+  }
+  // The codes cost about as much as a page.
+  if (found.size() < 2 || rows.empty() || rows.size() > rows_ / 2) return found;
+  RETURN_IF_ERROR(LoadRows());
+  std::vector<std::uint8_t> is_used(pages_.size());
+  for (const std::uint32_t row : rows) {
+    if (codes_[row] != 0) is_used[(codes_[row] - 1) >> page_bits_] = 1;
+  }
+  std::erase_if(found, [&](std::size_t page) { return is_used[page] == 0; });
+  return found;
+}
+
+StatusOr<std::vector<std::uint32_t>> ColumnValues::FindCodes(const WordSearch& search,
+                                                             std::span<const std::uint32_t> rows) {
+  ASSIGN_OR_RETURN(const std::vector<std::size_t> pages, FindPages(search, rows));
+  std::vector<std::uint32_t> found;
+  for (const std::size_t page : pages) {
     const bool was_loaded = !pages_[page].words.empty();
     const std::size_t before = found.size();
     RETURN_IF_ERROR(LoadPage(page));

@@ -86,9 +86,9 @@ class ColumnValues {
     kFromLast = 2,   // the next new code minus the code, plus 1: for values that recur soon
   };
 
-  // `read` outlives the result.
+  // `read` outlives the result. `search`: the field's search part, if it has one.
   static StatusOr<ColumnValues> Open(const ReadPart* read, Form form, const FilePart& head,
-                                     std::size_t rows);
+                                     std::size_t rows, const FilePart& search = {});
   // Makes a dictionary-encoded column in memory, which needs no Load. Copies the dictionary entries
   // `words`, which get the codes from 1 on. `codes` has the code of each row; 0 is null.
   static ColumnValues OfWords(std::span<const Value> words, std::vector<std::uint32_t> codes);
@@ -110,8 +110,10 @@ class ColumnValues {
   // their Bloom or trigram filters rule out. If no entry matches, the rows' codes are not read.
   StatusOr<std::vector<std::uint32_t>> Find(const WordSearch& search);
   // Returns the codes of the dictionary entries for which the condition of `search` may be true or
-  // raise a warning, unordered. Does not load the rows. Requires: a dictionary-encoded column.
-  StatusOr<std::vector<std::uint32_t>> FindCodes(const WordSearch& search);
+  // raise a warning, unordered. If `rows` is not empty, it may skip the entries that none of them
+  // has. Requires: a dictionary-encoded column.
+  StatusOr<std::vector<std::uint32_t>> FindCodes(const WordSearch& search,
+                                                 std::span<const std::uint32_t> rows = {});
 
   // Requires: the row is loaded. Strings live as long as this object, also if it is moved.
   Value At(std::size_t row) const {
@@ -127,6 +129,10 @@ class ColumnValues {
   Value word(std::uint32_t code) const {
     if (code == 0) return Value::Null();
     return pages_[(code - 1) >> page_bits_].words.At((code - 1) & ((1U << page_bits_) - 1));
+  }
+  // The same entry as its event spells it, but a string without escapes. Requires: `code` is not 0.
+  Word stored_word(std::uint32_t code) const {
+    return pages_[(code - 1) >> page_bits_].words.StoredAt((code - 1) & ((1U << page_bits_) - 1));
   }
 
   // For a numeric column (kNumbers): each row's stored integer, their mapping to values, and their
@@ -157,6 +163,9 @@ class ColumnValues {
   StatusOr<ByteSpan> BytesOf(const Piece& piece, Bytes* buffer) const;
   std::size_t SizeOfPage(std::size_t page) const;
   Status LoadPage(std::size_t page);
+  Status LoadGramFilters();
+  StatusOr<std::vector<std::size_t>> FindPages(const WordSearch& search,
+                                               std::span<const std::uint32_t> rows);
   StatusOr<std::vector<std::uint32_t>> FindWords(const WordSearch& search);
   StatusOr<std::vector<std::uint32_t>> FindNumbers(const WordSearch& search);
 
@@ -164,6 +173,8 @@ class ColumnValues {
   Form form_ = Form::kLeftOut;
   std::size_t rows_ = 0;
   SharedBytes head_;
+  FilePart unread_grams_;
+  SharedBytes grams_;
   Piece of_rows_;  // codes or numbers
   bool has_rows_ = false;
 

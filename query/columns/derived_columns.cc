@@ -37,18 +37,6 @@ class DerivedWords {
   std::deque<std::string> texts_;
 };
 
-StatusOr<ColumnValues> OpenField(const StoredBlock& stored, const ColumnBlock::Field& field) {
-  return ColumnValues::Open(stored.read, field.form, field.part, stored.block->events());
-}
-
-// A RowMark for each row of the block. Empty: no row has one.
-StatusOr<std::vector<std::uint32_t>> ReadMarks(const StoredBlock& stored,
-                                               const ColumnBlock::Field& field) {
-  if (field.marks.size == 0) return std::vector<std::uint32_t>();
-  ASSIGN_OR_RETURN(const Bytes packed, (*stored.read)(field.marks));
-  return UnpackNumbers<std::uint32_t>(packed, stored.block->events());
-}
-
 // A wanted member that the block has, and the state of its value in each of the rows.
 struct MemberStates {
   // The states from kFirstKept on stand for `kept`.
@@ -168,6 +156,18 @@ Value StandInAt(const MemberStates& member, std::size_t position, std::string* j
 }
 
 }  // namespace
+
+StatusOr<ColumnValues> OpenField(const StoredBlock& stored, const ColumnBlock::Field& field) {
+  return ColumnValues::Open(stored.read, field.form, field.part, stored.block->events(),
+                            field.search);
+}
+
+StatusOr<std::vector<std::uint32_t>> ReadMarks(const StoredBlock& stored,
+                                               const ColumnBlock::Field& field) {
+  if (field.marks.size == 0) return std::vector<std::uint32_t>();
+  ASSIGN_OR_RETURN(const Bytes packed, (*stored.read)(field.marks));
+  return UnpackNumbers<std::uint32_t>(packed, stored.block->events());
+}
 
 // EventReader reads an event that has only the array, once for each different array.
 StatusOr<DerivedColumn> DeriveElements(const StoredBlock& stored, const ColumnBlock::Field& list,

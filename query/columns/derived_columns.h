@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "query/columns/column_file.h"
 #include "query/columns/member_reads.h"
@@ -18,6 +19,11 @@ struct StoredBlock {
   const BlockFields* fields = nullptr;
   const ReadPart* read = nullptr;
 };
+
+StatusOr<ColumnValues> OpenField(const StoredBlock& stored, const ColumnBlock::Field& field);
+// Returns a RowMark for each row of the block. Empty: no row has one.
+StatusOr<std::vector<std::uint32_t>> ReadMarks(const StoredBlock& stored,
+                                               const ColumnBlock::Field& field);
 
 struct DerivedColumn {
   std::optional<ColumnValues> values;  // nullopt: the events must be read

@@ -10,6 +10,8 @@
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "query/columns/block_filters.h"
+#include "query/columns/gram_filter.h"
+#include "query/columns/number_spellings.h"
 #include "query/columns/packed_numbers.h"
 
 namespace carillon::sql {
@@ -189,8 +191,10 @@ bool AreIds(std::span<const Word> words) {
   });
 }
 
+enum class PageFilters : std::uint8_t { kNone, kInHead, kWithGrams };
+
 EncodedColumn EncodeWords(std::span<const Word> words, std::span<const std::uint32_t> codes,
-                          bool may_filter) {
+                          PageFilters filters) {
   const std::size_t bytes = BytesOfWords(words);
   unsigned page_bits = kMostWordsBits;
   while (page_bits > 0 && bytes << page_bits > kPageBytes * words.size()) --page_bits;
@@ -198,18 +202,25 @@ EncodedColumn EncodeWords(std::span<const Word> words, std::span<const std::uint
   writer.PutPiece(EncodeCodes(codes, words.size()));
   PutVarint(writer.head(), words.size());
   PutFixed(writer.head(), static_cast<std::uint8_t>(page_bits));
+  Bytes grams;
+  bool has_grams = false;
   while (!words.empty()) {
     const std::span<const Word> some = words.first(std::min(words.size(), 1UL << page_bits));
     words = words.subspan(some.size());
     const Bytes page = WordPage::Encode(some);
     writer.PutPiece(page);
-    const bool has_filters = may_filter && page.size() >= kLeastFilteredBytes;
+    const bool has_filters = filters != PageFilters::kNone && page.size() >= kLeastFilteredBytes;
     const bool has_values = has_filters && !AreSentences(some);
     const bool has_trigrams = has_filters && !AreIds(some);
     PutString(writer.head(), has_values ? EncodeValueFilter(some, kKeptFilterBits) : "");
     PutString(writer.head(), has_trigrams ? EncodeTrigramFilter(some, page.size() / 8) : "");
+    const bool needs_grams = has_filters && filters == PageFilters::kWithGrams;
+    PutString(&grams, needs_grams ? EncodeGramFilter(some) : "");
+    has_grams = has_grams || needs_grams;
   }
-  return writer.Finish(ColumnValues::Form::kWords);
+  EncodedColumn column = writer.Finish(ColumnValues::Form::kWords);
+  if (has_grams) column.search = std::move(grams);
+  return column;
 }
 
 }  // namespace
@@ -272,7 +283,7 @@ std::vector<Word> FieldColumn::Words() const {
   return words;
 }
 
-EncodedColumn FieldColumn::Encode(std::size_t rows) const {
+EncodedColumn FieldColumn::Encode(std::size_t rows, bool with_search_part) const {
   const std::vector<Word> words = Words();
   const std::vector<std::uint32_t> codes = Codes(rows);
   constexpr std::size_t kFewWords = 64;
@@ -283,14 +294,17 @@ EncodedColumn FieldColumn::Encode(std::size_t rows) const {
       for (std::size_t row = 0; row < rows; ++row) {
         if (codes[row] != 0) numbers[row] = (*of_words)[codes[row] - 1];
       }
-      return EncodeNumbers(scaling, numbers);
+      EncodedColumn column = EncodeNumbers(scaling, numbers);
+      if (with_search_part) column.search = NumberSpellings::Encode(words, *of_words, scaling);
+      return column;
     }
   }
-  return EncodeWords(words, codes, /*may_filter=*/true);
+  return EncodeWords(words, codes,
+                     with_search_part ? PageFilters::kWithGrams : PageFilters::kInHead);
 }
 
 EncodedColumn FieldColumn::EncodeWithoutFilters(std::size_t rows) const {
-  return EncodeWords(Words(), Codes(rows), /*may_filter=*/false);
+  return EncodeWords(Words(), Codes(rows), PageFilters::kNone);
 }
 
 EncodedColumn FieldColumn::EncodeFilters(std::size_t rows) const {

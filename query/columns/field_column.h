@@ -16,6 +16,9 @@ struct EncodedColumn {
   ColumnValues::Form form = ColumnValues::Form::kLeftOut;
   Bytes bytes;  // the column's head is at the end
   std::size_t head_bytes = 0;
+  Bytes search = {};  // the field's search part (ColumnBlock::Field::search)
+
+  std::size_t size() const { return bytes.size() + search.size(); }
 };
 // Returns the file offset, size, and CRC of the column's head: its metadata, which is stored at the
 // column's end. `offset` is where the column's bytes begin in the file.
@@ -39,7 +42,7 @@ class FieldColumn {
 
   // The three Encode functions write a column of `rows` rows. Requires: `rows` includes all added
   // rows, and Flush was called after the last Add.
-  EncodedColumn Encode(std::size_t rows) const;
+  EncodedColumn Encode(std::size_t rows, bool with_search_part) const;
   // Encodes a dictionary-encoded column (kWords) without Bloom or trigram filters, for strings that
   // are never compared.
   EncodedColumn EncodeWithoutFilters(std::size_t rows) const;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "query/columns/event_pattern.h"
 #include "query/functions/functions.h"
 #include "query/values/compound.h"
 
@@ -107,6 +108,7 @@ std::vector<FieldPath> FieldsInUse(const Query& source) {
       AppendPaths(*wanted, column.path, &paths);
     }
   }
+  if (SearchingQuery::Of(source)) paths.emplace_back();
   return paths;
 }
 

@@ -51,7 +51,8 @@ class MemberReads {
 };
 
 // Returns the fields whose columns can serve a query: those that it reads, and the object members
-// that it names in tests such as ? and @>.
+// that it names in tests such as ? and @>. A search of the whole event adds a path without names,
+// which stands for all fields (NeedsColumn).
 std::vector<FieldPath> FieldsInUse(const Query& source);
 
 }  // namespace carillon::sql

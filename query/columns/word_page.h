@@ -47,6 +47,12 @@ class WordPage {
     return Value::Text({text_.view().data() + starts_[index], starts_[index + 1] - starts_[index]});
   }
 
+  // Returns the dictionary entry `index` as it was given to Encode.
+  Word StoredAt(std::size_t index) const {
+    return {.bytes = text().substr(starts_[index], starts_[index + 1] - starts_[index]),
+            .is_string = values_.empty() || values_[index].kind == Kind::kText};
+  }
+
   // The bytes of all dictionary entries of this page, without separators.
   std::string_view text() const { return text_.view(); }
   // The offset in text() of each dictionary entry of this page, followed by the size of text().

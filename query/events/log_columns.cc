@@ -11,6 +11,7 @@ namespace {
 constexpr auto kLogColumnNames = std::to_array<std::string_view>(
     {"_level", "_message", "_duration_ms", "_trace_id", "_http_status"});
 // A node does not know the names of other rules, so a new rule also needs a new SQL version.
+// SearchEvents must then still skip the columns of this rule, which older column files have.
 constexpr std::string_view kLogRuleSuffix = " (rule 1)";
 
 Value TextOrNull(const std::optional<std::string>& text) {

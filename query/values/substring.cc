@@ -81,11 +81,25 @@ bool IsAscii(std::string_view text) {
 }
 
 bool HasLetterWithAsciiCase(std::string_view text) {
-  // I with a dot, i without one, the long s, and the Kelvin sign.
-  constexpr std::string_view kLetters[] = {"\u0130", "\u0131", "\u017f", "\u212a"};
-  return !IsAscii(text) && std::ranges::any_of(kLetters, [&](std::string_view letter) {
+  return !IsAscii(text) && std::ranges::any_of(kLettersWithAsciiCase, [&](std::string_view letter) {
     return FindSubstring(text, letter, false) != std::string_view::npos;
   });
+}
+
+std::string WithAsciiCases(std::string_view text) {
+  constexpr std::string_view kCases = "iisk";
+  std::string folded(text);
+  for (std::size_t i = 0; i < kCases.size(); ++i) {
+    const std::string_view letter = kLettersWithAsciiCase[i];
+    std::string_view rest = folded;
+    std::string next;
+    for (std::size_t at = rest.find(letter); at != std::string_view::npos; at = rest.find(letter)) {
+      next.append(rest.substr(0, at)).push_back(kCases[i]);
+      rest.remove_prefix(at + letter.size());
+    }
+    if (!next.empty()) folded = next.append(rest);
+  }
+  return folded;
 }
 
 }  // namespace carillon::sql

@@ -1,12 +1,13 @@
 // Column files of any bytes: each is read or refused. Events of anybody: what columns say of them
 // is what the events say, and a search finds each of their strings. Input: a byte that chooses,
-// then a directory, a column, or lines.
+// then a directory, a column, a search part, or lines.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
 #include "base/check.h"
 #include "query/columns/column_maker.h"
+#include "query/columns/number_spellings.h"
 #include "query/events/event_reader.h"
 #include "query/functions/pattern.h"
 
@@ -87,7 +88,7 @@ std::vector<FieldPath> MakeColumns(ColumnMaker maker, ByteSpan lines, std::uint3
     const bool is_plain =
         place.kind == FieldPlace::Kind::kKept || place.kind == FieldPlace::Kind::kLeftOut;
     if (!is_plain || field.has_objects || field.part.size == 0) continue;
-    auto values = ColumnValues::Open(&read, field.form, field.part, block.events());
+    auto values = ColumnValues::Open(&read, field.form, field.part, block.events(), field.search);
     CHECK(values.ok());
     if (&fields[place.field] == &field) CompareColumn(&*values, path, lines);
   }
@@ -105,7 +106,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string rest(reinterpret_cast<const char*>(data) + 1, size - 1);
   switch (data[0]) {
     case 'd':
-      for (const char* magic : {"CRLNCOL2", "CRLNCOL3", "CRLNCOL4"}) {
+      for (const char* magic : {"CRLNCOL2", "CRLNCOL3", "CRLNCOL4", "CRLNCOL5"}) {
         (void)DecodeColumnDirectory(rest, magic, 1 << 20);
       }
       (void)ReadFields({.held_table = rest, .size = 1 << 20}, ReaderOf(rest));
@@ -115,6 +116,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 'n':
       ReadColumn(ColumnValues::Form::kNumbers, rest);
+      break;
+    case 's':
+      if (const auto spellings = NumberSpellings::Decode(rest, {.scale = 2}); spellings.ok()) {
+        std::string text;
+        spellings->Spell(1, &text);
+      }
+      if (IsGramFilter(rest)) (void)GramProbe("order 12345678").MayBeIn(rest);
       break;
     case 'f':
       ReadColumn(ColumnValues::Form::kLeftOut, rest);

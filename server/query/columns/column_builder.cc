@@ -23,7 +23,8 @@ struct ColumnBuilder::Survey {
   std::uint64_t recent_from = 0;               // the first second that counts as recent
   std::shared_ptr<const HourColumns> columns;  // before the list; null: there were none
   std::vector<sql::FieldPath> used;
-  std::map<const OpenColumnFile*, std::uint64_t> found = {};  // how many of its chunks are ours
+  bool makes_search_parts = false;
+  std::map<const OpenColumnFile::Block*, std::uint64_t> found = {};  // its chunks that are ours
   std::vector<ChunkInfo> missing = {};
   std::vector<const OpenColumnFile::Block*> lacking = {};  // of the files that are replaced
   std::uint64_t recent_seconds = 0;
@@ -37,12 +38,18 @@ struct ColumnBuilder::Survey {
     for (const auto& chunk : block.chunks) missing.push_back(block.InfoOf(chunk));
   }
 
-  // The files that hold a chunk which is removed, has expired, or has gone to another node.
-  ColumnFiles::Numbers Outdated() {
+  // Whether no chunk of the block is removed, has expired, or has gone to another node.
+  bool IsIntact(const OpenColumnFile::Block& block) const {
+    const auto ours_of_block = found.find(&block);
+    return ours_of_block != found.end() && ours_of_block->second >= block.content->chunks.size();
+  }
+
+  // The files with a block that is not intact.
+  ColumnFiles::Numbers Outdated() const {
     ColumnFiles::Numbers numbers;
     if (columns == nullptr || from != 0) return numbers;
-    for (const auto& file : columns->files()) {
-      if (found[file.get()] < file->chunks()) numbers.insert(file->number());
+    for (const OpenColumnFile::Block* block : columns->blocks()) {
+      if (!IsIntact(*block)) numbers.insert(block->file->number());
     }
     return numbers;
   }
@@ -52,6 +59,7 @@ struct ColumnBuilder::Survey {
 struct ColumnBuilder::Slice {
   std::vector<ChunkInfo> missing;
   bool has_all_fields = true;
+  std::span<const sql::FieldPath> used;
   std::uint64_t left_out = 0;               // as in Survey
   std::vector<std::uint64_t> refused = {};  // key hashes
   Status status = {};
@@ -105,7 +113,8 @@ class ColumnBuilder::Output {
 
 StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& step,
                                                    const Digest& stored,
-                                                   std::vector<sql::FieldPath> used) {
+                                                   std::vector<sql::FieldPath> used,
+                                                   RingLevel level) {
   using Looked = ColumnUpkeep::Looked;
   const HourName& hour = step.hour;
   ColumnGoal goal = step.goal;
@@ -125,7 +134,8 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
                 .is_busy = step.is_busy,
                 .recent_from = now - ColumnUpkeep::kFreshRest - ColumnUpkeep::kFreshDelay,
                 .columns = files_->Find(hour),
-                .used = std::move(used)};
+                .used = std::move(used),
+                .makes_search_parts = level >= kLevel6};
   if (goal == ColumnGoal::kCheck && survey.columns == nullptr) {
     return ColumnUpkeep::Look{.result = Looked::kNeedsNone};
   }
@@ -157,6 +167,7 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
   }
   if (const ColumnFiles::Numbers outdated = survey.Outdated(); !outdated.empty()) {
     files_->Remove(hour, outdated);
+    (void)KeepIntactBlocks(survey, outdated);  // best effort: a later look builds what is missing
     return ColumnUpkeep::Look{.result = Looked::kRemoved, .listed_chunks = survey.listed};
   }
   RETURN_IF_ERROR(Write(goal, stamp, &survey));
@@ -231,7 +242,7 @@ Status ColumnBuilder::Sort(const ChunkInfo& chunk, Survey* survey) {
   survey->ours.Add(DigestOfChunk(key_hash, chunk.value_crc));
   const HourColumns* const columns = survey->columns.get();
   if (const auto place = columns ? columns->Find(key_hash, chunk.value_crc) : std::nullopt) {
-    ++survey->found[columns->blocks()[place->block]->file];
+    ++survey->found[columns->blocks()[place->block]];
     return OkStatus();
   }
   const auto refused = refused_.find(survey->hour);
@@ -245,6 +256,27 @@ Status ColumnBuilder::Sort(const ChunkInfo& chunk, Survey* survey) {
   RETURN_IF_ERROR(
       AddChunks({.uses = {}, .block_events = sql::ColumnMaker::kBlockEvents}, survey, &output));
   return output.empty() ? OkStatus() : output.Finish(std::nullopt, survey->left_out, {});
+}
+
+// Copies the intact blocks of the files that were just removed, and are still open, to a new file.
+Status ColumnBuilder::KeepIntactBlocks(const Survey& survey, const ColumnFiles::Numbers& removed) {
+  // Other hours wait to be cleared of deleted events.
+  constexpr std::uint64_t kMaxCopiedBytes = std::uint64_t{1} << 30;
+  std::vector<const OpenColumnFile::Block*> intact;
+  std::uint64_t bytes = 0;
+  for (const OpenColumnFile::Block* block : survey.columns->blocks()) {
+    if (!removed.contains(block->file->number()) || !survey.IsIntact(*block)) continue;
+    bytes += block->content->size;
+    if (bytes <= kMaxCopiedBytes) intact.push_back(block);
+  }
+  if (intact.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(auto writer, files_->Write(survey.hour));
+  Output output(std::move(writer), survey.hour);
+  for (const OpenColumnFile::Block* block : intact) {
+    if (*threads_.stopping) return Cancelled("the node is shutting down");
+    RETURN_IF_ERROR(output.Copy(*block->file, *block->content));
+  }
+  return output.Finish(std::nullopt, 0, {});
 }
 
 Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, Survey* survey) {
@@ -343,6 +375,7 @@ StatusOr<sql::BlockInMemory> ColumnBuilder::WithFields(const Survey& survey,
   ASSIGN_OR_RETURN(const std::vector<sql::FieldPath> fields, sql::FindLeftOut(base, survey.used));
   if (fields.empty()) return base;
   sql::ColumnMaker maker(fields);
+  if (!survey.makes_search_parts) maker.OmitSearchParts();
   for (const sql::ColumnBlock::Chunk& one : base.block.chunks) {
     if (*threads_.stopping) return Cancelled("the node is shutting down");
     const ChunkInfo chunk = base.block.InfoOf(one);
@@ -372,9 +405,12 @@ StatusOr<Bytes> ColumnBuilder::ReadEvents(const std::string& bucket, const Chunk
 Status ColumnBuilder::AddChunks(const ColumnPlan& plan, Survey* survey, Output* output) {
   std::ranges::sort(survey->missing, {}, &ChunkInfo::key);
   const bool has_all_fields = !survey->is_busy && AffordsAllFields(survey->missing, survey->goal);
+  std::vector<sql::FieldPath> used = survey->used;
+  if (!AffordsSearch(survey->missing)) std::erase(used, sql::FieldPath());
   std::vector<Slice> slices;
   for (auto& chunks : SliceByBlocks(std::exchange(survey->missing, {}), plan, threads_.count)) {
-    slices.push_back({.missing = std::move(chunks), .has_all_fields = has_all_fields});
+    slices.push_back(
+        {.missing = std::move(chunks), .has_all_fields = has_all_fields, .used = used});
   }
   RunInParallel(threads_.scheduler, threads_.lane, slices.size(), [&](std::size_t i) {
     Slice& slice = slices[i];
@@ -398,7 +434,8 @@ Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, const Survey& survey,
   const std::vector<ChunkInfo> chunks = std::exchange(slice->missing, {});
   const std::string& bucket = survey.hour.bucket;
   sql::ColumnMaker maker =
-      slice->has_all_fields ? sql::ColumnMaker() : sql::ColumnMaker(survey.used);
+      slice->has_all_fields ? sql::ColumnMaker() : sql::ColumnMaker(slice->used);
+  if (!survey.makes_search_parts) maker.OmitSearchParts();
   maker.ComputeLogColumns(survey.used);
   std::set<std::pair<std::string_view, std::string_view>> types;
   bool takes_new_types = true;
@@ -418,10 +455,10 @@ Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, const Survey& survey,
       if (is_here) slice->refused.push_back(Hash64(ToString(chunk.key)));
     }
     if (maker.IsFull() || maker.events() >= plan.block_events) {
-      RETURN_IF_ERROR(output->EndBlock(&maker, survey.used));
+      RETURN_IF_ERROR(output->EndBlock(&maker, slice->used));
     }
   }
-  return maker.empty() ? OkStatus() : output->EndBlock(&maker, survey.used);
+  return maker.empty() ? OkStatus() : output->EndBlock(&maker, slice->used);
 }
 
 }  // namespace carillon

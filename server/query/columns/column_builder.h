@@ -11,6 +11,7 @@
 
 #include "feed/scheduler.h"
 #include "query/columns/block_merge.h"
+#include "ring/state/ring_level.h"
 #include "server/local/local_store.h"
 #include "server/query/columns/column_files.h"
 #include "server/query/columns/column_upkeep.h"
@@ -18,7 +19,7 @@
 
 namespace carillon {
 
-// Updates the column files of an hour to match the hour's list of chunks. It removes files that
+// Updates the column files of an hour to match the hour's list of chunks. It removes blocks that
 // hold chunks which were removed, have expired, or now have another primary, and writes the file
 // that PlanColumnFile plans. It also adds columns to the blocks that queries reported as lacking a
 // field. One caller at a time; two builders may work on different hours. Memory: the entries of
@@ -39,9 +40,9 @@ class ColumnBuilder {
   // Lists the chunks of the hour `step.hour` from the second `step.from` on, and updates the hour's
   // column files to match. `stored`: the digest of the node's data for the hour, taken before this
   // call. `used`: the event fields that must get columns in new blocks, besides those in the
-  // bucket's `pinned_fields`. Errors: those of the listing and of the disks.
+  // bucket's `pinned_fields`. `level`: of the cluster. Errors: those of the listing and the disks.
   StatusOr<ColumnUpkeep::Look> LookAt(const ColumnUpkeep::Step& step, const Digest& stored,
-                                      std::vector<sql::FieldPath> used);
+                                      std::vector<sql::FieldPath> used, RingLevel level);
 
  private:
   static constexpr std::size_t kMaxMissing = 100'000;  // so many chunks become a file at once
@@ -55,6 +56,7 @@ class ColumnBuilder {
   StatusOr<std::uint64_t> FirstExpiry(const HourName& hour) const;
   Status List(const ChunkOwners& owners, Survey* survey);
   Status Sort(const ChunkInfo& chunk, Survey* survey);
+  Status KeepIntactBlocks(const Survey& survey, const ColumnFiles::Numbers& removed);
   Status Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, Survey* survey);
   Status TakeOver(const OpenColumnFile& file, bool is_rebuilt, Survey* survey, Output* output);
   Status AddFields(Survey* survey, Output* output);

@@ -279,7 +279,8 @@ void ColumnKeeper::EndSlowLook() {
 ColumnKeeper::Look ColumnKeeper::Run(Look look, ColumnBuilder* builder) {
   const HourName& hour = look.step.hour;
   const StatusOr<ColumnUpkeep::Look> looked =
-      builder->LookAt(look.step, look.state, files_->used_fields()->Of(hour.bucket, Now()));
+      builder->LookAt(look.step, look.state, files_->used_fields()->Of(hour.bucket, Now()),
+                      parts_.node->state()->level);
   if (!looked.ok() && !tasks_.stopping()) {
     if (look.step.may_have_removed) files_->Remove(hour);
     if (parts_.node->state()->FindBucket(hour.bucket) != nullptr) {

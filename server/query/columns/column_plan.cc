@@ -9,6 +9,18 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kRawBytesPerSecond = 8'000'000;  // for all fields
+constexpr std::uint64_t kSearchedRawBytesPerSecond = 64'000'000;
+
+std::uint64_t RawBytesOfChunks(std::span<const ChunkInfo> chunks) {
+  std::uint64_t raw_bytes = 0;
+  for (const ChunkInfo& chunk : chunks) raw_bytes += chunk.raw_bytes;
+  return raw_bytes;
+}
+
+// Requires: there are chunks, ordered by key.
+std::uint64_t SecondsSpannedBy(std::span<const ChunkInfo> chunks) {
+  return chunks.back().key.epoch.value() - chunks.front().key.epoch.value() + 1;
+}
 
 bool IsSmall(const ColumnAmount& file) {
   return file.events < ColumnPlan::kSmallEvents;
@@ -77,12 +89,14 @@ std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
 bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal) {
   constexpr std::uint64_t kLeastSeconds = 15;  // between two looks at an hour
   if (chunks.empty()) return true;
-  std::uint64_t raw_bytes = 0;
-  for (const ChunkInfo& chunk : chunks) raw_bytes += chunk.raw_bytes;
-  const std::uint64_t span = chunks.back().key.epoch.value() - chunks.front().key.epoch.value() + 1;
   const std::uint64_t seconds =
-      goal == ColumnGoal::kClose ? kHourSeconds : std::max(span, kLeastSeconds);
-  return raw_bytes <= seconds * kRawBytesPerSecond;
+      goal == ColumnGoal::kClose ? kHourSeconds : std::max(SecondsSpannedBy(chunks), kLeastSeconds);
+  return RawBytesOfChunks(chunks) <= seconds * kRawBytesPerSecond;
+}
+
+bool AffordsSearch(std::span<const ChunkInfo> chunks) {
+  return chunks.empty() ||
+         RawBytesOfChunks(chunks) <= SecondsSpannedBy(chunks) * kSearchedRawBytesPerSecond;
 }
 
 bool IsBusy(std::uint64_t raw_bytes, std::uint64_t seconds, bool was_busy) {

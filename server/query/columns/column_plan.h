@@ -73,6 +73,11 @@ std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
 // one hour, and ordered by key.
 bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal);
 
+// Whether new blocks of `chunks` get all fields because people search the whole event. They do if
+// that costs at most about half a core. Otherwise only the blocks that a search reads get them, so
+// that the other fields in use do not fall behind. Requires: the chunks are ordered by key.
+bool AffordsSearch(std::span<const ChunkInfo> chunks);
+
 // Whether a node receives events too fast to build columns for all fields. It has received
 // `raw_bytes` of events for the newest `seconds` seconds that have chunks. One or two seconds may
 // be a burst, so they count only if the bucket `was_busy` before.

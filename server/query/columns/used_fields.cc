@@ -33,7 +33,9 @@ void UsedFields::Note(const std::string& bucket, std::span<const sql::FieldPath>
 std::vector<sql::FieldPath> UsedFields::Of(const std::string& bucket, std::uint64_t now) {
   const std::scoped_lock lock(mutex_);
   for (auto& [name, uses] : uses_) {
-    const auto is_unused = [&](const Use& use) { return use.at + kKeepSeconds < now; };
+    const auto is_unused = [&](const Use& use) {
+      return use.at + (use.path.parts.empty() ? kKeepSearchSeconds : kKeepSeconds) < now;
+    };
     if (std::erase_if(uses, is_unused) > 0) is_changed_ = true;
   }
   std::vector<sql::FieldPath> paths;

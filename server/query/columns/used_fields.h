@@ -20,10 +20,12 @@ class UsedFields {
   static constexpr std::size_t kMaxFields =
       128;  // of a bucket; the least recently used are evicted
   static constexpr std::uint64_t kKeepSeconds = std::uint64_t{8} * 24 * 3600;
+  // A search of the whole event uses all fields, which costs a busy bucket much more.
+  static constexpr std::uint64_t kKeepSearchSeconds = std::uint64_t{24} * 3600;
 
   void Note(const std::string& bucket, std::span<const sql::FieldPath> paths, std::uint64_t now);
   // Returns the bucket's fields. Also forgets, in all buckets, the fields that no query has used
-  // for kKeepSeconds.
+  // for kKeepSeconds, and the path without names (sql::FieldsInUse) after kKeepSearchSeconds.
   std::vector<sql::FieldPath> Of(const std::string& bucket, std::uint64_t now);
 
   // Encodes the fields of all buckets, each with the time of its last use by a query

@@ -113,6 +113,9 @@ class ChunkComputer::Job {
       hours_.hours.push_back(asked.hour);
       hours_.events += CutHour(columns, source_.times, &pieces_);
     }
+    // Once the newest blocks have filled a list, the older ones are skipped.
+    const bool descends = !source_.groups && !source_.order.empty() && source_.order[0].descending;
+    if (descends) std::ranges::reverse(pieces_);
     is_repeated_ = NoteQuery();
     if (computer_->columns_ != nullptr) NoteFields();
   }
@@ -269,17 +272,19 @@ class ChunkComputer::Job {
     // An estimate of the scan's memory: vectors of the rows, and the parts, decompressed.
     constexpr std::size_t kBytesOfCell = 8;
     constexpr std::size_t kExpansion = 6;
-    std::size_t memory =
+    const std::size_t memory =
         piece.block->content->events() * kBytesOfCell * (source_.columns.size() + 1);
     Lease lease(limits_.budget);
     RETURN_IF_ERROR(lease.Cover(memory));
+    std::optional<sql::ColumnScan> scan;
+    std::uint64_t read_bytes = 0;
     const sql::ReadPart read = [&](const sql::FilePart& part) -> StatusOr<Bytes> {
       into->counts.bytes += part.size;
-      memory += part.size * kExpansion;
-      RETURN_IF_ERROR(lease.Cover(memory));
+      read_bytes += part.size;
+      RETURN_IF_ERROR(lease.Cover(memory + (read_bytes - scan->freed_bytes()) * kExpansion));
       return file.Read(part);
     };
-    sql::ColumnScan columns(&source_, into->partial.get(), read);
+    sql::ColumnScan& columns = scan.emplace(&source_, into->partial.get(), read);
     std::vector<std::uint32_t> asked = piece.in_block;
     if (asked.empty()) {
       asked.resize(piece.block->content->chunks.size());

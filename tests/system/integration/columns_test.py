@@ -195,7 +195,7 @@ class ColumnsTest(support.NodeTest):
             {"timestamp": self.first + n, "type": "A", "n": n, "padding": "lorem ipsum " * 5,
              "who": "mallory" if n == 77 else "alice"}, separators=(",", ":")) for n in range(100))
         self.assert_done(self.node.cli("load", "-", stdin=lines.encode()))
-        search = "SELECT n FROM events WHERE {} AND event::text ILIKE '%MALLORY%'"
+        search = "SELECT n FROM events WHERE {} AND strpos(event::text, 'mallory') > 0"
         self.wait_until(lambda: "1 hours come from column files" in self.plan(search),
                         "the hour has its file", 120)
         answer = self.query(self.fresh(search))

@@ -11,6 +11,7 @@
 #include "query/columns/column_maker.h"
 #include "query/columns/packed_numbers.h"
 #include "query/compute.h"
+#include "tests/unit/query/block_answer.h"
 #include "tests/unit/query/made_block.h"
 
 namespace carillon::sql {
@@ -140,7 +141,7 @@ TEST(ColumnDirectoryTest, VersionFourKeepsItsTextsAndMarks) {
 
 class GoldenColumnsTest : public ::testing::TestWithParam<const char*> {};
 INSTANTIATE_TEST_SUITE_P(Versions, GoldenColumnsTest,
-                         ::testing::Values("columns_v2", "columns_v3", "columns_v4"));
+                         ::testing::Values("columns_v2", "columns_v3", "columns_v4", "columns_v5"));
 
 // A file of another version of the code that says it has the same format must mean the same.
 TEST_P(GoldenColumnsTest, KeepsItsMeaning) {
@@ -148,7 +149,7 @@ TEST_P(GoldenColumnsTest, KeepsItsMeaning) {
   if (std::getenv("CARILLON_WRITE_GOLDEN") != nullptr) {
     Bytes made;
     const ColumnBlock block = MakeBlockOf(TinyChunks(), &made);
-    std::ofstream(CARILLON_TEST_DATA "/golden/columns_v4")
+    std::ofstream(CARILLON_TEST_DATA "/golden/columns_v5")
         << made << EncodeColumnDirectory({.blocks = {block}});
   }
   const Bytes file = GoldenFile(GetParam());
@@ -159,7 +160,8 @@ TEST_P(GoldenColumnsTest, KeepsItsMeaning) {
   EXPECT_EQ(golden.fields.size(), 10U);
   ExpectColumnsOf(events, golden);
   const Bytes copy = file + EncodeColumnDirectory({.blocks = {golden.block}});
-  EXPECT_EQ(DirectoryOfFile(copy)->blocks.at(0).is_old, !file.ends_with('4'));
+  EXPECT_EQ(DirectoryOfFile(copy)->blocks.at(0).is_old, file.back() < '4');
+  EXPECT_EQ(copy.back(), std::max(file.back(), '4'));
   ColumnBlock moved = golden.block;
   moved.MoveTo(5);
   ExpectColumnsOf(events, MadeBlock(moved, "moved" + file));
@@ -170,6 +172,32 @@ TEST_P(GoldenColumnsTest, KeepsItsMeaning) {
     EXPECT_EQ(*golden.Open(field)->Find(*WordSearch::Of(query->conditions.at(0))),
               std::vector<std::uint32_t>{1});
   }
+}
+
+TEST_P(GoldenColumnsTest, FindsPatternsOnTheWholeEvent) {
+  const Bytes file = GoldenFile(GetParam());
+  const BlockInMemory golden{.block = DirectoryOfFile(file).value().blocks.at(0), .bytes = file};
+  std::vector<TestChunk> chunks;
+  for (const std::string& events : TinyChunks()) chunks.push_back({.events = events});
+  if (golden.block.chunks.size() == 1) chunks = {{.events = GoldenEvents()}};
+  for (const std::string part : {"9E3779b1", "row 77 of", "absent", "14.5", "59900", "0.428571"}) {
+    const std::string sql = "SELECT count(*) FROM events WHERE event::text ILIKE '%" + part + "%'";
+    const BlockAnswer asked = AskBlock(sql, chunks, golden);
+    EXPECT_EQ(asked.answer, AskBlock(sql, chunks, {}).answer) << part;
+    // Version 4 does not record how fractions are spelled.
+    const bool is_number = part.find_first_not_of("0123456789.") == std::string::npos;
+    EXPECT_EQ(asked.by_events == 0, file.back() >= (is_number ? '5' : '4')) << part;
+  }
+}
+
+// Release 0.5.0 reads such a file, and would rebuild one of version 5.
+TEST(ColumnMakerTest, WritesVersionFourWithoutSearchParts) {
+  ColumnMaker maker;
+  maker.OmitSearchParts();
+  const BlockInMemory made = BlockOfChunks({{.events = GoldenEvents()}}, std::move(maker));
+  EXPECT_TRUE(EncodeColumnDirectory({.blocks = {made.block}}).ends_with("CRLNCOL4"));
+  const MadeBlock read(made.block, made.bytes);
+  for (const ColumnBlock::Field& field : read.fields) EXPECT_EQ(field.search.size, 0U);
 }
 
 TEST(ColumnDirectoryTest, KnowsWhereAFieldSurelyIs) {

@@ -248,6 +248,7 @@ std::string SomeCondition(Random* random) {
                                         "lower({}) LIKE '%out%'",
                                         "{} ~ 'reset|u7'",
                                         "{} % 2 = 0",
+                                        "any_element({0}, {0}::text IN ('u77', '7')) IS NOT TRUE",
                                         "{} > '2023-11-14T22:13:21.5Z'",
                                         "{} <> 10",
                                         "100 / {} > 2"};

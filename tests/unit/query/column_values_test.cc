@@ -156,7 +156,14 @@ TEST(ColumnValuesTest, FindsEveryRowThatMatchesOrWarns) {
                                       "lower({}) LIKE '%timeout%'",
                                       "{} ~ 'Ref?used 1|reset 2+'",
                                       "{} ~* 'timeout \\d'",
-                                      "{0} LIKE '%\\%\\_%' OR {0} = 'null'"};
+                                      "{0} LIKE '%\\%\\_%' OR {0} = 'null'",
+                                      "{}::text IN ('7', 'true', '1e+300', '0')",
+                                      "{}::text ILIKE '%E+30%'",
+                                      "{}::text = '[7,\"a\"]'",
+                                      "{} LIKE '%7, \"a%'",
+                                      "any_element({0}, {0} = 'a')",
+                                      "any_element({0}, {0}::text = '7' OR {0} = '1.25')",
+                                      "any_element({0}, {0}::text ILIKE 'KELV%')"};
     for (int i = 0; i < 3; ++i) {
       const Value value = all->At(random.Below(all->rows()));
       std::string text;
@@ -166,6 +173,7 @@ TEST(ColumnValuesTest, FindsEveryRowThatMatchesOrWarns) {
         continue;
       }
       forms.push_back("{} = '" + text + "'");
+      forms.push_back("any_element({0}, {0}::text = '" + text + "')");
       forms.push_back("{} LIKE '%" + text.substr(1, 1 + random.Below(9)) + "%'");
     }
     for (const std::string& form : forms) {

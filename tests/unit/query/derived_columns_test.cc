@@ -1,71 +1,21 @@
 #include "query/columns/derived_columns.h"
 
 #include <array>
-#include <numeric>
 
 #include <gtest/gtest.h>
 
 #include "base/random.h"
 #include "query/columns/block_merge.h"
 #include "query/columns/column_maker.h"
-#include "query/columns/column_scan.h"
 #include "query/columns/member_reads.h"
 #include "query/compute.h"
-#include "tests/unit/query/answer.h"
+#include "tests/unit/query/block_answer.h"
 
 namespace carillon::sql {
 namespace {
 
 std::string_view PickOne(std::span<const char* const> texts, Random* random) {
   return texts[random->Below(texts.size())];
-}
-
-BlockInMemory BlockOfChunks(const std::vector<TestChunk>& chunks, ColumnMaker maker = {}) {
-  for (const TestChunk& chunk : chunks) {
-    EXPECT_TRUE(
-        maker.Add({.key = *ParseChunkKey(chunk.key), .value_bytes = 1 << 20}, chunk.events));
-  }
-  BlockInMemory made;
-  made.block = maker.Finish(0, &made.bytes);
-  return made;
-}
-
-struct BlockAnswer {
-  std::string answer = {};
-  std::string warnings = {};
-  std::size_t by_events = 0;  // chunks whose events were read
-  std::size_t missing_fields = 0;
-};
-
-// `made` has all of `chunks`, or is empty.
-BlockAnswer AskBlock(const std::string& sql, const std::vector<TestChunk>& chunks,
-                     const BlockInMemory& made) {
-  const auto query = ParseSql(sql, {}).value();
-  Partial partial(query.get());
-  std::vector<std::uint32_t> left(chunks.size());
-  std::iota(left.begin(), left.end(), 0);
-  if (!made.bytes.empty()) {
-    const auto read = [&](const FilePart& part) {
-      return made.bytes.substr(part.offset, part.size);
-    };
-    left = ColumnScan(query.get(), &partial, read).Add(made.block, left).value();
-  }
-  Scan scan(query.get(), &partial);
-  for (const std::uint32_t i : left) {
-    const Status status = scan.Add(*ParseChunkKey(chunks[i].key), chunks[i].events);
-    if (!status.ok()) return {.answer = ToString(status), .by_events = left.size()};
-  }
-  BlockAnswer asked{.by_events = left.size()};
-  if (const auto& ids = partial.warnings()->missing_fields()) asked.missing_fields = ids->size();
-  const Result result = Finish(*query, partial).value();
-  for (const std::vector<Value>& row : result.rows) {
-    for (const Value& value : row) {
-      asked.answer += fmt::format("|{}:", static_cast<int>(value.kind));
-      AppendText(value, &asked.answer);
-    }
-  }
-  for (const std::string& text : WarningsOf(result)) asked.warnings += "\n" + text;
-  return asked;
 }
 
 // Objects, arrays, nulls, and scalars under the same few names.

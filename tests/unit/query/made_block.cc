@@ -37,11 +37,14 @@ StatusOr<ColumnValues> MadeBlock::Open(std::string_view name) const {
   const auto field = std::ranges::find_if(
       fields, [&](const ColumnBlock::Field& one) { return one.path.back() == name; });
   CHECK(field != fields.end());
-  return ColumnValues::Open(&read_, field->form, field->part, block.events());
+  return ColumnValues::Open(&read_, field->form, field->part, block.events(), field->search);
 }
 
 Status MadeBlock::CheckTable() const {
-  for (const ColumnBlock::Field& field : fields) RETURN_IF_ERROR(read_(field.marks).status());
+  for (const ColumnBlock::Field& field : fields) {
+    RETURN_IF_ERROR(read_(field.marks).status());
+    RETURN_IF_ERROR(read_(field.search).status());
+  }
   return ReadFields(block, read_).status();
 }
 

@@ -21,7 +21,7 @@ class MadeBlock {
   // Requires: the block has a field of this name.
   StatusOr<ColumnValues> Open(std::string_view name) const;
 
-  // Reads the table of fields and their marks from `file` again.
+  // Reads the table of fields, their marks, and their search parts from `file` again.
   Status CheckTable() const;
   // What the block keeps of each chunk's text.
   std::vector<std::string> Texts() const;

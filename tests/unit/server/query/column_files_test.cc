@@ -110,8 +110,8 @@ TEST_F(ColumnFilesTest, AreSeveralWhileAnHourGrows) {
 TEST_F(ColumnFilesTest, AreGoneOnceTheyAreFoundDamaged) {
   ColumnFiles files = Open();
   const std::vector<std::function<void()>> damages = {
-      [&] { disk_.FlipBit(kPath, 8 * (disk_.Content(kPath).size() - 1)); },   // another version
-      [&] { disk_.FlipBit(kPath, 8 * (disk_.Content(kPath).size() - 20)); },  // the directory
+      [&] { disk_.FlipBit(kPath, 8 * (disk_.Content(kPath).size() - 1) + 3); },  // a later version
+      [&] { disk_.FlipBit(kPath, 8 * (disk_.Content(kPath).size() - 20)); },     // the directory
       [&] { disk_.TruncateTo(kPath, disk_.Content(kPath).size() / 2); },
       [&] { disk_.TruncateTo(kPath, 0); },
       [&] { disk_.Lose(kPath); },
@@ -238,6 +238,16 @@ TEST_F(ColumnFilesTest, RememberTheFieldsInUseAfterARestart) {
   ReachDisk();
   disk_.FlipBit("/b/columns/USED", 8 * (disk_.Content("/b/columns/USED").size() - 1));
   EXPECT_THAT(Open({"/b"}).used_fields()->Of("web", 200), IsEmpty());
+}
+
+TEST(UsedFieldsTest, KeepsASearchOfAllFieldsForADay) {
+  const std::vector<sql::FieldPath> paths = {{.parts = {"page"}}, {}};
+  UsedFields before;
+  before.Note("a", paths, 100);
+  UsedFields used;
+  used.Restore(*before.TakeChanges());
+  EXPECT_EQ(used.Of("a", 100 + UsedFields::kKeepSearchSeconds), paths);
+  EXPECT_THAT(used.Of("a", 101 + UsedFields::kKeepSearchSeconds), ElementsAre(paths.front()));
 }
 
 TEST(UsedFieldsTest, KeepsTheMostRecentFieldsOfEachBucket) {
