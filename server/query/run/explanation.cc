@@ -52,9 +52,12 @@ sql::Result Explanation::ToResult(const sql::Query& source) const {
                                 source.view));
   const bool was_run = source.explain == sql::Explain::kAnalyze;
   for (const auto& [name, share] : shares) {
+    // A node also reads whole hours that are not listed, and of a column file only some parts.
+    const bool has_read = was_run && !share.failed;
     std::string line =
         fmt::format("{} {} {} chunks of {:.1f} MB", name, was_run ? "computed" : "computes",
-                    share.chunks, static_cast<double>(share.bytes) / 1e6);
+                    has_read ? share.read.chunks : share.chunks,
+                    static_cast<double>(has_read ? share.read.bytes : share.bytes) / 1e6);
     if (share.failed) {
       line += ": it did not respond, so other nodes took over";
     } else if (was_run) {
@@ -68,6 +71,9 @@ sql::Result Explanation::ToResult(const sql::Query& source) const {
     }
   }
   if (fetched > 0) lines.push_back(fmt::format("{} chunks are read from other nodes", fetched));
+  if (fetched_bytes > 0) {
+    lines.push_back(fmt::format("  {:.1f} MB", static_cast<double>(fetched_bytes) / 1e6));
+  }
   if (!shares.empty()) lines.push_back("fields read: " + FieldListOf(source));
   sql::Result result{.names = {"QUERY PLAN"}, .rows = {}, .texts = {}};
   const auto texts = std::make_shared<std::deque<std::string>>();

@@ -27,6 +27,7 @@ struct Explanation {
   std::uint64_t kept = 0;      // hours and days of a view
   std::uint64_t unlisted = 0;  // hours that come from column files alone
   std::map<std::string, Share> shares;
+  std::uint64_t fetched_bytes = 0;  // of the values that were really fetched
 
   // Formats the EXPLAIN text as a result with one column and a row for each line, as in PostgreSQL.
   sql::Result ToResult(const sql::Query& source) const;

@@ -117,6 +117,7 @@ Status QueryState::FetchAndCompute(const std::vector<ChunkInfo>& chunks) {
       }
       ++answer.progress.read.chunks;
       answer.progress.read.bytes += value->size();
+      explanation.fetched_bytes += value->size();
       RETURN_IF_ERROR(scan.Add(chunk.key, *events));
     }
   }
