@@ -60,14 +60,15 @@ export function filterBar(page, params) {
   /**
    * Reads the events of the range once more: the first time, and when other fields are unknown.
    * @param {string[]} warnings of the page's own query @param {AbortSignal} signal
+   * @param {number} [matches] how many events match the filter, if that is known
    */
-  async function check(warnings, signal) {
+  async function check(warnings, signal, matches) {
     const unknown = warnings.flatMap((one) => unknownFieldIn(one)?.field ?? []).join();
     if (unknown === checkedFor) return;
     checkedFor = unknown;
     const { from, to } = rangeOf(params);
     // The page's own query reports a failure.
-    const misses = await missesOf(filter, { bucket, from, to }, signal).catch(() => []);
+    const misses = await missesOf(filter, { bucket, from, to }, signal, matches).catch(() => []);
     patch(notes, ...misses.map(noteOf));
   }
   const checkedFields = isValid ? checkedTerms(filter).map(({ field }) => field) : [];

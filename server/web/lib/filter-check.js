@@ -73,16 +73,28 @@ export async function unknownFieldsOf(filter, range, signal) {
   return all === 0 || partial ? null : warnings.filter(unknownFieldIn);
 }
 
+/** The places of the terms that every event of a filter matches. @param {import('./filter.js').Filter[]} parts @returns {number[]} */
+const requiredIn = (parts) =>
+  parts.flatMap((one) => {
+    if (one.kind === 'match' || one.kind === 'compare') return [one.from];
+    return one.kind === 'and' ? requiredIn(one.parts) : [];
+  });
+
 /**
  * @param {string} filter a valid one @param {{bucket: string, from: number, to: number}} range
  * @param {AbortSignal} signal
+ * @param {number} [matches] of the whole filter, if they are known; they spare a search for some terms
  * @returns {Promise<Miss[]>}
  */
-export async function missesOf(filter, range, signal) {
-  const terms = checkedTerms(filter);
+export async function missesOf(filter, range, signal, matches) {
+  const required = requiredIn(parse(filter));
+  const terms = checkedTerms(filter).filter(({ from }) => !(matches && required.includes(from)));
   if (terms.length === 0) return [];
-  const { all, each, partial, warnings } = await countEach(range, terms.map(conditionOf), signal);
-  const missed = terms.filter((_, at) => each[at] === 0);
+  // A term with a field is counted all the same, for the node's warning about that field.
+  const isMissed = matches === 0 && terms.length === 1 && required.length === 1 && !terms[0].field;
+  const counted = isMissed ? [] : terms.map(conditionOf);
+  const { all, each, partial, warnings } = await countEach(range, counted, signal);
+  const missed = terms.filter((_, at) => !each[at]);
   if (all === 0 || partial || missed.length === 0) return [];
 
   const reported = missed.map(({ field }) => warnings.find((one) => isAboutAny(one, [field])));
@@ -90,7 +102,7 @@ export async function missesOf(filter, range, signal) {
     readingsOf(filter, term, unknownFieldIn(reported[at] ?? '')?.nearest ?? []),
   );
   const conditions = tried.flat().map((one) => join(whereOf(one), ' AND '));
-  const { each: found } = await countEach(range, conditions, signal);
+  const found = conditions.length ? (await countEach(range, conditions, signal)).each : [];
   return missed.map((term, at) => {
     const counts = found.splice(0, tried[at].length);
     const best = counts.findIndex((events) => events > 0);

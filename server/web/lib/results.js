@@ -8,6 +8,7 @@ import { behind, readEvents } from './events.js';
 import { isAboutAny, warningList } from './warnings.js';
 
 /** @typedef {import('./events.js').Cursor} Cursor */
+/** @typedef {{events: import('./events.js').Read[], isAll: boolean, warnings: string[]}} FirstPage `warnings`: without those about the columns */
 
 const pageSize = 100;
 const aroundSize = 25;
@@ -20,6 +21,8 @@ const aroundSize = 25;
 export function resultsView({ range, oldestFirst, around }, make, signal) {
   /** @type {import('./events.js').Read[]} */
   let shown = [];
+  /** @type {FirstPage | null} */
+  let first = null;
   let reading = Promise.resolve();
   /** Each read begins from the events that the one before has left. @param {() => Promise<void>} work */
   const inTurn = (work) => (reading = reading.then(work));
@@ -68,6 +71,10 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
       }
       // A later page covers only a part of the range.
       if (anew) warnings.show(cursor ? [] : answer.warnings?.filter((one) => isAboutAny(one, fields)));
+      if (!cursor) {
+        const others = answer.warnings?.filter((one) => !isAboutAny(one, fields)) ?? [];
+        first = { events, isAll: events.length <= size && !answer.partial, warnings: others };
+      }
       const page = events.slice(0, size);
       if (!down) page.reverse();
       shown = down ? [...shown, ...page] : [...page, ...shown];
@@ -94,7 +101,9 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
       return read(true, shown[0]?.cursor ?? null, shown.length || pageSize, true);
     });
 
-  return { element, showColumns, events: () => shown, ready: inTurn(begin) };
+  const ready = inTurn(begin);
+  // The first page is null if it has failed, or lies around an event.
+  return { element, showColumns, events: () => shown, ready, firstPage: ready.then(() => first) };
 }
 
 /** @param {import('./events.js').Read} event @param {import('./event-list.js').Make} make @param {Cursor | null} around */

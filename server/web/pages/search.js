@@ -7,6 +7,7 @@ import { counterOf } from '../lib/chart.js';
 import { h, patch } from '../lib/dom.js';
 import { fieldsView } from '../lib/fields.js';
 import { filterBar, refuseFilter } from '../lib/filter-bar.js';
+import { checkedTerms } from '../lib/filter-check.js';
 import { notUnderstood } from '../lib/filter-form.js';
 import { whereOf } from '../lib/filter-sql.js';
 import { having } from '../lib/filter.js';
@@ -17,10 +18,10 @@ import { of } from '../lib/numbers.js';
 import { resultsView } from '../lib/results.js';
 import { fieldsOf } from '../lib/sample.js';
 import { saveButton } from '../lib/save-dialog.js';
-import { levelField, sql } from '../lib/sql.js';
+import { isFiledUnder, join, levelField, sql } from '../lib/sql.js';
 import { precise } from '../lib/time.js';
 import { bucketOf, columnsOf, go, link, note, rangeOf, refresh } from '../lib/view.js';
-import { warningList } from '../lib/warnings.js';
+import { unknownFieldIn, warningList } from '../lib/warnings.js';
 
 export const title = 'Search';
 export const bucketed = true;
@@ -60,49 +61,69 @@ export function open(main, params) {
   );
   main.replaceChildren(headline, bar.element, warnings.element, around ? '' : lanes.element, body);
 
+  /** @param {import('../lib/chart.js').Chart} chart */
+  function draw(chart) {
+    if (chart.rows.length === 0) return;
+    const lane = countLane(chart, link('now', { q: filter }), (level) => onlyOf(filter)(levelField, level));
+    lanes.show({ ...chart, what: '', lanes: [lane] });
+  }
+
   async function count() {
-    if (around) return patch(headline, `The events around ${precise(Date.parse(around.at) / 1000)}`);
+    if (around) {
+      patch(headline, `The events around ${precise(Date.parse(around.at) / 1000)}`);
+      return void bar.check([], end.signal);
+    }
+    const fields = checkedTerms(filter).map(({ field }) => field);
+    const isSearch = !fields.every(isFiledUnder);
+    const page = isSearch ? await list.firstPage : null;
+    const these = page?.isAll ? inSecondsOf(page.events, events) : events;
     // The first and the last bar may reach beyond the range.
-    const where = [
-      sql`epoch >= ${Math.floor(range.from)} AND epoch < ${Math.ceil(range.to)}`,
-      ...whereOf(filter),
-    ];
-    const chart = await counterOf({ bucket, where, by: '' })(range, end.signal);
-    const found = chart.rows[0]?.sum ?? 0;
+    const bounds = sql`epoch >= ${Math.floor(these.from)} AND epoch < ${Math.ceil(these.to)}`;
+    const where = [bounds, ...these.where];
+    const countBy = (/** @type {string} */ by) => counterOf({ bucket, where, by })(range, end.signal);
+    // If the levels fail, the plain bars stay.
+    const chart = await (isSearch ? countBy(levelField).catch(() => countBy('')) : countBy(''));
+    const found = chart.rows.reduce((all, { sum }) => all + sum, 0);
     patch(
       headline,
       filter ? `${of(found, 'event matches', 'events match')}.` : `${of(found, 'event')}.`,
       chart.partial ? h('small', {}, ' Some events cannot be read now, so there may be more.') : '',
     );
-    warnings.show(bar.otherWarnings(chart.warnings));
+    // Events need not have a level, unless the filter asks for one.
+    const ofFilter = chart.warnings.filter((one) => fields.includes(levelField) || !unknownFieldIn(one));
+    warnings.show(bar.otherWarnings(page?.isAll ? page.warnings : ofFilter));
     lanes.element.hidden = found === 0;
-    const href = link('now', { q: filter });
-    const draw = (/** @type {typeof chart} */ counted) =>
-      counted.rows.length &&
-      lanes.show({
-        ...counted,
-        what: '',
-        lanes: [countLane(counted, href, (level) => onlyOf(filter)(levelField, level))],
-      });
     draw(chart);
-    // Levels take a read of all events, which a plain count mostly does not. If it fails, the plain bars stay.
-    if (found) counterOf({ bucket, where, by: levelField })(range, end.signal).then(draw, () => {});
+    if (found && !isSearch) countBy(levelField).then(draw, () => {});
+    bar.check([], end.signal, chart.partial ? undefined : found);
+    // A random sample would cost one more search of all fields.
+    const sample = page?.isAll || fields.includes('') ? page?.events : undefined;
+    fieldsView(fieldsPlace, { only: onlyOf(filter) })
+      .read({ these, others: null, sample }, filter, () => true, end.signal)
+      .catch((error) => patch(fieldsPlace, h('p', { class: 'wrong' }, messageOf(error))));
   }
-  count().then(
-    () => {
-      bar.check([], end.signal);
-      if (around) return;
-      fieldsView(fieldsPlace, { only: onlyOf(filter) })
-        .read({ these: events, others: null }, filter, () => true, end.signal)
-        .catch((error) => patch(fieldsPlace, h('p', { class: 'wrong' }, messageOf(error))));
-    },
-    (error) => {
-      lanes.element.hidden = true;
-      body.hidden = bar.isRefused(error);
-      patch(headline, body.hidden ? notUnderstood : messageOf(error));
-    },
-  );
+  count().catch((error) => {
+    lanes.element.hidden = true;
+    body.hidden = bar.isRefused(error);
+    patch(headline, body.hidden ? notUnderstood : messageOf(error));
+  });
   return () => end.abort();
+}
+
+/**
+ * The same events, for queries that read only the seconds of the `matches`.
+ * @param {import('../lib/events.js').Read[]} matches all that there are @param {Required<import('../lib/sql.js').Events>} events
+ */
+function inSecondsOf(matches, events) {
+  const seconds = [...new Set(matches.map(({ time }) => Math.floor(time)))];
+  if (seconds.length === 0) return { ...events, to: Math.floor(events.from) };
+  const listed = seconds.map((one) => sql`${one}`);
+  return {
+    ...events,
+    from: Math.min(...seconds),
+    to: Math.max(...seconds) + 1,
+    where: [sql`epoch IN (${join(listed, ', ')})`, ...events.where],
+  };
 }
 
 /** The address of the search with one more value. @param {string} filter */
@@ -132,13 +153,14 @@ function eventList(range, params, signal) {
     ),
     h('button', { onclick: () => go('search', { group: 'message', around: null }) }, 'Group messages'),
   ];
-  return { element: results.element, tools };
+  return { element: results.element, tools, firstPage: results.firstPage };
 }
 
 /** @param {import('../lib/sql.js').Events} range @param {string} filter @param {AbortSignal} signal */
 const groupedList = (range, filter, signal) => ({
   element: messagesView(range, filter, (q) => link('search', { q, group: null }), signal),
   tools: [h('button', { onclick: () => go('search', { group: null }) }, 'List events')],
+  firstPage: null,
 });
 
 /** @param {URLSearchParams} params @param {ReturnType<typeof resultsView>} results */

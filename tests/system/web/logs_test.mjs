@@ -102,6 +102,32 @@ test('Search counts the events of each level, and a level leads to its events', 
   await reads('.notes', /_level:error matches 53 events/);
 });
 
+test('a search reads the range once if its matches fit a page', async () => {
+  for (const [q, headline, last, expected] of [
+    ['sku-17', /^1 event matches/, ['.fields', /ERROR/], 1],
+    ['sku-99', /^0 events match/, ['.notes', /No event in the chosen range matches sku-99/], 1],
+    // The list, which ends at its last match; the counts by level; and those of the fields.
+    ['request', /^603 events match/, ['.fields', /request/], 3],
+  ]) {
+    const searches = [];
+    const note = (request) => {
+      if (!request.url().endsWith('/v1/query')) return;
+      const { sql, parameters } = request.postDataJSON();
+      const bounds = [...sql.matchAll(/epoch >= \$(\d+) AND epoch < \$(\d+)/g)];
+      const isWide = bounds.every(([, from, to]) => parameters[to - 1] - parameters[from - 1] >= 900);
+      if (isWide && parameters.includes(`%${q}%`)) searches.push(sql);
+    };
+    page.on('request', note);
+    await open({ q });
+    await reads('.headline', headline);
+    await reads(...last);
+    await reads('.fields', /Fields/);
+    page.off('request', note);
+    assert.equal(searches.length, expected, searches.join('\n'));
+    assert.equal(await page.locator('.warnings li').count(), 0);
+  }
+});
+
 test('a stack trace shows its exception in the list, and its lines when it is opened', async () => {
   for (const [type, exception, last] of [
     ['python', "KeyError: 'sku-17'", /KeyError: 'sku-17'$/],
