@@ -43,6 +43,7 @@
 #include "server/peer/peer_server.h"
 #include "server/query/counts/count_keeper.h"
 #include "server/query/query_service.h"
+#include "server/query/run/matching_seconds.h"
 #include "server/shell/rights_watch.h"
 #include "server/shell/server_core.h"
 
@@ -338,6 +339,7 @@ CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* cor
           .take_batches = std::bind_front(&GroupService::Take, groups),
           .ask_sizes = [queries](auto done) { queries->counts()->AskSizes(std::move(done)); },
           .run_query = AwaitedQueries(queries),
+          .search_chunks = std::bind_front(FindMatchingSeconds, queries->parts()),
           .allowed_hosts = hosts,
           .post_alert = std::bind_front(PostAlert, hosts)};
 }

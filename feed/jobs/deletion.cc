@@ -35,11 +35,18 @@ StatusOr<bool> IsStillListed(BucketStore* store, DeletionRequest request, const 
       piece.chunks, [&](const ChunkInfo& chunk) { return Contains(second->chunks, chunk); });
 }
 
+std::string RemainingConditionOf(const DeletionRequest& request) {
+  return fmt::format("({}\n) IS NOT TRUE", request.where.value_or("true"));
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request) {
-  return EventFilter::Make(fmt::format("({}\n) IS NOT TRUE", request.where.value_or("true")),
-                           request.now);
+  return EventFilter::Make(RemainingConditionOf(request), request.now);
+}
+
+std::string DeletedConditionOf(const DeletionRequest& request) {
+  return fmt::format("({}) IS NOT TRUE", RemainingConditionOf(request));
 }
 
 DictionaryFilter DictionariesOfDeletion(const DeletionRequest& request) {
@@ -85,6 +92,7 @@ Status Deletion::ListPage() {
   ASSIGN_OR_RETURN(SecondsAnswer page, ListForDeletion(store_, request_, *next_page_));
   next_page_ = page.next_from;
   for (Second& second : page.seconds) {
+    if (only_seconds_ && !only_seconds_->contains(second.epoch)) continue;
     if (request_.where) {
       AppendPieces(std::move(second), &pieces_);
     } else {

@@ -3,7 +3,9 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "base/chunk/chunk_rewrite.h"
 #include "feed/bucket_store.h"
@@ -34,6 +36,9 @@ struct DeletionRequest {
 // Chooses the events of a chunk that stay. INVALID_ARGUMENT: `where` is no condition.
 StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request);
 
+// A condition in SQL that holds for exactly the events that RemainingEventsOf does not choose.
+std::string DeletedConditionOf(const DeletionRequest& request);
+
 // The dictionaries that may contain values of the events that `request` deletes.
 DictionaryFilter DictionariesOfDeletion(const DeletionRequest& request);
 
@@ -62,6 +67,9 @@ class Deletion {
   Deletion(const Deletion&) = delete;
   Deletion& operator=(const Deletion&) = delete;
 
+  // Skips all other seconds, in which the caller has found no event to delete.
+  void LimitTo(std::set<Epoch> seconds) { only_seconds_ = std::move(seconds); }
+
   // Lists one page of chunks, or works on a few hundred of them. True: the deletion is complete.
   // After an error, call it again unless IsFinalJobError says that a retry cannot help.
   StatusOr<bool> Step();
@@ -79,6 +87,7 @@ class Deletion {
   const DeletionMutations mutations_;
   ChunkOpener opener_;
   std::unique_ptr<EventFilter> remaining_;  // chooses the events that stay
+  std::optional<std::set<Epoch>> only_seconds_;
   std::optional<Epoch> next_page_;
   std::deque<Second> pieces_;            // listed, and not done; a large second has several
   std::optional<ChunkRewrite> rewrite_;  // of the first piece

@@ -85,8 +85,35 @@ Status JobRun::Checkpoint() {
   return OkStatus();
 }
 
+// May also shorten the page, so that a search without column files ends soon. False: the search
+// has failed, and the page is unchanged.
+bool JobRun::KeepMatchingSeconds(SecondsAnswer* page) {
+  constexpr std::uint64_t kMaxSearchedBytes = 256 << 20;
+  ChunkSearch search{.bucket = job_.request.bucket,
+                     .condition = DeletedConditionOf(job_.request),
+                     .now = job_.request.now,
+                     .chunks = {}};
+  std::optional<Epoch> next_from = page->next_from;
+  std::uint64_t bytes = 0;
+  for (const Second& second : page->seconds) {
+    if (bytes >= kMaxSearchedBytes && second.epoch != search.chunks.back().key.epoch) {
+      next_from = second.epoch;
+      break;
+    }
+    for (const ChunkInfo& chunk : second.chunks) bytes += chunk.value_bytes;
+    search.chunks.insert(search.chunks.end(), second.chunks.begin(), second.chunks.end());
+  }
+  const StatusOr<std::set<Epoch>> matching = host_->Search(search);
+  if (!matching.ok()) return false;
+  std::erase_if(page->seconds, [&](const Second& one) { return !matching->contains(one.epoch); });
+  page->next_from = next_from;
+  return true;
+}
+
 Status JobRun::PlanSlices() {
-  ASSIGN_OR_RETURN(const SecondsAnswer page, ListForDeletion(store_, job_.request, job_.position));
+  ASSIGN_OR_RETURN(SecondsAnswer page, ListForDeletion(store_, job_.request, job_.position));
+  const bool is_searched =
+      job_.request.where && !page.seconds.empty() && KeepMatchingSeconds(&page);
   page_end_ = page.next_from.value_or(job_.request.range.limit);
   if (!page.seconds.empty()) is_last_pass_ = false;
   const std::size_t seconds = page.seconds.size();
@@ -98,7 +125,15 @@ Status JobRun::PlanSlices() {
         .first = page.seconds[i * seconds / count].epoch,
         .limit = i + 1 < count ? page.seconds[(i + 1) * seconds / count].epoch : page_end_};
     if (slice.range.first == slice.range.limit) continue;  // two dcs of one second
+    std::set<Epoch> matching;
+    if (is_searched) {
+      for (std::size_t at = i * seconds / count; at < (i + 1) * seconds / count; ++at) {
+        matching.insert(page.seconds[at].epoch);
+      }
+      slice.range.limit = std::min(slice.range.limit, Epoch(matching.rbegin()->value() + 1));
+    }
     slices_.push_back(std::make_unique<Deletion>(store_, std::move(slice)));
+    if (is_searched) slices_.back()->LimitTo(std::move(matching));
   }
   return OkStatus();
 }

@@ -3,10 +3,12 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "feed/documents.h"
+#include "feed/jobs/chunk_search.h"
 #include "feed/jobs/job.h"
 
 namespace carillon {
@@ -25,6 +27,10 @@ class JobHost {
   virtual void RunAll(std::size_t count, const std::function<void(std::size_t)>& task) = 0;
   // Sleeps for `time`. Returns early if the node is stopping its jobs.
   virtual void Pause(Duration time) = 0;
+  // See SearchChunks.
+  virtual StatusOr<std::set<Epoch>> Search(const ChunkSearch& /*search*/) {
+    return Unimplemented("this host searches no chunks");
+  }
 };
 
 // Stores a new job, so that it survives this node.
@@ -33,6 +39,9 @@ Status StoreNewJob(BucketStore* store, Job* job);
 // Runs a job on one node. It splits each page of the bucket's chunk list into slices, and runs a
 // Deletion for each. Every few seconds it saves the job's position as the next version of the job's
 // record. If another node also runs the job, both write the same version, so one fails and stops.
+//
+// A deletion with a condition first has the host search the page, and skips the seconds without a
+// match. If the search fails, it reads all chunks.
 //
 // A job that removes a bucket repeats this until a pass finds no chunks, and then takes the bucket
 // out of the cluster state. The bucket was closed for the removal, so an open bucket of that name
@@ -55,6 +64,7 @@ class JobRun {
   StatusOr<bool> IsNewest();
   Status Save(Job job);
   Status Checkpoint();
+  bool KeepMatchingSeconds(SecondsAnswer* page);
   Status PlanSlices();
   Status RunSlices();
   StatusOr<bool> EndPass();

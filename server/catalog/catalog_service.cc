@@ -119,7 +119,7 @@ class CatalogService::Host final : public CatalogHost {
 
   CatalogService* const service_;
   const Parts& parts_;
-  JobRunner jobs_{this, parts_.runtime};
+  JobRunner jobs_{this, parts_.runtime, parts_.search_chunks};
 };
 
 CatalogService::CatalogService(Parts parts)

@@ -9,6 +9,7 @@
 #include "feed/alerts/alert.h"
 #include "feed/alerts/run_query.h"
 #include "feed/hooks/allowed_hosts.h"
+#include "feed/jobs/chunk_search.h"
 #include "feed/runtime.h"
 #include "feed/scheduler.h"
 #include "server/access/caller.h"
@@ -46,6 +47,7 @@ class CatalogService {
     // (CountKeeper::AskSizes).
     std::function<void(std::function<void(const BucketSizes&)>)> ask_sizes = {};
     RunQuery run_query = {};
+    SearchChunks search_chunks = {};
     AllowedHosts allowed_hosts = {};
     PostAlertFunction post_alert = {};
   };

@@ -12,8 +12,9 @@
 
 namespace carillon {
 
-JobRunner::JobRunner(CatalogHost* host, const Runtime& runtime)
+JobRunner::JobRunner(CatalogHost* host, const Runtime& runtime, SearchChunks search)
     : host_(host),
+      search_(std::move(search)),
       scheduler_(runtime.scheduler),
       watch_(runtime, kJobsBucket),
       scan_(runtime.store),

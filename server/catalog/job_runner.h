@@ -22,8 +22,8 @@ class JobRunner final : private JobHost {
   static constexpr std::size_t kMaxJobs = 64;         // running on this node
   static constexpr std::size_t kMaxRemembered = 256;  // finished jobs that are not stored
 
-  // `host` outlives it.
-  JobRunner(CatalogHost* host, const Runtime& runtime);
+  // `host` outlives it. Without `search`, deletions read all chunks.
+  JobRunner(CatalogHost* host, const Runtime& runtime, SearchChunks search = {});
 
   // Names the job, stores it in a system bucket, and starts it. The job runs without being stored
   // if the cluster's upgrade is not finished, the disks are full, or a user's bucket has the system
@@ -47,6 +47,9 @@ class JobRunner final : private JobHost {
   Status ForgetBucket(const std::string& name) override { return host_->ForgetBucket(name); }
   void RunAll(std::size_t count, const std::function<void(std::size_t)>& task) override;
   void Pause(Duration time) override { (void)tasks_.Pause(time); }
+  StatusOr<std::set<Epoch>> Search(const ChunkSearch& search) override {
+    return search_ ? search_(search) : JobHost::Search(search);
+  }
 
   StatusOr<bool> PrepareBucket();
   void Start(const Job& job);
@@ -54,6 +57,7 @@ class JobRunner final : private JobHost {
   Status Scan();
 
   CatalogHost* const host_;
+  const SearchChunks search_;
   Scheduler* const scheduler_;
   BucketWatch watch_;
   JobScan scan_;

@@ -28,6 +28,9 @@ class JobRunTest : public testing::Test, protected JobHost {
     for (std::size_t i = 0; i < count; ++i) task(i);
   }
   void Pause(Duration time) override { store_.now_seconds += time > Duration() ? 1 : 0; }
+  StatusOr<std::set<Epoch>> Search(const ChunkSearch& search) override {
+    return search_ ? search_(search) : JobHost::Search(search);
+  }
 
   void Write(std::uint64_t second) {
     const ChunkKey key{Epoch(second), "1", "c", "WEB", "", ++writers_ << 32};
@@ -60,7 +63,29 @@ class JobRunTest : public testing::Test, protected JobHost {
   SharedBuckets store_;
   std::uint64_t state_version_ = 1;
   std::uint64_t writers_ = 0;
+  SearchChunks search_;
 };
+
+// All seconds have a match, so those that the search leaves out show what was not read.
+TEST_F(JobRunTest, ReadsOnlyTheSecondsThatTheSearchHasFound) {
+  for (std::uint64_t second = 106; second < 400; ++second) Write(second);
+  store_.page_seconds = 200;
+  std::size_t searched = 0;
+  search_ = [&](const ChunkSearch& search) {
+    searched += search.chunks.size();
+    std::set<Epoch> seconds;
+    for (const ChunkInfo& chunk : search.chunks) {
+      if (chunk.key.epoch.value() % 3 == 0) seconds.insert(chunk.key.epoch);
+    }
+    return seconds;
+  };
+  EXPECT_EQ(Finish(Store(Job::Kind::kDeleteEvents, "v = 1")).deleted.events, 100u);
+  EXPECT_EQ(searched, 300u);
+
+  search_ = [](const ChunkSearch&) { return Unavailable("a node is down"); };
+  EXPECT_EQ(Finish(Store(Job::Kind::kDeleteEvents, "v = 1")).deleted.events, 200u);
+  EXPECT_EQ(StoredEvents(), 300u);
+}
 
 TEST_F(JobRunTest, AnotherNodeFinishesAJobWhicheverCallItsNodeDiesAt) {
   store_.page_seconds = 2;
