@@ -113,7 +113,7 @@ void Sealer::Announce(const std::string& bucket) {
   {
     const std::lock_guard lock(mutex_);
     // When it fails the commits say why, and the next ones announce again.
-    if (announced.ok()) announced_.insert(bucket);
+    if (announced.ok()) announced_.emplace(bucket, std::make_shared<std::atomic<bool>>(false));
     const auto waiting = waiting_.find(bucket);
     if (waiting == waiting_.end()) return;
     commits = std::move(waiting->second);
@@ -128,28 +128,35 @@ void Sealer::Beat() {
   Epoch sealed;
   {
     const std::lock_guard lock(mutex_);
+    std::erase_if(announced_, [](const auto& one) { return one.second->load(); });
     if (announced_.empty()) return;
     sealed = bounds_.sealed();
   }
   const Progress progress = look_(sealed);
   std::string bucket;
+  std::shared_ptr<std::atomic<bool>> is_removed;
   {
     const std::lock_guard lock(mutex_);
     if (progress.ready) sealed = bounds_.Advance(progress.written_ms, progress.waiting);
-    bucket = *announced_.begin();
+    bucket = announced_.begin()->first;
+    is_removed = announced_.begin()->second;
   }
   // Also when there is nothing new: it says that the collector lives.
   options_.store->CommitSecond(
-      SealOf(bucket, Seal::kOfAllBuckets, std::max(sealed, Seal::kNothing)), [](const Status&) {});
+      SealOf(bucket, Seal::kOfAllBuckets, std::max(sealed, Seal::kNothing)),
+      [is_removed](const Status& status) {
+        if (status.code() == StatusCode::kNotFound) *is_removed = true;
+      });
 }
 
 void Sealer::SayGoodbye() {
   if (announced_.empty()) return;
   const auto said = std::make_shared<std::promise<void>>();
   std::future<void> heard = said->get_future();
-  options_.store->CommitSecond(SealOf(*announced_.begin(), Seal::kOfAllBuckets | Seal::kLeaves,
-                                      std::max(bounds_.sealed(), Seal::kNothing)),
-                               [said](const Status&) { said->set_value(); });
+  options_.store->CommitSecond(
+      SealOf(announced_.begin()->first, Seal::kOfAllBuckets | Seal::kLeaves,
+             std::max(bounds_.sealed(), Seal::kNothing)),
+      [said](const Status&) { said->set_value(); });
   heard.wait_for(kGoodbyeTime);
 }
 

@@ -1,11 +1,12 @@
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -79,7 +80,8 @@ class Sealer {
   std::mutex mutex_;  // guards what follows
   std::condition_variable wake_;
   SealBounds bounds_;
-  std::set<std::string> announced_;                      // buckets
+  // By bucket: whether a seal has found the bucket removed. The answer may outlive the sealer.
+  std::map<std::string, std::shared_ptr<std::atomic<bool>>> announced_;
   std::map<std::string, std::vector<Waiting>> waiting_;  // by bucket, until it is announced
   bool stopping_ = false;
   std::thread thread_;
