@@ -11,13 +11,15 @@ CollectorSizing SizeCollector(const CollectorConfig& config, const CollectorReso
   // it has freed.
   constexpr std::uint64_t kBytesPerThread = std::uint64_t{256} << 20;
   constexpr std::uint64_t kMaxDefaultThreads = 16;
+  constexpr std::uint64_t kMaxWaitingBytes = std::uint64_t{256} << 20;
   const std::uint64_t fitting =
       std::clamp<std::uint64_t>(resources.memory_bytes / kBytesPerThread, 1, kMaxDefaultThreads);
   // The largest request needs room for its body, both as sent and unpacked, and for its events.
   const std::uint64_t largest = 2 * ((config.max_body_kib << 10) + (config.max_unpacked_mib << 20));
   return {.threads = config.threads > 0 ? config.threads : std::min(resources.cores, fitting),
           .request_bytes = std::min(std::max(resources.memory_bytes / 4, largest),
-                                    EdgeLimits().max_bodies_bytes)};
+                                    EdgeLimits().max_bodies_bytes),
+          .waiting_bytes = std::min(resources.memory_bytes / 4, kMaxWaitingBytes)};
 }
 
 }  // namespace carillon

@@ -14,8 +14,9 @@ struct CollectorResources {
 };
 
 struct CollectorSizing {
-  std::size_t threads = 1;        // that serve HTTP
-  std::size_t request_bytes = 0;  // of all requests in progress on one port
+  std::size_t threads = 1;          // that serve HTTP
+  std::size_t request_bytes = 0;    // of all requests in progress on one port
+  std::uint64_t waiting_bytes = 0;  // of accepted requests that wait to be packed
 };
 
 // Sizes a collector so that it fits its memory, however many cores it sees. Pure.

@@ -76,7 +76,7 @@ class ChunkBatcher {
  public:
   explicit ChunkBatcher(ChunkBatcherLimits limits) : limits_(limits) {}
 
-  static constexpr std::size_t kBatchOverheadBytes = 512;
+  static constexpr std::size_t kBatchOverheadBytes = 1536;  // with the chunk that it becomes
   static constexpr std::size_t kCoveredBytes = sizeof(CoveredEvent);
   static constexpr std::size_t kMaxIdleStreams = 4096;
   // Whatever the compression: of one batch.

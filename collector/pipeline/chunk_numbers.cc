@@ -56,6 +56,7 @@ StatusOr<ChunkNumbers> ChunkNumbers::Open(FileSystem* files, std::string directo
   }
   if (writer == 0) writer = taken ? taken->writer : numbers.RandomWriter();
   numbers.writer_ = writer;
+  numbers.is_saved_ = taken && taken->writer == writer;
   if (taken && taken->writer == writer) numbers.next_ = numbers.limit_ = taken->limit;
   return numbers;
 }

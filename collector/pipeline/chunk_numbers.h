@@ -29,6 +29,9 @@ class ChunkNumbers {
   // unless that has changed since `refused` was given out.
   Status ChangeWriter(std::uint64_t refused);
 
+  // Writes the file if it lacks the writer, so that the next start has the same one.
+  Status SaveWriter() { return is_saved_ ? OkStatus() : Reserve(limit_); }
+
   std::uint64_t writer() const { return writer_; }
   // Whether an earlier process has given out any.
   bool were_given() const { return next_ > 0; }
@@ -45,6 +48,7 @@ class ChunkNumbers {
   std::uint64_t writer_ = 0;
   std::uint64_t next_ = 0;
   std::uint64_t limit_ = 0;  // in the file: taken
+  bool is_saved_ = false;    // Open found the writer in the file
 };
 
 }  // namespace carillon

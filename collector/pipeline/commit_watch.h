@@ -21,7 +21,7 @@
 namespace carillon {
 
 struct CommitWatchLimits {
-  std::size_t requests = 1'000'000;
+  std::size_t requests = 200'000;
   std::size_t events = 1'000'000;  // of requests whose ids are looked at
 };
 

@@ -9,19 +9,36 @@
 namespace carillon {
 namespace {
 
-// How many old chunks Trim writes again at a time: it does not hold up new ones for long.
+// How many old loaded chunks Trim writes again at a time: it does not hold up new ones for long.
 constexpr std::size_t kRewritesAtOnce = 16;
+constexpr std::size_t kLoadChunks = 2048;
+// Open removes finished chunks from the parked ones when it has read at least so many marks.
+constexpr std::size_t kMarksAtOnce = 100'000;
+
+ParkedChunk ParkedOf(OutboxId id, const SpoolPlace& place, const OutboxChunk& chunk) {
+  return {
+      .id = id.value(), .place = place, .epoch = chunk.info.key.epoch, .created = chunk.created};
+}
+
+void LogLostChunk(const Status& status) {
+  LogWarning("outbox: a chunk is lost because its record in the spool is damaged: {}",
+             ToString(status));
+}
 
 }  // namespace
 
 StatusOr<std::unique_ptr<OutboxLog>> OutboxLog::Open(SpoolLogOptions options,
                                                      std::uint64_t first_request,
-                                                     OutboxRecovery* recovery) {
-  std::unique_ptr<OutboxLog> outbox(new OutboxLog());
+                                                     OutboxRecovery* recovery,
+                                                     WindowLimits limits) {
+  std::unique_ptr<OutboxLog> outbox(new OutboxLog(options.clock, limits));
   ASSIGN_OR_RETURN(outbox->log_, SpoolLog::Open(std::move(options), [&](SpoolItem item) {
                      return outbox->HandleItem(std::move(item), first_request, recovery);
                    }));
   outbox->CountSegments(recovery);
+  LoadedChunks loaded = outbox->Load();  // the next Load repeats a failed read
+  outbox->damaged_ += loaded.lost.size();
+  recovery->waiting = std::move(loaded.chunks);
   return outbox;
 }
 
@@ -34,7 +51,7 @@ Status OutboxLog::HandleItem(SpoolItem item, std::uint64_t first_request,
   } else if (item.kind == SpoolKind::kDone) {
     const auto numbers = DecodeDone(item.value);
     status = numbers.status();
-    if (numbers.ok()) HandleDone(*numbers);
+    if (numbers.ok()) HandleDone(*numbers, item.place.number);
   } else if (item.kind == SpoolKind::kDropped) {
     status = HandleDropped(item, first_request, recovery);
   } else {
@@ -49,20 +66,21 @@ Status OutboxLog::HandleItem(SpoolItem item, std::uint64_t first_request,
 
 Status OutboxLog::HandleChunk(SpoolItem item, std::uint64_t first_request,
                               OutboxRecovery* recovery) {
-  ASSIGN_OR_RETURN(OutboxRecord record, DecodeOutboxRecord(item.value));
+  ASSIGN_OR_RETURN(const OutboxRecord record, DecodeOutboxRecord(item.value));
   ASSIGN_OR_RETURN(const auto covered, DecodeCovered(record.covered));
-  NoteCovered(covered, first_request, &last_requests_[item.place.number], recovery);
-  if (record.chunk.replaces != 0) HandleDone({record.chunk.replaces});
-  const OutboxId id(item.place.number);
-  by_number_[item.place.number] = id;
-  slots_[id] = {item.place, std::make_shared<const OutboxChunk>(std::move(record.chunk))};
+  NoteCovered(covered, first_request, &last_requests_[item.place.location.segment], recovery);
+  const OutboxChunk& chunk = record.chunk;
+  if (chunk.replaces != 0) HandleDone({chunk.replaces}, item.place.number);
+  window_.Park({.tenant = chunk.tenant, .bucket = chunk.bucket},
+               ParkedOf(OutboxId(item.place.number), item.place, chunk));
+  ++waiting_;
   return OkStatus();
 }
 
 Status OutboxLog::HandleDropped(const SpoolItem& item, std::uint64_t first_request,
                                 OutboxRecovery* recovery) {
   ASSIGN_OR_RETURN(const auto dropped, DecodeDropped(item.value));
-  NoteCovered(dropped, first_request, &last_requests_[item.place.number], recovery);
+  NoteCovered(dropped, first_request, &last_requests_[item.place.location.segment], recovery);
   for (const CoveredEvent& event : dropped) {
     if (event.request >= first_request) recovery->dropped.push_back(event);
   }
@@ -79,30 +97,36 @@ void OutboxLog::NoteCovered(const std::vector<CoveredEvent>& covered, std::uint6
 }
 
 // Only of records before it: a number after a damaged one could be another's.
-void OutboxLog::HandleDone(const std::vector<std::uint64_t>& numbers) {
+void OutboxLog::HandleDone(const std::vector<std::uint64_t>& numbers, std::uint64_t before) {
   for (const std::uint64_t number : numbers) {
-    const auto found = by_number_.find(number);
-    if (found == by_number_.end()) continue;
-    slots_.erase(found->second);
-    by_number_.erase(found);
+    if (number < before) finished_.push_back(number);
   }
+  if (finished_.size() >= std::max(kMarksAtOnce, waiting_ / 4)) RemoveFinished();
+}
+
+void OutboxLog::RemoveFinished() {
+  std::sort(finished_.begin(), finished_.end());
+  window_.RemoveIf([this](const ParkedChunk& chunk) {
+    if (!std::binary_search(finished_.begin(), finished_.end(), chunk.place.number)) return false;
+    --waiting_;
+    return true;
+  });
+  finished_.clear();
 }
 
 void OutboxLog::CountSegments(OutboxRecovery* recovery) {
   for (const SpoolSegment& segment : log_->segments()) {
-    usage_.push_back({.first_number = segment.first_number});
-  }
-  for (const auto& [number, last_request] : last_requests_) {
-    Usage* usage = UsageOf(number);
-    usage->last_request = std::max(usage->last_request, last_request);
-  }
-  for (const auto& [id, slot] : slots_) {
-    ++UsageOf(slot.place.number)->waiting;
-    waiting_bytes_ += slot.place.location.record_bytes;
-    recovery->waiting.push_back({id, slot.chunk});
+    usage_.push_back(
+        {.first_number = segment.first_number, .last_request = last_requests_[segment.id]});
   }
   last_requests_.clear();
-  by_number_.clear();
+  RemoveFinished();
+  finished_.shrink_to_fit();
+  waiting_ = 0;
+  window_.RemoveIf([this](const ParkedChunk& chunk) {
+    CountWaiting(chunk.place);
+    return false;
+  });
   auto& covered = recovery->covered;
   std::sort(covered.begin(), covered.end());
   covered.erase(std::unique(covered.begin(), covered.end()), covered.end());
@@ -115,6 +139,18 @@ OutboxLog::Usage* OutboxLog::UsageOf(std::uint64_t number) {
       [](std::uint64_t wanted, const Usage& segment) { return wanted < segment.first_number; });
   CHECK(usage != usage_.begin());
   return &*std::prev(usage);
+}
+
+void OutboxLog::CountWaiting(const SpoolPlace& place) {
+  ++UsageOf(place.number)->waiting;
+  waiting_bytes_ += place.location.record_bytes;
+  ++waiting_;
+}
+
+void OutboxLog::CountGone(const SpoolPlace& place) {
+  --UsageOf(place.number)->waiting;
+  waiting_bytes_ -= place.location.record_bytes;
+  --waiting_;
 }
 
 // The marks that wait, then `records`; returns the places of the latter.
@@ -149,6 +185,7 @@ StatusOr<std::vector<WaitingChunk>> OutboxLog::Append(std::span<const NewChunk> 
   }
   ASSIGN_OR_RETURN(const std::vector<SpoolPlace> places, Write(std::move(records)));
   std::vector<WaitingChunk> waiting;
+  const std::uint64_t now = WallSeconds(clock_->WallNow());
   const std::lock_guard lock(mutex_);
   for (std::size_t i = 0; i < drops; ++i) {
     Usage* usage = UsageOf(places[i].number);
@@ -157,26 +194,102 @@ StatusOr<std::vector<WaitingChunk>> OutboxLog::Append(std::span<const NewChunk> 
   for (std::size_t i = 0; i < chunks.size(); ++i) {
     const SpoolPlace& place = places[drops + i];
     Usage* usage = UsageOf(place.number);
-    ++usage->waiting;
+    CountWaiting(place);
     if (!chunks[i].covered.empty()) {
       usage->last_request = std::max(usage->last_request, chunks[i].covered.back().request);
     }
-    waiting_bytes_ += place.location.record_bytes;
     const OutboxId id(place.number);
-    waiting.push_back({id, std::make_shared<const OutboxChunk>(chunks[i].chunk)});
-    slots_[id] = {place, waiting.back().chunk};
+    const OutboxChunk& chunk = chunks[i].chunk;
+    const auto seat = window_.Admit({.tenant = chunk.tenant, .bucket = chunk.bucket},
+                                    ParkedOf(id, place, chunk), now);
+    waiting.push_back(
+        {.id = id, .chunk = seat ? std::make_shared<const OutboxChunk>(chunk) : nullptr});
+    if (seat) slots_[id] = {.place = place, .chunk = waiting.back().chunk, .seat = *seat};
   }
   return waiting;
+}
+
+LoadedChunks OutboxLog::Load() {
+  LoadedChunks loaded;
+  const std::uint64_t now = WallSeconds(clock_->WallNow());
+  std::uint64_t bytes = 0;
+  while (loaded.failure.ok() && !loaded.more) {
+    std::unique_lock lock(mutex_);
+    if (waiting_ == slots_.size()) break;
+    const std::optional<OutboxWindow::Seated> seated = window_.SeatNext(now);
+    if (!seated) break;
+    reading_ = seated->chunks;
+    lock.unlock();
+    loaded.failure = LoadSeated(*seated, &loaded);
+    for (const ParkedChunk& chunk : seated->chunks) bytes += chunk.place.location.record_bytes;
+    loaded.more =
+        loaded.failure.ok() && (bytes >= kLoadBytes || loaded.chunks.size() >= kLoadChunks);
+  }
+  loaded.lost = std::exchange(lost_, {});
+  return loaded;
+}
+
+// Requires: reading_ has the chunks. Those that the disk fails to read are parked again.
+Status OutboxLog::LoadSeated(const OutboxWindow::Seated& seated, LoadedChunks* loaded) {
+  const auto read = [this](const ParkedChunk& parked) -> StatusOr<OutboxChunk> {
+    ASSIGN_OR_RETURN(const SharedBytes bytes, log_->Read(parked.place.location));
+    ASSIGN_OR_RETURN(OutboxRecord record, DecodeOutboxRecord(bytes.view()));
+    return std::move(record.chunk);
+  };
+  Status failure;
+  for (const ParkedChunk& parked : seated.chunks) {
+    const OutboxId id(parked.id);
+    StatusOr<OutboxChunk> chunk = read(parked);
+    const std::lock_guard lock(mutex_);
+    if (chunk.ok()) {
+      const auto shared = std::make_shared<const OutboxChunk>(*std::move(chunk));
+      slots_[id] = {.place = parked.place, .chunk = shared, .seat = seated.seat};
+      loaded->chunks.push_back(
+          {.id = id, .chunk = shared, .postponed = seated.seat.lane().postponed});
+      continue;
+    }
+    if (chunk.status().code() == StatusCode::kDataLoss) {
+      LogLostChunk(chunk.status());
+      CountGone(parked.place);
+      done_.push_back(parked.place.number);
+      lost_.push_back(id);
+    } else {
+      failure = chunk.status();
+      window_.Park(seated.seat.lane(), parked);
+    }
+    window_.Release(seated.seat);
+  }
+  const std::lock_guard lock(mutex_);
+  reading_.clear();
+  return failure;
+}
+
+// With mutex_ held.
+void OutboxLog::Park(Slots::iterator slot, bool postponed) {
+  OutboxWindow::Lane lane = slot->second.seat.lane();
+  lane.postponed = lane.postponed || postponed;
+  window_.Park(lane, ParkedOf(slot->first, slot->second.place, *slot->second.chunk));
+  window_.Release(slot->second.seat);
+  slots_.erase(slot);
+}
+
+void OutboxLog::Postpone(OutboxId id) {
+  const std::lock_guard lock(mutex_);
+  if (const auto slot = slots_.find(id); slot != slots_.end()) Park(slot, /*postponed=*/true);
+}
+
+void OutboxLog::HandleCommitted(OutboxId id) {
+  const std::lock_guard lock(mutex_);
+  if (const auto slot = slots_.find(id); slot != slots_.end()) slot->second.committed = true;
 }
 
 void OutboxLog::Done(OutboxId id) {
   const std::lock_guard lock(mutex_);
   const auto slot = slots_.find(id);
   if (slot == slots_.end()) return;
-  const SpoolPlace& place = slot->second.place;
-  --UsageOf(place.number)->waiting;
-  waiting_bytes_ -= place.location.record_bytes;
-  done_.push_back(place.number);
+  CountGone(slot->second.place);
+  done_.push_back(slot->second.place.number);
+  window_.Release(slot->second.seat);
   slots_.erase(slot);
 }
 
@@ -189,33 +302,37 @@ StatusOr<std::uint64_t> OutboxLog::NumberOf(OutboxId id) const {
 }
 
 StatusOr<WaitingChunk> OutboxLog::Renumber(OutboxId id, std::uint64_t number) {
-  return Rewrite(id, number);
+  RETURN_IF_ERROR(Rewrite(std::span(&id, 1), number));
+  return WaitingChunk{.id = id, .chunk = slots_.at(id).chunk};
 }
 
 // One record instead of another, at once: whoever reads it knows that the old one is done.
-StatusOr<WaitingChunk> OutboxLog::Rewrite(OutboxId id, std::optional<std::uint64_t> number) {
-  ASSIGN_OR_RETURN(const SharedBytes bytes, Read(id));
-  ASSIGN_OR_RETURN(const OutboxRecord record, DecodeOutboxRecord(bytes.view()));
-  OutboxChunk chunk = record.chunk;
-  chunk.replaces = slots_.at(id).place.number;
-  if (number) chunk.info.key.number = *number;
-  Rope value(EncodeOutboxHead(chunk, record.covered));
-  value.Append(bytes.Slice(bytes.size() - record.value.size(), record.value.size()));
+Status OutboxLog::Rewrite(std::span<const OutboxId> ids, std::optional<std::uint64_t> number) {
+  std::vector<OutboxChunk> chunks;
   std::vector<SpoolAppend> records;
-  records.push_back({SpoolKind::kChunk, std::move(value)});
+  for (const OutboxId id : ids) {
+    ASSIGN_OR_RETURN(const SharedBytes bytes, Read(id));
+    ASSIGN_OR_RETURN(const OutboxRecord record, DecodeOutboxRecord(bytes.view()));
+    OutboxChunk& chunk = chunks.emplace_back(record.chunk);
+    chunk.replaces = slots_.at(id).place.number;
+    if (number) chunk.info.key.number = *number;
+    Rope value(EncodeOutboxHead(chunk, record.covered));
+    value.Append(bytes.Slice(bytes.size() - record.value.size(), record.value.size()));
+    records.push_back({SpoolKind::kChunk, std::move(value)});
+  }
   ASSIGN_OR_RETURN(const std::vector<SpoolPlace> places, Write(std::move(records)));
 
   const std::lock_guard lock(mutex_);
-  Slot& slot = slots_.at(id);
-  Usage* before = UsageOf(slot.place.number);
-  Usage* after = UsageOf(places[0].number);
-  --before->waiting;
-  ++after->waiting;
-  after->last_request = std::max(after->last_request, before->last_request);
-  waiting_bytes_ -= slot.place.location.record_bytes;
-  waiting_bytes_ += places[0].location.record_bytes;
-  slot = {places[0], std::make_shared<const OutboxChunk>(std::move(chunk))};
-  return WaitingChunk{id, slot.chunk};
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    Slot& slot = slots_.at(ids[i]);
+    Usage* after = UsageOf(places[i].number);
+    after->last_request = std::max(after->last_request, UsageOf(slot.place.number)->last_request);
+    CountWaiting(places[i]);
+    CountGone(slot.place);
+    slot.place = places[i];
+    slot.chunk = std::make_shared<const OutboxChunk>(std::move(chunks[i]));
+  }
+  return OkStatus();
 }
 
 Status OutboxLog::Flush() {
@@ -240,32 +357,44 @@ Status OutboxLog::Trim(std::uint64_t first_request, bool all) {
   return RewriteOldest();
 }
 
-std::vector<OutboxId> OutboxLog::WaitingOfOldest() const {
-  std::vector<OutboxId> ids;
+Status OutboxLog::RewriteOldest() {
+  if (usage_.size() < 3 || usage_.front().waiting == 0) return OkStatus();
+  if (log_->bytes() <= kSpareFactor * waiting_bytes_ + 2 * log_->segment_bytes()) return OkStatus();
   const std::uint64_t last = log_->segments().front().last_number;
-  const std::lock_guard lock(mutex_);
+  std::vector<OutboxId> ids;
   for (const auto& [id, slot] : slots_) {
     if (ids.size() == kRewritesAtOnce) break;
     if (slot.place.number <= last) ids.push_back(id);
   }
-  return ids;
-}
-
-Status OutboxLog::RewriteOldest() {
-  if (usage_.size() < 3 || usage_.front().waiting == 0) return OkStatus();
-  if (log_->bytes() <= kSpareFactor * waiting_bytes_ + 2 * log_->segment_bytes()) return OkStatus();
-  for (const OutboxId id : WaitingOfOldest()) {
-    const Status status = Rewrite(id, std::nullopt).status();
+  for (const OutboxId id : ids) {
+    const Status status = Rewrite(std::span(&id, 1), std::nullopt);
     if (status.code() == StatusCode::kDataLoss) {
-      LogWarning("outbox: a chunk is lost because its record in the spool is damaged: {}",
-                 ToString(status));
+      LogLostChunk(status);
       ++damaged_;
       Done(id);
       continue;
     }
     RETURN_IF_ERROR(status);
   }
-  return OkStatus();
+  return RewriteParked(last);
+}
+
+// Loads one block for as long as it takes to write its chunks again.
+Status OutboxLog::RewriteParked(std::uint64_t last_number) {
+  std::unique_lock lock(mutex_);
+  const std::optional<OutboxWindow::Seated> seated = window_.SeatBlockUpTo(last_number);
+  if (!seated) return OkStatus();
+  reading_ = seated->chunks;
+  lock.unlock();
+  LoadedChunks loaded;
+  Status status = LoadSeated(*seated, &loaded);
+  std::vector<OutboxId> ids;
+  ids.reserve(loaded.chunks.size());
+  for (const WaitingChunk& chunk : loaded.chunks) ids.push_back(chunk.id);
+  if (!ids.empty()) status.Update(Rewrite(ids, std::nullopt));
+  lock.lock();
+  for (const OutboxId id : ids) Park(slots_.find(id), /*postponed=*/false);
+  return status;
 }
 
 StatusOr<SharedBytes> OutboxLog::Read(OutboxId id) const {
@@ -290,9 +419,29 @@ std::uint64_t OutboxLog::last_number() const {
   return log_->segments().empty() ? 0 : log_->segments().back().last_number;
 }
 
-std::size_t OutboxLog::waiting() const {
+std::optional<Epoch> OutboxLog::WaitingAfter(Epoch epoch) const {
+  std::optional<Epoch> first;
   const std::lock_guard lock(mutex_);
-  return slots_.size();
+  for (const auto& [id, slot] : slots_) {
+    const Epoch second = slot.chunk->info.key.epoch;
+    if (!slot.committed && second > epoch) KeepLeast(second, &first);
+  }
+  for (const ParkedChunk& chunk : reading_) {
+    if (chunk.epoch > epoch) KeepLeast(chunk.epoch, &first);
+  }
+  window_.FindFirstSecond(Epoch(epoch.value() + 1), &first);
+  return first;
+}
+
+std::optional<std::uint64_t> OutboxLog::OldestCreated() const {
+  std::optional<std::uint64_t> oldest;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [id, slot] : slots_) {
+    if (!slot.committed) KeepLeast(slot.chunk->created, &oldest);
+  }
+  for (const ParkedChunk& chunk : reading_) KeepLeast(chunk.created, &oldest);
+  window_.FindOldestCreated(&oldest);
+  return oldest;
 }
 
 }  // namespace carillon

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -12,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/status.h"
+#include "collector/pipeline/outbox_window.h"
 #include "collector/pipeline/spool_log.h"
 
 namespace carillon {
@@ -27,12 +29,20 @@ struct NewChunk {
 };
 struct WaitingChunk {
   OutboxId id;
-  std::shared_ptr<const OutboxChunk> chunk;
+  std::shared_ptr<const OutboxChunk> chunk;  // null: it is parked, and Load returns it later
+  bool postponed = false;                    // it was passed to Postpone before
+};
+// The result of one OutboxLog::Load.
+struct LoadedChunks {
+  std::vector<WaitingChunk> chunks;
+  std::vector<OutboxId> lost;  // their records are damaged, so they no longer wait
+  bool more = false;           // another call may load more at once
+  Status failure;              // of the disk; the chunks concerned stay parked
 };
 
 // What the outbox said when it was opened.
 struct OutboxRecovery {
-  std::vector<WaitingChunk> waiting;  // not known to be committed, in the order of their records
+  std::vector<WaitingChunk> waiting;  // not known to be committed: those of a first Load
   // In a chunk, or dropped: ascending, each once; only of requests that may be there.
   std::vector<CoveredEvent> covered;
   std::vector<CoveredEvent> dropped;  // of these: those that were dropped; ascending
@@ -50,22 +60,34 @@ struct OutboxRecovery {
 // kSpareFactor times of what waits is on the disk, waiting chunks of the oldest segment are written
 // once more at the end.
 //
-// Threads: one caller at a time, but for Read, bytes, and waiting.
+// A waiting chunk is loaded or parked, as OutboxWindow decides. Functions that take an OutboxId
+// know only loaded chunks.
+//
+// Threads: one caller at a time, but for those marked "any thread". Memory: about 400 bytes for a
+// loaded chunk, and 10 for a parked one.
 class OutboxLog {
  public:
   static constexpr std::uint64_t kSpareFactor = 3;
+  static constexpr std::uint64_t kLoadBytes = std::uint64_t{4} << 20;
 
   // `first_request`: the intake has no request below it.
   // Errors: as SpoolLog::Open.
   static StatusOr<std::unique_ptr<OutboxLog>> Open(SpoolLogOptions options,
                                                    std::uint64_t first_request,
-                                                   OutboxRecovery* recovery);
+                                                   OutboxRecovery* recovery,
+                                                   WindowLimits limits = {});
 
   // Writes the chunks, which events are dropped, and what was told to Done before, in one batch,
   // the chunks last; one fdatasync. Requires: `dropped` ascends strictly. Errors: as
   // SpoolLog::Append; nothing has changed then.
   StatusOr<std::vector<WaitingChunk>> Append(std::span<const NewChunk> chunks,
                                              const std::vector<CoveredEvent>& dropped = {});
+  // Loads parked chunks for which there is room. Cost: reads about kLoadBytes at most.
+  LoadedChunks Load();
+  // Parks a chunk that cannot be sent for a long time, so that it leaves its room to other chunks.
+  void Postpone(OutboxId id);
+  // The chunk is committed, though it may have to stay for the archive: it holds back no seal.
+  void HandleCommitted(OutboxId id);
   // The chunk is committed, or a dead letter: it need not be sent any more. Remembered at once; on
   // the disk with the next Append or Flush. If a crash comes first it is sent again.
   // A second word on one chunk changes nothing.
@@ -86,8 +108,12 @@ class OutboxLog {
   StatusOr<SharedBytes> Read(OutboxId id) const;
   // Any thread: the chunk's value. Errors: as Read.
   StatusOr<SharedBytes> ReadValue(OutboxId id) const;
-  std::uint64_t bytes() const { return log_->bytes(); }
-  std::size_t waiting() const;
+  // Any thread: the first second after `epoch` with a chunk that is not committed.
+  std::optional<Epoch> WaitingAfter(Epoch epoch) const;
+  // Any thread: when the oldest chunk that is not committed was made, in seconds since 1970.
+  std::optional<std::uint64_t> OldestCreated() const;
+  std::uint64_t bytes() const { return log_->bytes(); }  // any thread
+  std::size_t waiting() const { return waiting_; }       // any thread: loaded and parked
   bool broken() const { return log_->broken(); }
   // The number of the last record; 0: there is none.
   std::uint64_t last_number() const;
@@ -97,6 +123,8 @@ class OutboxLog {
   struct Slot {
     SpoolPlace place;  // of its present record
     std::shared_ptr<const OutboxChunk> chunk;
+    OutboxWindow::Seat seat;
+    bool committed = false;
   };
   // What is known of a segment: parallel to the log's.
   struct Usage {
@@ -106,10 +134,11 @@ class OutboxLog {
   };
   using Slots = std::map<OutboxId, Slot>;
 
-  OutboxLog() = default;
+  OutboxLog(const Clock* clock, WindowLimits limits) : clock_(clock), window_(limits) {}
   Status HandleItem(SpoolItem item, std::uint64_t first_request, OutboxRecovery* recovery);
   Status HandleChunk(SpoolItem item, std::uint64_t first_request, OutboxRecovery* recovery);
-  void HandleDone(const std::vector<std::uint64_t>& numbers);
+  void HandleDone(const std::vector<std::uint64_t>& numbers, std::uint64_t before);
+  void RemoveFinished();
   Status HandleDropped(const SpoolItem& item, std::uint64_t first_request,
                        OutboxRecovery* recovery);
   static void NoteCovered(const std::vector<CoveredEvent>& covered, std::uint64_t first_request,
@@ -117,21 +146,30 @@ class OutboxLog {
   void CountSegments(OutboxRecovery* recovery);
   Usage* UsageOf(std::uint64_t number);
   StatusOr<std::vector<SpoolPlace>> Write(std::vector<SpoolAppend> records);
-  StatusOr<WaitingChunk> Rewrite(OutboxId id, std::optional<std::uint64_t> number);
+  void CountWaiting(const SpoolPlace& place);
+  void CountGone(const SpoolPlace& place);
+  Status LoadSeated(const OutboxWindow::Seated& seated, LoadedChunks* loaded);
+  void Park(Slots::iterator slot, bool postponed);
+  Status Rewrite(std::span<const OutboxId> ids, std::optional<std::uint64_t> number);
   Status RewriteOldest();
-  std::vector<OutboxId> WaitingOfOldest() const;
+  Status RewriteParked(std::uint64_t last_number);
 
+  const Clock* const clock_;
   std::unique_ptr<SpoolLog> log_;
   std::deque<Usage> usage_;
   std::vector<std::uint64_t> done_;  // numbers of records, to be written
+  std::vector<OutboxId> lost_;       // for the next Load to report
+  std::atomic<std::size_t> waiting_{0};
   std::uint64_t waiting_bytes_ = 0;
   std::uint64_t damaged_ = 0;
-  // While it is opened: by number of record.
-  std::map<std::uint64_t, std::uint64_t> last_requests_;
-  std::map<std::uint64_t, OutboxId> by_number_;  // of waiting ones
+  // While it is opened.
+  std::map<SegmentId, std::uint64_t> last_requests_;
+  std::vector<std::uint64_t> finished_;  // numbers of records that are done, and still parked
 
-  mutable std::mutex mutex_;  // of slots_: read by any thread
-  Slots slots_;
+  mutable std::mutex mutex_;  // guards what follows: read by any thread
+  Slots slots_;               // the loaded chunks
+  OutboxWindow window_;
+  ParkedChunks::Chunks reading_;  // seated, and not in slots_ yet
 };
 
 }  // namespace carillon

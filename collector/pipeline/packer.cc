@@ -12,6 +12,8 @@ namespace {
 
 // Requests that go through the batcher between two writes of the outbox.
 constexpr std::size_t kRoundBytes = std::size_t{4} << 20;
+// Each event of a round may become a chunk, which takes about 1 KB until it is written.
+constexpr std::size_t kRoundEvents = 25'000;
 // Of recovered requests that wait for verdicts, when another group is read.
 constexpr std::size_t kRecoveringBytes = std::size_t{16} << 20;
 constexpr Duration kUpkeepEvery = std::chrono::seconds(1);
@@ -96,6 +98,7 @@ void Packer::Handle(SenderRequests requests) {
   append(&sender_.done, requests.done);
   append(&sender_.burials, requests.burials);
   append(&sender_.renumberings, requests.renumberings);
+  append(&sender_.postponed, requests.postponed);
   wake_.notify_one();
 }
 
@@ -162,7 +165,7 @@ bool Packer::RunRound(Duration wait) {
 bool Packer::HasWork() const {
   const bool held = writer_.has_chunks();
   const bool retry = held && writer_.retry_at() <= options_.clock->Now();
-  return stopping_ || trim_all_ || retry || !sender_.empty() || !ready_.empty() ||
+  return stopping_ || trim_all_ || retry || loads_more_ || !sender_.empty() || !ready_.empty() ||
          (!held && !requests_.empty()) ||
          (closing_ && !held && (chunk_batcher_.open_batches() > 0 || writer_.has_dropped()));
 }
@@ -191,7 +194,10 @@ std::optional<Packer::Round> Packer::WaitForRound(Duration wait) {
               .sender = std::exchange(sender_, {}),
               .closing = closing_};
   std::size_t bytes = 0;
-  while (!writer_.has_chunks() && !requests_.empty() && bytes < kRoundBytes) {
+  std::size_t events = 0;
+  while (!writer_.has_chunks() && !requests_.empty() && bytes < kRoundBytes &&
+         events < kRoundEvents) {
+    events += requests_.front().events;
     bytes += requests_.front().value.size();
     round.requests.push_back(std::move(requests_.front()));
     requests_.pop_front();
@@ -214,6 +220,7 @@ void Packer::Run(Round round) {
     if (!writer_.has_chunks()) Then([this, now_ms] { written_ms_ = now_ms; });
   }
   Upkeep();
+  LoadParked();
 }
 
 void Packer::AddRequest(const KeptRequest& kept) {
@@ -262,13 +269,29 @@ void Packer::HandleWritten(const OutboxWrite& written) {
     request_batcher_.HandleWritten(chunk.covered, now, &repeats);
     parts_.intake->Cover(chunk.covered);
     parts_.watch->HandleCovered(chunk.waiting.id, chunk.covered);
-    sent.push_back({chunk.waiting, chunk.value, chunk.commit_at});
+    if (chunk.waiting.chunk != nullptr)
+      sent.push_back({chunk.waiting, chunk.value, chunk.commit_at});
   }
   writer_.Drop(repeats);
-  if (!sent.empty()) Send(std::move(sent));
+  Send(std::move(sent));
+}
+
+void Packer::LoadParked() {
+  LoadedChunks loaded = parts_.outbox->Load();
+  loads_more_ = loaded.more;
+  if (!loaded.failure.ok() && load_warnings_.Take(options_.clock->Now())) {
+    LogWarning("outbox: cannot read waiting chunks from the spool: {}; retrying",
+               ToString(loaded.failure));
+  }
+  damaged_ += loaded.lost.size();
+  for (const OutboxId id : loaded.lost) parts_.watch->HandleBuried(id);
+  std::vector<SenderChunk> sent;
+  for (WaitingChunk& chunk : loaded.chunks) sent.push_back({.waiting = std::move(chunk)});
+  Send(std::move(sent));
 }
 
 void Packer::Send(std::vector<SenderChunk> chunks) {
+  if (chunks.empty()) return;
   const auto shared = std::make_shared<std::vector<SenderChunk>>(std::move(chunks));
   Then([sender = parts_.sender, shared] { sender->Add(std::move(*shared)); });
 }
@@ -299,6 +322,7 @@ void Packer::WriteReady(std::vector<ReadyChunk> ready) {
   std::vector<SenderChunk> sent;
   for (std::size_t i = 0; i < ready.size(); ++i) {
     AwaitReady(ready[i], (*waiting)[i].id);
+    if ((*waiting)[i].chunk == nullptr) continue;
     sent.push_back({(*waiting)[i], chunks[i].value, options_.clock->Now()});
   }
   Send(std::move(sent));
@@ -310,9 +334,11 @@ void Packer::WriteReady(std::vector<ReadyChunk> ready) {
 void Packer::HandleSender(const SenderRequests& requests) {
   for (const OutboxId id : requests.done) {
     committed_.push_back(id);
+    parts_.outbox->HandleCommitted(id);
     parts_.watch->HandleCommitted(id);
   }
   Archive();
+  for (const OutboxId id : requests.postponed) parts_.outbox->Postpone(id);
   for (const ChunkToBury& burial : requests.burials) {
     const Status buried = parts_.dead_letters->Bury(burial, parts_.outbox);
     if (buried.ok()) parts_.watch->HandleBuried(burial.id);
@@ -328,7 +354,7 @@ void Packer::HandleSender(const SenderRequests& requests) {
 }
 
 // Committed chunks leave the outbox when the archive, if there is one, has them on the disk. While
-// it cannot be written they stay, and nothing else waits for them.
+// it cannot be written they stay loaded, and only parked chunks wait for them.
 void Packer::Archive() {
   constexpr std::size_t kAtOnce = 64;  // chunks: some 32 MB at most
   if (committed_.empty() || archive_at_ > options_.clock->Now()) return;
@@ -417,7 +443,7 @@ Status Packer::Recover(IntakeReplay* replay, SpoolItem item) {
     parts_.deduplicator->EndGroup(*read->ended_group);
     RETURN_IF_ERROR(WaitForVerdicts(kRecoveringBytes));
   }
-  read_bytes_ += read->kept.value.size();
+  read_bytes_ += std::max(read->kept.value.size(), read->left * (kRoundBytes / kRoundEvents));
   RecoverRequest(*std::move(read), replay->request());
   if (read_bytes_ < kRoundBytes) return OkStatus();
   // What was read is written at once. While that cannot be done, nothing more is read.

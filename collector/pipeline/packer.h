@@ -13,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/process/log_pace.h"
 #include "base/status.h"
 #include "base/time/clock.h"
 #include "collector/copies/spool_copier.h"
@@ -66,7 +67,7 @@ struct PackerStats {
   std::uint64_t recovered_requests = 0;
   std::uint64_t renumbered = 0;  // chunks
   std::uint64_t repeats = 0;     // events that were dropped though the ring had let them pass
-  std::uint64_t damaged = 0;     // requests that were lost
+  std::uint64_t damaged = 0;     // requests and parked chunks that were lost
   DictionaryStats dictionaries;
 };
 
@@ -110,7 +111,7 @@ class Packer {
 
   Status failure() const;
   PackerStats stats() const;
-  // What was due then is with the sender: wall clock, in milliseconds since 1970. 0: nothing yet,
+  // What was due then is in the outbox: wall clock, in milliseconds since 1970. 0: nothing yet,
   // or what an earlier process left is not packed.
   std::int64_t written_ms() const { return written_ms_; }
 
@@ -148,6 +149,7 @@ class Packer {
   void RefuseOne(const ReadyChunk& one, const Status& status);
 
   void HandleSender(const SenderRequests& requests);
+  void LoadParked();
   void Archive();
   Status KeepInArchive(std::span<const OutboxId> ids);
   void Upkeep();
@@ -167,6 +169,8 @@ class Packer {
   IntakeRequest request_;       // decoded: kept for its memory
   std::size_t read_bytes_ = 0;  // of the intake, since the last round
   Instant upkeep_at_{};
+  bool loads_more_ = true;  // parked chunks may have room
+  LogPace load_warnings_{1, std::chrono::minutes(1)};
   std::vector<OutboxId> committed_;  // and not in the archive yet
   Instant archive_at_{};             // after a failure: not before
 

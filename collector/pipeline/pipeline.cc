@@ -23,8 +23,8 @@
 namespace carillon {
 namespace {
 
-// Chunks of the backlog: what is known of each is in memory.
-constexpr std::size_t kMaxBacklogChunks = 1'000'000;
+// Each chunk of the backlog takes about 10 bytes of memory (ParkedChunks).
+constexpr std::size_t kMaxBacklogChunks = 4'000'000;
 constexpr std::uint64_t kDeadLetterShare = 8;  // one part of so many
 constexpr SpoolPart kParts[] = {SpoolPart::kIntake, SpoolPart::kOutbox, SpoolPart::kDead};
 // What a stop waits for the last changes to be copied: they change nothing for whoever was
@@ -106,6 +106,7 @@ class SpoolPipeline final : public Pipeline {
   void Keep(const IntakeRequest& request, std::function<void(Status)> done) override;
   void KeepChunk(const PackedChunk& chunk, std::function<void(Status)> done) override;
   Duration RetryAfter() const override { return full_ ? kRetryWhenFull : kRetryWhenBusy; }
+  void AwaitRoom(std::string_view tenant) override;
   Status Drain(Duration grace) override;
   PipelineStats stats() const override;
 
@@ -127,12 +128,14 @@ class SpoolPipeline final : public Pipeline {
 
   const PipelineOptions options_;
   std::unique_ptr<FileLock> lock_;
-  TenantCounts counts_{WaitingLimits()};
+  TenantCounts counts_{
+      {.total_bytes = options_.max_waiting_bytes, .tenant_bytes = options_.max_waiting_bytes / 2}};
   std::atomic<bool> draining_{false};
   std::atomic<bool> full_{false};            // the last refusal was for want of space
   std::atomic<std::uint64_t> unwritten_{0};  // bytes on their way to the intake log
   std::uint64_t damaged_ = 0;                // found by Open
   std::uint64_t recovered_chunks_ = 0;
+  std::uint64_t spool_id_ = 0;
 
   CommitWatch watch_;
   std::unique_ptr<Sealer> sealer_;         // may be null
@@ -214,13 +217,14 @@ Status SpoolPipeline::OpenLogs(IntakeRecovery* intake, OutboxRecovery* outbox) {
     if (options_.found && DecodeRequest(item.value, &request).ok()) options_.found(request);
     return OkStatus();
   };
+  // A start needs memory for each event of the intake, which keeps at least one segment.
   ASSIGN_OR_RETURN(intake_file_,
-                   SpoolLog::Open(LogOptions(SpoolPart::kIntake, 16, 256 * kMiB), visit));
+                   SpoolLog::Open(LogOptions(SpoolPart::kIntake, 16, 64 * kMiB), visit));
   const auto& segments = intake_file_->segments();
   const std::uint64_t first_request =
       segments.empty() ? std::numeric_limits<std::uint64_t>::max() : segments.front().first_number;
   ASSIGN_OR_RETURN(outbox_, OutboxLog::Open(LogOptions(SpoolPart::kOutbox, 32, 64 * kMiB),
-                                            first_request, outbox));
+                                            first_request, outbox, options_.window));
   // A number that a chunk of the outbox covers is no new request's.
   intake_file_->SkipTo(outbox->next_request);
   ASSIGN_OR_RETURN(dead_letters_, DeadLetters::Open(LogOptions(SpoolPart::kDead, 64, 64 * kMiB),
@@ -228,6 +232,8 @@ Status SpoolPipeline::OpenLogs(IntakeRecovery* intake, OutboxRecovery* outbox) {
   ASSIGN_OR_RETURN(ChunkNumbers numbers, ChunkNumbers::Open(options_.files, options_.directory,
                                                             options_.writer, RandomSeed()));
   numbers_ = std::make_unique<ChunkNumbers>(std::move(numbers));
+  (void)numbers_->SaveWriter();  // best effort: the first chunk saves it too
+  spool_id_ = numbers_->writer();
   damaged_ = intake_file_->damaged() + outbox_->damaged() + dead_letters_->damaged();
   RETURN_IF_ERROR(CheckOutboxEnd());
   intake->reader = intake_file_->Reader();
@@ -258,10 +264,10 @@ void SpoolPipeline::MakeSealer() {
                     .lateness = options_.lateness,
                     .number = RandomSeed() % ChunkNumbers::kMaxWriter + 1},
       [this](Epoch sealed) {
-        // In this order: what is written meanwhile is with the sender when that is asked.
+        // In this order: what is written meanwhile is in the outbox when that is asked.
         const std::int64_t written = packer_->written_ms();
         return Sealer::Progress{
-            .written_ms = written, .waiting = sender_->WaitingAfter(sealed), .ready = written != 0};
+            .written_ms = written, .waiting = outbox_->WaitingAfter(sealed), .ready = written != 0};
       });
 }
 
@@ -323,7 +329,7 @@ Status SpoolPipeline::Recover() {
   OutboxRecovery outbox;
   RETURN_IF_ERROR(OpenLogs(&intake, &outbox));
   MakeParts(std::move(intake));
-  recovered_chunks_ = outbox.waiting.size();
+  recovered_chunks_ = outbox_->waiting();
   std::vector<SenderChunk> chunks;
   for (WaitingChunk& waiting : outbox.waiting) chunks.push_back({.waiting = std::move(waiting)});
   sender_->Add(std::move(chunks));
@@ -497,6 +503,11 @@ void SpoolPipeline::KeepChunk(const PackedChunk& chunk, std::function<void(Statu
   packer_->AddReady(std::move(ready));
 }
 
+void SpoolPipeline::AwaitRoom(std::string_view tenant) {
+  constexpr std::uint64_t kFewBytes = std::uint64_t{8} << 20;
+  counts_.AwaitAtMost(tenant, kFewBytes, std::chrono::seconds(5));
+}
+
 Status SpoolPipeline::Drain(Duration grace) {
   draining_ = true;
   intake_->Stop();
@@ -524,8 +535,12 @@ PipelineStats SpoolPipeline::stats() const {
   if (options_.archive != nullptr) stats.archive_bytes = options_.archive->bytes();
   stats.unpacked_events = intake_->uncovered();
   const SenderStats sent = sender_->stats();
-  stats.oldest = sent.oldest;
+  const std::uint64_t now = WallSeconds(options_.clock->WallNow());
+  stats.oldest = std::chrono::seconds(now - std::min(now, outbox_->OldestCreated().value_or(now)));
   stats.chunks_waiting = outbox_->waiting();
+  stats.spool_id = spool_id_;
+  stats.is_full =
+      stats.spool_bytes() >= options_.max_spool_bytes || stats.chunks_waiting >= kMaxBacklogChunks;
   stats.live_chunks_sent = sent.live_chunks;
   stats.live_bytes_sent = sent.live_bytes;
   stats.stale_chunks_sent = sent.stale_chunks;

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/chunk/dictionary_maker.h"
 #include "base/status.h"
@@ -15,6 +16,7 @@
 #include "collector/pipeline/chunk_store.h"
 #include "collector/pipeline/deduplicator.h"
 #include "collector/pipeline/intake.h"
+#include "collector/pipeline/outbox_window.h"
 #include "storage/file_system.h"
 
 namespace carillon {
@@ -30,6 +32,9 @@ struct PipelineOptions {
   // Intake, outbox, dead letters, and archive together. Requests that would go beyond it are
   // refused; the outbox may pass it by what the accepted ones compress to. At least kMinSpoolBytes.
   std::uint64_t max_spool_bytes = std::uint64_t{8} << 30;
+  // Of accepted requests that wait in memory to be packed. One tenant gets half.
+  std::uint64_t max_waiting_bytes = std::uint64_t{256} << 20;
+  WindowLimits window;  // how many of the waiting chunks are in memory
   // A chunk that could not be stored for so long goes to the dead letters, so that what one tenant
   // cannot get rid of does not fill the spool of all.
   Duration max_backlog_age = std::chrono::hours(7 * 24);
@@ -72,6 +77,9 @@ struct TenantIntake {
 
 // Counts since Open; sizes and ages now.
 struct PipelineStats {
+  std::uint64_t spool_id = 0;  // the same after a restart, and another in every other spool
+  bool is_full = false;        // the spool takes no more requests
+
   TenantIntake accepted;  // of all tenants
   // At most kMaxTenantStats names; those that came later are together under kOtherTenants.
   std::map<std::string, TenantIntake> tenants;
@@ -147,9 +155,10 @@ struct PipelineStats {
 // UNAVAILABLE, and the process should end; the next Open finds out what is on the disk.
 //
 // Bytes: docs/FORMATS.md, "Spool". Threads: any, at once; five of its own, one more with
-// dictionaries, and three for a copy. Memory: about 400 MiB at most, of which 256 MiB wait for the
-// disk, verdicts, or the packer; 20 MiB of dictionaries; and about 700 bytes a chunk of the
-// backlog.
+// dictionaries, and three for a copy. Memory: max_waiting_bytes for requests that wait for the
+// disk, verdicts, or the packer; 64 MiB each for open batches and for values that wait to be sent;
+// 20 MiB of dictionaries; 30 MiB for the window of the backlog, and 10 bytes for each further
+// chunk.
 class Pipeline : public Intake, public ChunkIntake {
  public:
   // Opens the spool, reads what an earlier process left in it, and begins to send that.
@@ -166,7 +175,11 @@ class Pipeline : public Intake, public ChunkIntake {
   // stopped it.
   virtual Status Drain(Duration grace) = 0;
 
-  // Cost: a copy of the tenants' counts under a lock.
+  // For a source that can wait, such as a file: returns when few of the tenant's requests wait in
+  // memory, or after some seconds.
+  virtual void AwaitRoom(std::string_view tenant) = 0;
+
+  // Cost: a copy of the tenants' counts, and a pass over the window of the backlog, under locks.
   virtual PipelineStats stats() const = 0;
 };
 

@@ -80,6 +80,15 @@ void SendSchedule::Delay(OutboxId id, Chunk* chunk, Instant until) {
   delayed_.emplace(until, id);
 }
 
+// True: the chunk is given back, and forgotten.
+bool SendSchedule::Postpone(OutboxId id, SendEffects* effects) {
+  const auto chunk = chunks_.find(id);
+  if (chunk->second.what.postponed || delayed_.size() < limits_.max_delayed) return false;
+  chunks_.erase(chunk);
+  effects->postponed.push_back(id);
+  return true;
+}
+
 // Doubles with every attempt; 0.5 to 1.0 of it, by the chunk's number, so that many spread.
 Duration SendSchedule::DelayOf(std::uint64_t id, int attempts) const {
   const int doublings = std::clamp(attempts - 1, 0, 20);
@@ -104,6 +113,7 @@ std::optional<Instant> SendSchedule::HeldUntil(Epoch epoch, Instant now) const {
 void SendSchedule::Retry(OutboxId id, Chunk* chunk, const Status& status, const SendTime& time,
                          SendEffects* effects) {
   ++effects->failures;
+  if (chunk->unburied && Postpone(id, effects)) return;
   ++chunk->attempts;
   const Epoch epoch = chunk->what.epoch;
   const bool is_final = IsFinal(epoch, status, time);
@@ -115,8 +125,10 @@ void SendSchedule::Retry(OutboxId id, Chunk* chunk, const Status& status, const 
   }
   if (IsAboutClocks(epoch, status, time)) {
     HoldFrom(epoch, time.now);
-    return Delay(id, chunk, *HeldUntil(epoch, time.now));
+    if (!Postpone(id, effects)) Delay(id, chunk, *HeldUntil(epoch, time.now));
+    return;
   }
+  if (IsNotForThem(status) && Postpone(id, effects)) return;
   const Duration delay = IsNotForThem(status) ? limits_.not_for_them_delay
                          : is_final           ? limits_.refusal_delay
                                               : DelayOf(id.value(), chunk->attempts);
@@ -215,6 +227,7 @@ void SendSchedule::Uncommit(const CommitToSend& commit, const Status& status, co
 void SendSchedule::HandleBuried(OutboxId id, const Status& status, const SendTime& time) {
   Chunk* chunk = Find(id, State::kBurying);
   if (chunk == nullptr) return;
+  chunk->unburied = !status.ok();
   if (!status.ok()) return Delay(id, chunk, time.now + limits_.bury_again);
   ForgetTenantIfIdle(chunk->what.tenant);
   chunks_.erase(id);
@@ -291,7 +304,7 @@ void SendSchedule::StartPuts(const SendTime& time, SendEffects* effects) {
     if (!id) return;
     Chunk* chunk = &chunks_.at(*id);
     if (const auto held = HeldUntil(chunk->what.epoch, time.now)) {
-      Delay(*id, chunk, *held);
+      if (!Postpone(*id, effects)) Delay(*id, chunk, *held);
       continue;
     }
     StartPut(*id, live, effects);

@@ -28,6 +28,8 @@ struct SendLimits {
   Duration ahead_delay = std::chrono::seconds(5);         // what a clock calls the future
   Duration not_for_them_delay = std::chrono::minutes(1);  // what was answered UNIMPLEMENTED
   Duration bury_again = std::chrono::minutes(1);  // when there was no place for a dead letter
+  // While so many chunks are delayed, a chunk that must wait for long is given back instead.
+  std::size_t max_delayed = 1'000;
   // A commit waits so long for puts of its second that are under way.
   Duration commit_patience = std::chrono::milliseconds(250);
 };
@@ -45,6 +47,7 @@ struct ChunkToSend {
   std::uint64_t bytes = 0;  // of its value
   Instant commit_at;        // not before: more of its second may come until then
   Instant expires;          // when it may be given up
+  bool postponed = false;   // it was given back once, and stays this time
 };
 
 using CommitId = Id<struct SendCommitTag, std::uint64_t>;
@@ -70,6 +73,7 @@ struct SendEffects {
   std::vector<OutboxId> committed;     // forgotten here
   std::vector<ChunkToBury> burials;    // answer with HandleBuried
   std::vector<OutboxId> renumberings;  // answer with HandleRenumbered
+  std::vector<OutboxId> postponed;     // forgotten here; to be added again later
   std::uint64_t commits_done = 0;
   std::uint64_t failures = 0;  // answers that were not OK
 };
@@ -96,6 +100,9 @@ struct SendEffects {
 // Clocks may be off: the store's nodes', and this collector's. A second that is still to come by
 // the store's clocks comes, so its chunks wait, and those of later seconds wait behind them without
 // being tried. OUT_OF_RANGE is believed only of a chunk that is old by this clock, too.
+//
+// The schedule knows only a window of the outbox's chunks (OutboxWindow). So it gives back chunks
+// that wait for a clock, another configuration, or room among the dead letters, if they are many.
 //
 // Pure. One caller at a time. Memory: about 200 bytes a chunk. Cost of a step: a few lookups.
 class SendSchedule {
@@ -128,6 +135,7 @@ class SendSchedule {
     State state = State::kWaiting;
     int attempts = 0;
     int refusals = 0;        // of the put, then of the commit
+    bool unburied = false;   // the dead letters had no room for it
     bool stale_put = false;  // the put under way was charged as stale
   };
   struct Tenant {
@@ -162,6 +170,7 @@ class SendSchedule {
 
   void Enqueue(OutboxId id, Chunk* chunk, const SendTime& time);
   void Delay(OutboxId id, Chunk* chunk, Instant until);
+  bool Postpone(OutboxId id, SendEffects* effects);
   void HoldFrom(Epoch epoch, Instant now);
   std::optional<Instant> HeldUntil(Epoch epoch, Instant now) const;
   void Retry(OutboxId id, Chunk* chunk, const Status& status, const SendTime& time,

@@ -31,12 +31,6 @@ SendTime Sender::Time() const {
 }
 
 void Sender::Add(std::vector<SenderChunk> chunks) {
-  {
-    // Counted at once: whoever waits for the sender to have nothing must not miss them.
-    const std::lock_guard lock(mutex_);
-    stats_.chunks += chunks.size();
-    for (const SenderChunk& chunk : chunks) epochs_.insert(chunk.waiting.chunk->info.key.epoch);
-  }
   thread_.Post(
       [chunks = std::move(chunks)](Sender* self, const SendTime& time, SendEffects*) mutable {
         for (SenderChunk& chunk : chunks) self->AddNow(std::move(chunk), time);
@@ -49,14 +43,14 @@ void Sender::AddNow(SenderChunk chunk, const SendTime& time) {
   const Duration left = options_.max_age - std::chrono::seconds(age);
   if (value_bytes_ + chunk.value.size() > kMaxValueBytes) chunk.value = {};
   value_bytes_ += chunk.value.size();
-  created_.insert(what.created);
   schedule_.Add({.id = chunk.waiting.id,
                  .tenant = what.tenant,
                  .bucket = what.bucket,
                  .epoch = what.info.key.epoch,
                  .bytes = what.info.value_bytes,
                  .commit_at = chunk.commit_at,
-                 .expires = time.now + left},
+                 .expires = time.now + left,
+                 .postponed = chunk.waiting.postponed},
                 time);
   held_[chunk.waiting.id] = {chunk.waiting.chunk, std::move(chunk.value)};
 }
@@ -87,12 +81,6 @@ SenderStats Sender::stats() const {
   return stats;
 }
 
-std::optional<Epoch> Sender::WaitingAfter(Epoch epoch) const {
-  const std::lock_guard lock(mutex_);
-  const auto first = epochs_.upper_bound(epoch);
-  return first == epochs_.end() ? std::nullopt : std::optional(*first);
-}
-
 Duration Sender::TimeToDeadline() const {
   const SendTime time = Time();
   const auto deadline = schedule_.Deadline(time);
@@ -105,11 +93,11 @@ void Sender::Loop() {
     SendEffects effects;
     for (Input& input : *inputs) input(this, time, &effects);
     schedule_.Tick(time, &effects);
-    Perform(std::move(effects), time);
+    Perform(std::move(effects));
   }
 }
 
-void Sender::Perform(SendEffects effects, const SendTime& time) {
+void Sender::Perform(SendEffects effects) {
   SenderStats more;
   for (const ChunkToPut& put : effects.puts) {
     const std::uint64_t bytes = held_.at(put.id).chunk->info.value_bytes;
@@ -123,6 +111,7 @@ void Sender::Perform(SendEffects effects, const SendTime& time) {
     more.events_committed += held_.at(id).chunk->info.events;
     Forget(id);
   }
+  for (const OutboxId id : effects.postponed) Forget(id);
   {
     const std::lock_guard lock(mutex_);
     stats_.live_chunks += more.live_chunks;
@@ -133,16 +122,12 @@ void Sender::Perform(SendEffects effects, const SendTime& time) {
     stats_.events_committed += more.events_committed;
     stats_.commits += effects.commits_done;
     stats_.failures += effects.failures;
-    stats_.oldest = Duration(0);
-    if (!created_.empty()) {
-      stats_.oldest =
-          std::chrono::seconds(time.wall_seconds - std::min(*created_.begin(), time.wall_seconds));
-    }
   }
   // Counted before: who is told that all is done sees it counted.
   SenderRequests requests{.done = std::move(effects.committed),
                           .burials = std::move(effects.burials),
-                          .renumberings = std::move(effects.renumberings)};
+                          .renumberings = std::move(effects.renumberings),
+                          .postponed = std::move(effects.postponed)};
   if (!requests.empty()) ask_(std::move(requests));
 }
 
@@ -203,13 +188,7 @@ void Sender::DropValue(OutboxId id) {
 
 void Sender::Forget(OutboxId id) {
   DropValue(id);
-  const auto held = held_.find(id);
-  created_.erase(created_.find(held->second.chunk->created));
-  const Epoch epoch = held->second.chunk->info.key.epoch;
-  held_.erase(held);
-  const std::lock_guard lock(mutex_);
-  --stats_.chunks;
-  epochs_.erase(epochs_.find(epoch));
+  held_.erase(id);
 }
 
 }  // namespace carillon

@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -30,7 +29,7 @@ struct SenderOptions {
   std::function<void(const Commit&, std::function<void(Status)>)> commit;
 };
 
-// A chunk that is on the disk.
+// A chunk that is on the disk, and loaded.
 struct SenderChunk {
   WaitingChunk waiting;
   SharedBytes value;  // empty: read from the outbox when its turn comes
@@ -42,7 +41,10 @@ struct SenderRequests {
   std::vector<OutboxId> done;          // committed
   std::vector<ChunkToBury> burials;    // answer with HandleBuried
   std::vector<OutboxId> renumberings;  // answer with HandleRenumbered
-  bool empty() const { return done.empty() && burials.empty() && renumberings.empty(); }
+  std::vector<OutboxId> postponed;     // forgotten by the sender: OutboxLog::Postpone
+  bool empty() const {
+    return done.empty() && burials.empty() && renumberings.empty() && postponed.empty();
+  }
 };
 
 struct SenderStats {
@@ -54,10 +56,8 @@ struct SenderStats {
   std::uint64_t chunks_committed = 0;
   std::uint64_t events_committed = 0;
   std::uint64_t failures = 0;
-  Status trouble;            // the store's last answer; OK: it has taken what it was given
-  Duration troubled{0};      // since it last took something, if there is trouble
-  std::uint64_t chunks = 0;  // that it has now
-  Duration oldest{0};        // since the oldest of them was made
+  Status trouble;        // the store's last answer; OK: it has taken what it was given
+  Duration troubled{0};  // since it last took something, if there is trouble
 };
 
 // The one thread that talks to the store: carries out what SendSchedule decides.
@@ -81,8 +81,6 @@ class Sender {
   void Hurry();
 
   SenderStats stats() const;
-  // The least second above `epoch` of which it has a chunk.
-  std::optional<Epoch> WaitingAfter(Epoch epoch) const;
 
   // Begins nothing more. What is under way at the store is not waited for, and not heard of.
   void Stop();
@@ -96,7 +94,7 @@ class Sender {
 
   Duration TimeToDeadline() const;
   void Loop();
-  void Perform(SendEffects effects, const SendTime& time);
+  void Perform(SendEffects effects);
   void Put(const ChunkToPut& put);
   void SendCommit(const CommitToSend& commit);
   void NoteAnswer(const Status& status);
@@ -111,12 +109,10 @@ class Sender {
   SendSchedule schedule_;
   std::map<OutboxId, Held> held_;
   std::uint64_t value_bytes_ = 0;
-  std::multiset<std::uint64_t> created_;  // of held_
 
   mutable std::mutex mutex_;  // guards what follows
   SenderStats stats_;
   Instant troubled_since_;
-  std::multiset<Epoch> epochs_;  // of the chunks
 
   MailboxThread<Input> thread_;  // last: it uses all of the above
 };

@@ -14,13 +14,6 @@ constexpr std::size_t kStreamsLookedAt = 16;
 constexpr std::size_t kVarintBytesMax = 10;
 constexpr std::size_t kOwnerAt = 1;  // behind the version
 
-std::uint64_t ZigZag(std::int64_t value) {
-  return (static_cast<std::uint64_t>(value) << 1) ^ static_cast<std::uint64_t>(value >> 63);
-}
-std::int64_t UnZigZag(std::uint64_t value) {
-  return static_cast<std::int64_t>(value >> 1) ^ -static_cast<std::int64_t>(value & 1);
-}
-
 bool SameStream(const PreparedEvent& a, const PreparedEvent& b) {
   return a.type == b.type && a.subtype == b.subtype && a.bucket == b.bucket;
 }

@@ -27,6 +27,14 @@ enum class SpoolKind : char {
   kArchived = 'a',    // of the archive: EncodeOutboxChunk
 };
 
+// Maps signed numbers to unsigned ones that are short as varints: 0, -1, 1 become 0, 1, 2.
+inline std::uint64_t ZigZag(std::int64_t value) {
+  return (static_cast<std::uint64_t>(value) << 1) ^ static_cast<std::uint64_t>(value >> 63);
+}
+inline std::int64_t UnZigZag(std::uint64_t value) {
+  return static_cast<std::int64_t>(value >> 1) ^ -static_cast<std::int64_t>(value & 1);
+}
+
 // What a request costs in a spool beyond its events: for limits.
 inline constexpr std::size_t kRequestOverheadBytes = 128;
 

@@ -17,7 +17,7 @@ Status TenantCounts::Reserve(std::string_view tenant, std::uint64_t bytes) {
   const auto found = waiting_.find(tenant);
   const std::uint64_t before = found == waiting_.end() ? 0 : found->second;
   const bool fits = waiting_bytes_ + bytes <= limits_.total_bytes;
-  if (!fits || before + bytes > limits_.tenant_bytes) {
+  if (waiting_bytes_ > 0 && (!fits || before + bytes > limits_.tenant_bytes)) {
     ++all_.refused;
     ++Find(tenant)->refused;
     return ResourceExhausted(
@@ -40,6 +40,15 @@ void TenantCounts::Release(std::string_view tenant, std::uint64_t bytes) {
   waiting_bytes_ -= bytes;
   found->second -= bytes;
   if (found->second == 0) waiting_.erase(found);
+  released_.notify_all();
+}
+
+void TenantCounts::AwaitAtMost(std::string_view tenant, std::uint64_t bytes, Duration timeout) {
+  std::unique_lock lock(mutex_);
+  released_.wait_for(lock, timeout, [&] {
+    const auto found = waiting_.find(tenant);
+    return found == waiting_.end() || found->second <= bytes;
+  });
 }
 
 void TenantCounts::CountAccepted(std::string_view tenant, std::uint64_t events,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -13,8 +14,8 @@
 namespace carillon {
 
 struct WaitingLimits {
-  std::uint64_t total_bytes = std::uint64_t{256} << 20;
-  std::uint64_t tenant_bytes = std::uint64_t{128} << 20;  // so that one does not take it all
+  std::uint64_t total_bytes = 0;
+  std::uint64_t tenant_bytes = 0;  // so that one does not take it all
 };
 
 // What each tenant has had taken, and how much of it waits in memory for the disk or the packer.
@@ -25,8 +26,11 @@ class TenantCounts {
   explicit TenantCounts(WaitingLimits limits) : limits_(limits) {}
 
   // Takes memory for a request. RESOURCE_EXHAUSTED: too much waits; counted as refused.
+  // While nothing waits, a request of any size fits.
   Status Reserve(std::string_view tenant, std::uint64_t bytes);
   void Release(std::string_view tenant, std::uint64_t bytes);
+  // Returns when at most `bytes` of the tenant wait, or after `timeout`.
+  void AwaitAtMost(std::string_view tenant, std::uint64_t bytes, Duration timeout);
 
   void CountAccepted(std::string_view tenant, std::uint64_t events, std::uint64_t json_bytes);
   void CountRefused(std::string_view tenant);
@@ -39,6 +43,7 @@ class TenantCounts {
 
   const WaitingLimits limits_;
   mutable std::mutex mutex_;
+  std::condition_variable released_;
   std::map<std::string, TenantIntake, std::less<>> tenants_;
   TenantIntake all_;
   std::map<std::string, std::uint64_t, std::less<>> waiting_;  // none is 0

@@ -127,10 +127,11 @@ void OpenLogs(PipelineMachine* machine) {
     CHECK((*outbox)->ReadValue(waiting.id).ok());
     (*outbox)->Done(waiting.id);
   }
+  const std::size_t parked = (*outbox)->waiting();
   NewChunk chunk{.chunk = {.tenant = "acme", .bucket = "events"}, .value = SharedBytes(Bytes("v"))};
   chunk.chunk.info.key = {.epoch = Epoch(kNow), .dc = "1", .cell = "c", .type = "WEB"};
   const auto added = (*outbox)->Append(std::span(&chunk, 1));
-  CHECK(added.ok() && (*outbox)->waiting() == 1);
+  CHECK(added.ok() && (*outbox)->waiting() == parked + 1);
   (*outbox)->Done(added->front().id);
   CHECK((*outbox)->Flush().ok() && (*outbox)->Trim(recovery.next_request, true).ok());
 }

@@ -29,5 +29,10 @@ TEST(CollectorSizingTest, RequestsGetAQuarterOfTheMemoryAndTheLargestFits) {
   EXPECT_EQ(SizingWith(2, 128).request_bytes, 104U << 20);
 }
 
+TEST(CollectorSizingTest, AcceptedRequestsGetAQuarterOfTheMemory) {
+  EXPECT_EQ(SizingWith(2, 65'536).waiting_bytes, 256U << 20);
+  EXPECT_EQ(SizingWith(2, 256).waiting_bytes, 64U << 20);
+}
+
 }  // namespace
 }  // namespace carillon

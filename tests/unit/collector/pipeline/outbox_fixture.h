@@ -35,7 +35,7 @@ class OutboxTest : public ::testing::Test {
   Status Open(std::uint64_t first_request = 1) {
     outbox_.reset();
     recovery_ = {};
-    auto opened = OutboxLog::Open(OptionsOf("outbox"), first_request, &recovery_);
+    auto opened = OutboxLog::Open(OptionsOf("outbox"), first_request, &recovery_, window_);
     if (opened.ok()) outbox_ = *std::move(opened);
     return opened.status();
   }
@@ -65,6 +65,7 @@ class OutboxTest : public ::testing::Test {
   SimulatedFileSystem files_;
   SimulatedClock clock_{1'700'000'000};
   std::uint64_t seed_ = 0;
+  WindowLimits window_;
   OutboxRecovery recovery_;
   std::unique_ptr<OutboxLog> outbox_;
 };

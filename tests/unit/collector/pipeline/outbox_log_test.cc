@@ -143,5 +143,100 @@ TEST_F(OutboxLogTest, CountsDamageAndGoesOn) {
   EXPECT_THAT(RecoveredNumbers(), ElementsAre(2));
 }
 
+// An outbox that loads two live chunks, and two of the backlog.
+class SmallWindowTest : public OutboxLogTest {
+ protected:
+  SmallWindowTest() {
+    window_ = {.chunks = 0, .reserved = 2};
+    EXPECT_TRUE(Open().ok());
+  }
+  WaitingChunk AppendOld(std::uint64_t request, const std::string& bucket = "events") {
+    NewChunk chunk = ChunkOf(request);
+    chunk.chunk.bucket = bucket;
+    chunk.chunk.info.key.number = request;
+    chunk.chunk.info.key.epoch = Epoch(1000 + request);
+    chunk.chunk.created = 2000 + request;
+    return outbox_->Append(std::vector<NewChunk>{chunk})->front();
+  }
+  // Finishes `loaded`, and then all that can be loaded. Returns the numbers of the chunks' keys.
+  std::vector<std::uint64_t> FinishAll(std::vector<WaitingChunk> loaded) {
+    std::vector<std::uint64_t> numbers;
+    for (; !loaded.empty(); loaded = outbox_->Load().chunks) {
+      EXPECT_LE(loaded.size(), 2U);
+      for (const WaitingChunk& waiting : loaded) {
+        numbers.push_back(waiting.chunk->info.key.number);
+        outbox_->Done(waiting.id);
+      }
+    }
+    return numbers;
+  }
+};
+
+TEST_F(SmallWindowTest, ParkedChunksCountAndComeInOrderAfterARestart) {
+  const OutboxId first = AppendOld(1).id;
+  const OutboxId second = AppendOld(2).id;
+  for (std::uint64_t request = 3; request <= 6; ++request) {
+    EXPECT_EQ(AppendOld(request).chunk, nullptr);
+  }
+  EXPECT_THAT(outbox_->Load().chunks, IsEmpty());
+  outbox_->Done(first);
+  outbox_->HandleCommitted(second);
+  EXPECT_EQ(outbox_->waiting(), 5U);
+  EXPECT_EQ(outbox_->WaitingAfter(Epoch(0)), Epoch(1003));
+  EXPECT_EQ(outbox_->WaitingAfter(Epoch(1004)), Epoch(1005));
+  EXPECT_EQ(outbox_->WaitingAfter(Epoch(1006)), std::nullopt);
+  EXPECT_EQ(outbox_->OldestCreated(), 2003U);
+  ASSERT_TRUE(outbox_->Flush().ok());
+  ASSERT_TRUE(Open().ok());
+  EXPECT_THAT(FinishAll(recovery_.waiting), ElementsAre(2, 3, 4, 5, 6));
+  EXPECT_EQ(outbox_->waiting(), 0U);
+}
+
+TEST_F(SmallWindowTest, LiveChunksPassTheBacklog) {
+  for (std::uint64_t request = 1; request <= 600; ++request) AppendOld(request);
+  const OutboxId live = Append(601);
+  EXPECT_TRUE(outbox_->Read(live).ok());
+}
+
+TEST_F(SmallWindowTest, ParkedChunksDoNotKeepAllThatCameAfter) {
+  std::vector<OutboxId> stuck;
+  for (std::uint64_t request = 1; request <= 5; ++request) {
+    stuck.push_back(AppendOld(request, "stuck").id);
+  }
+  for (std::uint64_t request = 6; request < 100; ++request) {
+    outbox_->Done(Append(request, 4000));
+    ASSERT_TRUE(outbox_->Trim(request, false).ok());
+    EXPECT_LT(outbox_->bytes(), 6 * 16 * 1024U);
+  }
+  outbox_->Done(stuck[0]);
+  const std::vector<WaitingChunk> next = outbox_->Load().chunks;
+  ASSERT_THAT(next, SizeIs(1));
+  EXPECT_EQ(next[0].id, stuck[2]);
+  ASSERT_TRUE(outbox_->Flush().ok());
+  ASSERT_TRUE(Open(99).ok());
+  EXPECT_THAT(FinishAll(recovery_.waiting), ::testing::UnorderedElementsAre(2, 3, 4, 5));
+}
+
+TEST_F(SmallWindowTest, AParkedChunkOutlastsAFailedReadButNotDamage) {
+  const OutboxId first = AppendOld(1).id;
+  AppendOld(2);
+  const std::uint64_t third_at = outbox_->bytes();
+  const OutboxId third = AppendOld(3).id;
+  AppendOld(4);
+  outbox_->Done(first);
+  files_.FailCalls(DiskCall::kRead, 1);
+  EXPECT_FALSE(outbox_->Load().failure.ok());
+  files_.ClearFaults();
+  EXPECT_EQ(outbox_->waiting(), 3U);
+  files_.FlipBit("/spool/outbox/segments/0000000000000001.seg", 8 * (third_at + 150));
+  const LoadedChunks loaded = outbox_->Load();
+  std::vector<OutboxId> lost = loaded.lost;
+  ASSERT_THAT(loaded.chunks, SizeIs(1));
+  outbox_->Done(loaded.chunks[0].id);
+  for (const OutboxId id : outbox_->Load().lost) lost.push_back(id);
+  EXPECT_THAT(lost, ElementsAre(third));
+  EXPECT_EQ(outbox_->waiting(), 1U);
+}
+
 }  // namespace
 }  // namespace carillon
