@@ -9,8 +9,9 @@
 namespace carillon {
 
 StatusOr<std::unique_ptr<ArchiveLog>> ArchiveLog::Open(SpoolLogOptions options,
-                                                       std::optional<std::uint64_t> spare_bytes) {
-  std::unique_ptr<ArchiveLog> archive(new ArchiveLog(spare_bytes));
+                                                       std::optional<std::uint64_t> spare_bytes,
+                                                       std::size_t max_loaded) {
+  std::unique_ptr<ArchiveLog> archive(new ArchiveLog(spare_bytes, max_loaded));
   ASSIGN_OR_RETURN(archive->log_, SpoolLog::Open(std::move(options), [&](SpoolItem item) {
                      return archive->Recover(std::move(item));
                    }));
@@ -25,11 +26,24 @@ Status ArchiveLog::Recover(SpoolItem item) {
                ToString(record.status()));
     return OkStatus();
   }
-  slots_[item.place.number] = {.bucket = record->chunk.bucket,
-                               .info = record->chunk.info,
-                               .created = record->chunk.created,
-                               .location = item.place.location};
+  Add(item.place.number, {.bucket = record->chunk.bucket,
+                          .info = record->chunk.info,
+                          .created = record->chunk.created,
+                          .location = item.place.location});
   return OkStatus();
+}
+
+ParkedChunk ArchiveLog::Parked(std::uint64_t number, const Slot& slot) {
+  return {.id = number,
+          .place = {.number = number, .location = slot.location},
+          .epoch = slot.info.key.epoch,
+          .created = slot.created};
+}
+
+// With mutex_ held, or while the log is opened.
+void ArchiveLog::Add(std::uint64_t number, Slot slot) {
+  if (slots_.size() >= max_loaded_) return parked_[slot.bucket].Push(Parked(number, slot));
+  slots_[number] = std::move(slot);
 }
 
 Status ArchiveLog::Keep(std::span<const SharedBytes> records) {
@@ -40,6 +54,8 @@ Status ArchiveLog::Keep(std::span<const SharedBytes> records) {
   {
     const std::lock_guard lock(mutex_);
     held = slots_.size();
+    for (const auto& [bucket, chunks] : parked_) held += chunks.size();
+    for (const auto& [bucket, chunks] : done_) held += chunks.size();
   }
   std::uint64_t more = 0;
   std::uint64_t left_out = 0;
@@ -69,16 +85,60 @@ Status ArchiveLog::Keep(std::span<const SharedBytes> records) {
   const std::lock_guard lock(mutex_);
   for (std::size_t i = 0; i < slots.size(); ++i) {
     slots[i].location = (*places)[i].location;
-    slots_[(*places)[i].number] = std::move(slots[i]);
+    Add((*places)[i].number, std::move(slots[i]));
   }
   return OkStatus();
 }
 
-std::vector<ArchivedChunk> ArchiveLog::Waiting() const {
-  std::vector<ArchivedChunk> waiting;
+std::optional<Epoch> ArchiveLog::FirstWaiting(Epoch from) const {
+  std::optional<Epoch> first;
   const std::lock_guard lock(mutex_);
   for (const auto& [number, slot] : slots_) {
-    if (!slot.done) waiting.push_back({.number = number, .bucket = slot.bucket, .info = slot.info});
+    if (slot.info.key.epoch >= from) KeepLeast(slot.info.key.epoch, &first);
+  }
+  for (const auto& [bucket, chunks] : parked_) chunks.FindFirstSecond(from, &first);
+  return first;
+}
+
+// After an error the chunk is parked again.
+Status ArchiveLog::LoadParked(const std::string& bucket, const ParkedChunk& chunk) {
+  const StatusOr<SharedBytes> bytes = log_->Read(chunk.place.location);
+  const StatusOr<OutboxRecord> record =
+      bytes.ok() ? DecodeOutboxRecord(bytes->view()) : bytes.status();
+  const std::lock_guard lock(mutex_);
+  if (record.ok()) {
+    slots_[chunk.id] = {.bucket = bucket,
+                        .info = record->chunk.info,
+                        .created = chunk.created,
+                        .location = chunk.place.location};
+    return OkStatus();
+  }
+  if (record.status().code() != StatusCode::kDataLoss) {
+    parked_[bucket].Push(chunk);
+    return record.status();
+  }
+  LogWarning("archive: a chunk is lost because its record in the spool is damaged: {}",
+             ToString(record.status()));
+  done_[bucket].Push(chunk);
+  return OkStatus();
+}
+
+StatusOr<std::vector<ArchivedChunk>> ArchiveLog::Load(const EpochRange& range) {
+  std::map<std::string, ParkedChunks::Chunks> taken;
+  std::unique_lock lock(mutex_);
+  for (auto& [bucket, chunks] : parked_) taken[bucket] = chunks.TakeSeconds(range);
+  std::erase_if(parked_, [](const auto& one) { return one.second.empty(); });
+  lock.unlock();
+  Status status;
+  for (const auto& [bucket, chunks] : taken) {
+    for (const ParkedChunk& chunk : chunks) status.Update(LoadParked(bucket, chunk));
+  }
+  RETURN_IF_ERROR(status);
+  std::vector<ArchivedChunk> waiting;
+  lock.lock();
+  for (const auto& [number, slot] : slots_) {
+    if (slot.info.key.epoch < range.first || slot.info.key.epoch >= range.limit) continue;
+    waiting.push_back({.number = number, .bucket = slot.bucket, .info = slot.info});
   }
   return waiting;
 }
@@ -103,7 +163,8 @@ StatusOr<SharedBytes> ArchiveLog::ReadValue(std::uint64_t number) const {
 void ArchiveLog::Done(std::span<const std::uint64_t> numbers) {
   const std::lock_guard lock(mutex_);
   for (const std::uint64_t number : numbers) {
-    if (const auto slot = slots_.find(number); slot != slots_.end()) slot->second.done = true;
+    const auto slot = slots_.extract(number);
+    if (!slot.empty()) done_[slot.mapped().bucket].Push(Parked(number, slot.mapped()));
   }
 }
 
@@ -112,10 +173,13 @@ Status ArchiveLog::Trim() {
   std::uint64_t first_waiting = log_->next_number();
   {
     const std::lock_guard lock(mutex_);
-    const auto waits = [](const auto& one) { return !one.second.done; };
-    const auto first = std::find_if(slots_.begin(), slots_.end(), waits);
-    if (!slots_.empty() && first == slots_.begin()) return OkStatus();
-    if (first != slots_.end()) first_waiting = first->first;
+    std::optional<std::uint64_t> waiting;
+    std::optional<std::uint64_t> done;
+    if (!slots_.empty()) waiting = slots_.begin()->first;
+    for (const auto& [bucket, chunks] : parked_) chunks.FindFirstNumber(&waiting);
+    for (const auto& [bucket, chunks] : done_) chunks.FindFirstNumber(&done);
+    if (waiting && (!done || *waiting < *done)) return OkStatus();
+    first_waiting = waiting.value_or(first_waiting);
   }
   RETURN_IF_ERROR(log_->Seal());
   const auto& segments = log_->segments();
@@ -126,12 +190,21 @@ Status ArchiveLog::Trim() {
   const std::uint64_t last = segments[count - 1].last_number;
   RETURN_IF_ERROR(log_->RemoveOldest(count));
   const std::lock_guard lock(mutex_);
-  slots_.erase(slots_.begin(), slots_.upper_bound(last));
+  for (auto& [bucket, chunks] : done_) {
+    chunks.RemoveIf([last](const ParkedChunk& chunk) { return chunk.place.number <= last; });
+  }
+  std::erase_if(done_, [](const auto& one) { return one.second.empty(); });
   return OkStatus();
 }
 
 bool ArchiveLog::Holds(const std::string& bucket, const EpochRange& range) const {
   const std::lock_guard lock(mutex_);
+  std::optional<Epoch> first;
+  for (const ParkedByBucket* all : {&parked_, &done_}) {
+    const auto found = all->find(bucket);
+    if (found != all->end()) found->second.FindFirstSecond(range.first, &first);
+  }
+  if (first && *first < range.limit) return true;
   return std::any_of(slots_.begin(), slots_.end(), [&](const auto& one) {
     const Slot& slot = one.second;
     return slot.bucket == bucket && slot.info.key.epoch >= range.first &&
@@ -142,9 +215,8 @@ bool ArchiveLog::Holds(const std::string& bucket, const EpochRange& range) const
 std::optional<std::uint64_t> ArchiveLog::oldest() const {
   std::optional<std::uint64_t> oldest;
   const std::lock_guard lock(mutex_);
-  for (const auto& [number, slot] : slots_) {
-    if (!slot.done) oldest = std::min(slot.created, oldest.value_or(slot.created));
-  }
+  for (const auto& [number, slot] : slots_) KeepLeast(slot.created, &oldest);
+  for (const auto& [bucket, chunks] : parked_) chunks.FindOldestCreated(&oldest);
   return oldest;
 }
 

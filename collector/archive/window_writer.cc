@@ -29,17 +29,42 @@ bool IsLost(const Status& status) {
   return status.code() == StatusCode::kDataLoss || status.code() == StatusCode::kNotFound;
 }
 
+// The end of the window that contains `second`, or of a later one, so that no window that was
+// begun with another length lies across that end.
+Epoch EndOfPass(Epoch second, std::uint64_t length, const std::vector<ArchiveWindow>& known) {
+  std::uint64_t end = (second.value() / length + 1) * length;
+  const auto lies_across = [&end](const ArchiveWindow& one) {
+    return one.first < end && end < one.limit();
+  };
+  while (std::ranges::any_of(known, lies_across)) end += length;
+  return Epoch(end);
+}
+
 }  // namespace
 
+// One window at a time, so that a long backlog needs no more memory than a short one.
 Status WindowWriter::Write(Epoch until, bool also_open) {
+  std::optional<Epoch> next = options_.log->FirstWaiting(Epoch(0));
+  if (!next) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<ArchiveWindow> known, options_.records->List());
+  for (Epoch from(0); next; next = options_.log->FirstWaiting(from)) {
+    const EpochRange range{.first = from, .limit = EndOfPass(*next, options_.window, known)};
+    RETURN_IF_ERROR(WriteRange(range, known, until, also_open));
+    from = range.limit;
+  }
+  RETURN_IF_ERROR(options_.log->Trim());
+  return Forget(known, until);
+}
+
+Status WindowWriter::WriteRange(const EpochRange& range, const std::vector<ArchiveWindow>& known,
+                                Epoch until, bool also_open) {
+  ASSIGN_OR_RETURN(std::vector<ArchivedChunk> loaded, options_.log->Load(range));
   std::map<std::string, Chunks> buckets;
-  for (ArchivedChunk& chunk : options_.log->Waiting()) {
+  for (ArchivedChunk& chunk : loaded) {
     Waiting& waiting = buckets[chunk.bucket][ToString(chunk.info.key)];
     waiting.numbers.push_back(chunk.number);
     waiting.info = std::move(chunk.info);
   }
-  if (buckets.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<ArchiveWindow> known, options_.records->List());
   for (auto& [bucket, chunks] : buckets) {
     RETURN_IF_ERROR(GoOn(bucket, known, &chunks));
     std::map<ArchiveWindow, Chunks> windows;
@@ -52,8 +77,7 @@ Status WindowWriter::Write(Epoch until, bool also_open) {
     }
     for (const auto& [window, its] : windows) RETURN_IF_ERROR(WriteNew(window, its, until));
   }
-  RETURN_IF_ERROR(options_.log->Trim());
-  return Forget(known, until);
+  return OkStatus();
 }
 
 // Takes out of `chunks` what earlier calls have written down, and makes the files that are missing.

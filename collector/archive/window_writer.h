@@ -65,6 +65,8 @@ class WindowWriter {
   // Resumes interrupted work. Each time window in `known` has a record on disk that assigns chunks
   // to archive files. Takes the chunks of `bucket` that are already assigned out of `chunks`, and
   // writes those of their files that are not finished.
+  Status WriteRange(const EpochRange& range, const std::vector<ArchiveWindow>& known, Epoch until,
+                    bool also_open);
   Status GoOn(const std::string& bucket, const std::vector<ArchiveWindow>& known, Chunks* chunks);
   Status WriteNew(const ArchiveWindow& window, const Chunks& chunks, Epoch until);
   Status MakeFiles(const ArchiveWindow& window, GroupWindow* record, const Chunks& chunks);

@@ -97,7 +97,7 @@ class ArchiveTest : public ::testing::Test {
                                              .seed = ++seed_,
                                              .segment_bytes = 16 * 1024,
                                              .allocate_bytes = 4096},
-                                            spare_bytes));
+                                            spare_bytes, /*max_loaded=*/2));
     writer_ = std::make_unique<WindowWriter>(
         WindowWriterOptions{.log = log_.get(),
                             .records = &records_,

@@ -37,7 +37,20 @@ TEST_F(WindowWriterTest, WritesAWindowWhenItIsOver) {
   const Bytes& manifest = destination_.files.at(std::string(kFolder) + ".manifest.json");
   EXPECT_THAT(manifest, HasSubstr(R"("source":"web1.00000001")"));
   EXPECT_THAT(manifest, HasSubstr(R"("events":2)"));
-  EXPECT_THAT(log_->Waiting(), SizeIs(1));
+  EXPECT_EQ(log_->FirstWaiting(Epoch(0)), Epoch(kHour + 600));
+}
+
+TEST_F(WindowWriterTest, ABacklogOfManyWindowsIsWrittenOnceAndFreed) {
+  for (std::uint64_t i = 0; i < 40; ++i) ASSERT_TRUE(Keep(i, kHour + i % 10 * 600).ok());
+  destination_.fail_every = 7;
+  EXPECT_FALSE(writer_->Write(Epoch(kHour + 6000), false).ok());
+  destination_.fail_every = 0;
+  ASSERT_TRUE(Open().ok());
+  ASSERT_TRUE(writer_->Write(Epoch(kHour + 6000), false).ok());
+  EXPECT_THAT(destination_.files, SizeIs(20));
+  EXPECT_THAT(destination_.Events(), SizeIs(40));
+  EXPECT_THAT(destination_.Events(), Each(Pair(::testing::_, 1)));
+  EXPECT_EQ(log_->bytes(), 0U);
 }
 
 TEST_F(WindowWriterTest, WhatComesLateGetsAFileOfItsOwn) {
@@ -70,7 +83,7 @@ TEST_F(WindowWriterTest, AChunkThatComesAgainCountsOnce) {
   ASSERT_TRUE(Keep(1, kHour).ok());
   ASSERT_TRUE(writer_->Write(Epoch(kHour + 1200), false).ok());
   EXPECT_THAT(destination_.Events(), ElementsAre(Pair(EventOf(1), 1)));
-  EXPECT_THAT(log_->Waiting(), IsEmpty());
+  EXPECT_EQ(log_->FirstWaiting(Epoch(0)), std::nullopt);
 }
 
 // Their records are gone, so that nobody knows which names were used.
