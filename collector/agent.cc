@@ -10,6 +10,8 @@
 #include <simdjson.h>
 
 #include "base/process/log.h"
+#include "base/text/controls.h"
+#include "ring/report/advice.h"
 
 namespace carillon {
 namespace {
@@ -29,12 +31,21 @@ AgentConfig WithDefaults(AgentConfig config, const std::string& tenant) {
   return config;
 }
 
-// Each thread that reads needs its own.
-KeepLines KeepLinesBy(const Reception* reception) {
-  return [source = std::make_shared<LocalSource>(reception, &SystemClock())](
+// Each thread that reads needs its own. Reading is faster than packing, so lines wait in their
+// files rather than in memory.
+KeepLines KeepLinesBy(const Reception* reception, Pipeline* pipeline) {
+  return [pipeline, source = std::make_shared<LocalSource>(reception, &SystemClock())](
              const std::string& tenant, SentEvents* events, std::function<void(EdgeOutcome)> done) {
+    pipeline->AwaitRoom(tenant);
     source->Keep(tenant, events, std::move(done));
   };
+}
+
+// Names of files, processes, and devices may be any bytes.
+void MakeValidUtf8(std::string* text) {
+  if (simdjson::validate_utf8(*text)) return;
+  std::replace_if(
+      text->begin(), text->end(), [](char c) { return (c & 0x80) != 0; }, '?');
 }
 
 }  // namespace
@@ -92,11 +103,7 @@ void HostReporter::Report(Epoch epoch, double seconds) {
     idle_.notify_all();
   };
   if (!event.ok()) return done(event.status());
-  // Names of processes and devices may be any bytes.
-  if (!simdjson::validate_utf8(*event)) {
-    std::replace_if(
-        event->begin(), event->end(), [](char c) { return (c & 0x80) != 0; }, '?');
-  }
+  MakeValidUtf8(&*event);
   events_.Clear();
   events_.Add({.stream = config_.stream,
                .time_us = static_cast<std::int64_t>(epoch.value()) * 1'000'000,
@@ -137,16 +144,20 @@ void Agent::SavePositions() {
   if (!saved.ok()) LogWarning("tail: the read positions are not saved: {}", ToString(saved));
 }
 
-void Agent::Start(const Reception* reception, CollectorMetrics* metrics) {
+void Agent::Start(const Reception* reception, Pipeline* pipeline, CollectorMetrics* metrics) {
+  metrics->AddNumber("source_errors",
+                     "Files, directories, and journals that the agent cannot read now.",
+                     [this] { return static_cast<double>(ErrorsOfSources().size()); });
   if (!config_.tails.empty()) {
     tailer_ = std::make_unique<FileTailer>(config_.tails, config_.host_name, positions_.get(),
-                                           KeepLinesBy(reception));
+                                           KeepLinesBy(reception, pipeline));
     AddNumbers(metrics);
     tailer_->Start();
   }
   if (config_.journal.has_value()) {
     journal_ = std::make_unique<JournalFollower>(*config_.journal, config_.host_name,
-                                                 journal_position_.get(), KeepLinesBy(reception));
+                                                 journal_position_.get(),
+                                                 KeepLinesBy(reception, pipeline));
     metrics->AddNumber("journal_entries_total",
                        "Entries of systemd's journal that were written to the spool.",
                        [this] { return static_cast<double>(journal_->entries()); });
@@ -158,6 +169,36 @@ void Agent::Start(const Reception* reception, CollectorMetrics* metrics) {
                        "Events with host metrics that could not be written to the spool.",
                        [this] { return static_cast<double>(reporter_->left_out()); });
   }
+}
+
+std::vector<std::string> Agent::ErrorsOfSources() const {
+  std::vector<std::string> errors;
+  if (journal_ != nullptr) errors = journal_->errors();
+  if (tailer_ == nullptr) return errors;
+  for (std::string& error : tailer_->errors()) errors.push_back(std::move(error));
+  return errors;
+}
+
+// A report to the cluster has a limited size.
+ClusterProblems Agent::Problems() const {
+  constexpr std::size_t kMaxListed = 4;
+  constexpr std::size_t kMaxBytes = 400;
+  std::vector<std::string> errors = ErrorsOfSources();
+  if (errors.size() > kMaxListed) {
+    errors[kMaxListed - 1] =
+        fmt::format("{} more sources cannot be read", errors.size() - kMaxListed + 1);
+    errors.resize(kMaxListed);
+  }
+  ClusterProblems problems;
+  for (const std::string& error : errors) {
+    std::string text = EscapeControls(error);
+    if (text.size() > kMaxBytes) text.replace(kMaxBytes / 2, text.size() - kMaxBytes, "...");
+    MakeValidUtf8(&text);
+    problems.push_back({.kind = kSourceUnreadable,
+                        .text = std::move(text),
+                        .next = "give the agent access, or change its configuration"});
+  }
+  return problems;
 }
 
 void Agent::AddNumbers(CollectorMetrics* metrics) {

@@ -12,7 +12,9 @@
 #include "collector/edge/collector_metrics.h"
 #include "collector/host/host_sampler.h"
 #include "collector/local_source.h"
+#include "collector/pipeline/pipeline.h"
 #include "collector/tail/tail_store.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 
@@ -61,14 +63,17 @@ class Agent {
   void Believe(const IntakeRequest& request);
   void SavePositions();
 
-  // `reception` outlives this, or Stop. Begins to read.
-  void Start(const Reception* reception, CollectorMetrics* metrics);
+  // `reception` and `pipeline` outlive this, or Stop. Begins to read.
+  void Start(const Reception* reception, Pipeline* pipeline, CollectorMetrics* metrics);
+  // The sources that cannot be read now, with the reasons. Threads: any, after Start.
+  ClusterProblems Problems() const;
   // Returns when nothing of it is under way.
   void Stop();
 
  private:
   explicit Agent(AgentConfig config) : config_(std::move(config)) {}
   void AddNumbers(CollectorMetrics* metrics);
+  std::vector<std::string> ErrorsOfSources() const;
 
   const AgentConfig config_;
   std::unique_ptr<TailStore> positions_;

@@ -40,6 +40,7 @@
 #include "collector/tenant/write_key.h"
 #include "collector/tenant_follower.h"
 #include "collector/user_agent_rules.h"
+#include "ring/report/advice.h"
 
 namespace carillon {
 namespace {
@@ -150,6 +151,7 @@ class Collector {
       options.archive = archiver_->log();
     }
     options.store = store_.get();
+    options.max_waiting_bytes = sizing_.waiting_bytes;
     options.dictionaries = dictionaries_;
     ASSIGN_OR_RETURN(pipeline_, Pipeline::Open(std::move(options)));
     RETURN_IF_ERROR(StartTenants());
@@ -160,7 +162,7 @@ class Collector {
                         .timeout = std::chrono::milliseconds(config_.ack_timeout_ms)});
     if (others_ != nullptr) reception_->LeaveIdsToOthers();
     PollUserAgents();
-    agent_->Start(reception_.get(), &metrics_);
+    agent_->Start(reception_.get(), pipeline_.get(), &metrics_);
     ASSIGN_OR_RETURN(TrustedProxies proxies, TrustedProxies::Parse(config_.trusted_proxies));
     reception_->SetChunkIntake(pipeline_.get());
     if (!config_.mirror.empty()) {
@@ -219,6 +221,7 @@ class Collector {
 
   // Until a signal to stop, or the pipeline's failure.
   Status Serve(const sigset_t& signals) {
+    follower_->SetStatus(page_->Render(SystemClock().Now()));
     const timespec look_every{.tv_sec = 1, .tv_nsec = 0};
     while (true) {
       const int received = ::sigtimedwait(&signals, nullptr, &look_every);
@@ -258,6 +261,7 @@ class Collector {
       }
     }
     replica_->Stop();
+    follower_->SayGoodbye(page_->Render(SystemClock().Now()));
     if (admin_ != nullptr) admin_->Stop(Duration(0));
     if (drained.code() == StatusCode::kDeadlineExceeded) {
       LogWarning("{}; it is sent at the next start", Message(drained));
@@ -357,6 +361,7 @@ class Collector {
   ClusterProblems Problems() const {
     ClusterProblems problems = certificates_->Problems();
     if (auto problem = user_agents_.Problem()) problems.push_back(*std::move(problem));
+    for (ClusterProblem& problem : agent_->Problems()) problems.push_back(std::move(problem));
     return problems;
   }
 
@@ -366,10 +371,10 @@ class Collector {
   }
 
   std::string NotReady() const {
-    if (stopping_) return "stopping";
     const PipelineStats stats = pipeline_->stats();
-    if (!stats.failure.ok()) return ToString(stats.failure);
-    return stats.spool_bytes() >= config_.spool_mib * kMiB ? "the spool is full" : "";
+    if (!stats.failure.ok()) return ToString(stats.failure);  // first: a failure is no goodbye
+    if (stopping_) return kCollectorStopping;
+    return stats.is_full ? "the spool is full" : "";
   }
 
   // What is kept of the last process, and what the ring says.

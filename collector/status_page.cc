@@ -60,6 +60,7 @@ std::string SpoolJson(const PipelineStats& stats, std::uint64_t limit_bytes) {
     AddCount(object, "chunks_waiting", stats.chunks_waiting);
     AddNumber(object, "oldest_seconds", Seconds(stats.oldest));
     AddCount(object, "dead_letter_bytes", stats.dead_letter_bytes);
+    object->AddText("id", fmt::format("{:08x}", stats.spool_id));
   });
 }
 

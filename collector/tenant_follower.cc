@@ -128,6 +128,13 @@ void TenantFollower::SetStatus(std::string status) {
   status_ = std::move(status);
 }
 
+void TenantFollower::SayGoodbye(std::string status) {
+  if (!thread_.is_running()) return;
+  SetStatus(std::move(status));
+  thread_.Stop();
+  if (trouble().ok()) Poll();
+}
+
 std::optional<Duration> TenantFollower::SinceHeard() const {
   const std::lock_guard lock(mutex_);
   if (!heard_) return std::nullopt;

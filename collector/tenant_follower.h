@@ -57,6 +57,9 @@ class TenantFollower {
   // What the next questions tell of this collector.
   void SetStatus(std::string status);
 
+  // Stops asking, and sends `status` at once. It waits for no cluster that was unreachable.
+  void SayGoodbye(std::string status);
+
   // Since an endpoint answered; nullopt: none has.
   std::optional<Duration> SinceHeard() const;
   // Why the last question had no answer; OK: it had one, or there was none yet.

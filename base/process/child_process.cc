@@ -12,6 +12,8 @@ StatusOr<pid_t> StartChild(std::vector<std::string> arguments, const ChildOption
   posix_spawn_file_actions_t files;
   ::posix_spawn_file_actions_init(&files);
   ::posix_spawn_file_actions_adddup2(&files, options.output, STDOUT_FILENO);
+  if (options.errors >= 0)
+    ::posix_spawn_file_actions_adddup2(&files, options.errors, STDERR_FILENO);
   ::posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
   posix_spawnattr_t attributes;
   ::posix_spawnattr_init(&attributes);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -44,6 +45,17 @@ bool Identify(SeenFile* seen) {
 // False: it is to be left out.
 bool Sample(const TailFiles& files, SeenFile* seen) {
   return files.IsOpen(seen->identity) || (ReadEnds(seen) && !IsPackedHead(seen->head));
+}
+
+// Finds out why a path was left out. A packed file, or one that is not regular, is no error.
+void NoteWhyUnread(const std::string& path, std::set<std::string>* errors) {
+  struct stat info {};
+  if (::stat(path.c_str(), &info) != 0) return NoteCannotRead(path, errno, errors);
+  if (!S_ISREG(info.st_mode)) return;
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  char byte = 0;
+  if (file < 0 || ::read(file, &byte, 1) < 0) NoteCannotRead(path, errno, errors);
+  if (file >= 0) ::close(file);
 }
 
 // What the names of the rotated files of `path` begin with. app.log.1 may be app.log.2.gz by now.
@@ -98,16 +110,19 @@ std::uint64_t FindTrimmed(const OpenFile& seen, const OpenFile& file) {
 }  // namespace
 
 std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, const TailFiles& files,
-                                   std::set<std::string>* too_many, std::set<std::string>* unread) {
-  const auto note_denied = [unread](const std::string& path) {
-    if (::access(path.c_str(), R_OK) == 0 || errno != EACCES) return;
-    unread->insert(fmt::format("{} cannot be read: permission denied", path));
-  };
+                                   ScanNotes* notes) {
   std::vector<SeenFile> all;
   for (const TailPattern& pattern : patterns) {
     PatternPaths found = FindPaths(pattern.paths);
-    if (found.too_many) too_many->insert(pattern.paths);
-    if (found.paths.empty()) unread->insert(fmt::format("{} matches no file", pattern.paths));
+    if (found.too_many) {
+      found.errors.insert(
+          fmt::format("a pattern matches more than {} paths, and the rest is left out: {}",
+                      kMaxPathsOfPattern, pattern.paths));
+    }
+    if (found.paths.empty() && found.errors.empty()) {
+      notes->unmatched.insert(fmt::format("{} matches no file", pattern.paths));
+    }
+    notes->errors.merge(found.errors);
     for (const std::string& path : found.paths) {
       const auto excludes = [&path](const std::string& excluded) {
         return ::fnmatch(excluded.c_str(), path.c_str(), 0) == 0;
@@ -117,7 +132,7 @@ std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, con
       if (Identify(&seen)) {
         all.push_back(std::move(seen));
       } else {
-        note_denied(path);
+        NoteWhyUnread(path, &notes->errors);
       }
     }
   }
@@ -127,7 +142,7 @@ std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, con
                    [](const SeenFile* a, const SeenFile* b) { return MayBeOriginalOf(*b, *a); });
   for (SeenFile* seen : by_age) {
     if (Sample(files, seen)) continue;
-    note_denied(seen->path);
+    NoteWhyUnread(seen->path, &notes->errors);
     seen->path.clear();
   }
   std::erase_if(all, [](const SeenFile& seen) { return seen.path.empty(); });

@@ -18,12 +18,17 @@ struct TailPattern {
   std::vector<std::string> excluded = {};
 };
 
+// What a scan did not read, as sentences.
+struct ScanNotes {
+  std::set<std::string> errors;     // a path cannot be read, or a pattern matches too many
+  std::set<std::string> unmatched;  // a pattern matches no file, which may be normal
+};
+
 // Regular files that the patterns match, each with what TailFiles::Look wants to know. Packed files
-// are left out. Adds patterns that match too much to `too_many`. Adds a sentence to `unread` for
-// each pattern that matches nothing, and for each file that may not be read. Cost: a stat of each,
-// and reads of those that are not open, copies before their originals.
+// are left out. Cost: a stat of each, and reads of those that are not open, copies before their
+// originals.
 std::vector<SeenFile> ScanPatterns(const std::vector<TailPattern>& patterns, const TailFiles& files,
-                                   std::set<std::string>* too_many, std::set<std::string>* unread);
+                                   ScanNotes* notes);
 // The same of files beside those that `files` misses, with names that begin like theirs; if the
 // path is a symbolic link, also beside what it leads to. Packed ones with what is missed are
 // unpacked.

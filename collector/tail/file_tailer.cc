@@ -5,8 +5,6 @@
 #include <set>
 #include <utility>
 
-#include <fmt/ranges.h>
-
 #include "base/checksum.h"
 #include "base/process/log.h"
 #include "collector/tail/tail_paths.h"
@@ -145,8 +143,7 @@ TailContents FileTailer::Contents() {
 
 // Whether it has opened a file.
 bool FileTailer::Look(bool siblings) {
-  const std::size_t too_many = too_many_.size();
-  std::set<std::string> unread;
+  ScanNotes notes;
   std::vector<SeenFile> seen;
   // A file that is truncated meanwhile may have been copied with its new content. Each repetition
   // closes a file.
@@ -156,16 +153,9 @@ bool FileTailer::Look(bool siblings) {
       open.is_read = open.is_read && open.limit == open.end;
       open.limit = open.end;
     }
-    seen = ScanPatterns(patterns_, files_, &too_many_, &unread);
+    seen = ScanPatterns(patterns_, files_, &notes);
   } while (!CheckOpenFiles());
-  for (const std::string& why : unread) {
-    if (!unread_.contains(why)) LogWarning("tail: {}", why);
-  }
-  unread_ = std::move(unread);
-  if (too_many_.size() > too_many) {
-    LogWarning("tail: a pattern matches more than {} paths, and the rest is left out: {}",
-               kMaxPathsOfPattern, fmt::join(too_many_, ", "));
-  }
+  TellErrors(std::move(notes));
   if (siblings) {
     for (SeenFile& one : ScanSiblings(files_, &packed_)) seen.push_back(std::move(one));
   }
@@ -240,6 +230,22 @@ void FileTailer::TellNotes() {
   counts_.copies = files_.copies();
   counts_.lost = files_.forgotten();
   counts_.packed = packed_.unread();
+}
+
+// The log has each note once, when it appears.
+void FileTailer::TellErrors(ScanNotes notes) {
+  for (const std::string& why : notes.errors) {
+    if (!scanned_.errors.contains(why)) LogWarning("tail: {}", why);
+  }
+  for (const std::string& why : notes.unmatched) {
+    if (!scanned_.unmatched.contains(why)) LogWarning("tail: {}", why);
+  }
+  scanned_ = std::move(notes);
+  std::vector<std::string> all(scanned_.errors.begin(), scanned_.errors.end());
+  for (const auto& [tail, why] : refused_) {
+    all.push_back(fmt::format("the lines of the tail '{}' cannot be stored: {}", tail, why));
+  }
+  errors_.Set(std::move(all));
 }
 
 bool FileTailer::Save() {
@@ -548,6 +554,8 @@ void FileTailer::Finish(Batch* batch) {
   const std::size_t lines = batch->events.size();
   const auto careful = careful_.find(batch->tail->name);
   const bool never = status.code() == StatusCode::kInvalidArgument;
+  refused_.erase(batch->tail->name);
+  if (batch->outcome.key_missing) refused_[batch->tail->name] = Message(status);
   if (status.ok() || (never && lines == 1)) {
     if (never) {
       LogWarning("tail: a line is left out: {}", ToString(status));

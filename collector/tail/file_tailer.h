@@ -17,6 +17,7 @@
 #include "collector/dialects/dialect.h"
 #include "collector/tail/file_scan.h"
 #include "collector/tail/packed_files.h"
+#include "collector/tail/source_errors.h"
 #include "collector/tail/tail_event.h"
 #include "collector/tail/tail_event_container.h"
 #include "collector/tail/tail_store.h"
@@ -91,6 +92,8 @@ class FileTailer {
   Duration Poll();
 
   const TailCounts& counts() const { return counts_; }
+  // Why paths could not be read at the last look, or the lines of a tail cannot be stored.
+  std::vector<std::string> errors() const { return errors_.Get(); }
 
  private:
   // A size that a file had, and the checksum before it, which tells that content from a later one.
@@ -150,6 +153,7 @@ class FileTailer {
   bool CheckOpenFiles();
   bool ReadChecked(std::uint64_t number, std::size_t wanted);
   void TellNotes();
+  void TellErrors(ScanNotes notes);
   bool Save();
   bool Round();
   bool ReadAll(std::vector<Batch>* batches);
@@ -175,13 +179,14 @@ class FileTailer {
   const KeepLines keep_;
   const Clock* const clock_;
   TailCounts counts_;
+  SourceErrors errors_;
 
   // The thread's own.
   TailFiles files_;
   PackedFiles packed_;
   std::vector<TailPattern> patterns_;
-  std::set<std::string> too_many_;  // patterns that match too much
-  std::set<std::string> unread_;    // why patterns and files gave nothing at the last look
+  ScanNotes scanned_;                           // at the last look
+  std::map<std::string, std::string> refused_;  // by tail: why its tenant takes no lines
   std::map<std::uint64_t, Open> open_;
   std::map<std::string, std::size_t> careful_;     // by tail: lines to be kept one by one
   std::map<std::string, LogPace> retry_warnings_;  // by tail

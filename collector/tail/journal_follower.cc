@@ -16,11 +16,14 @@
 
 #include "base/process/child_process.h"
 #include "base/process/log.h"
+#include "base/text/split.h"
 
 namespace carillon {
 namespace {
 
 constexpr Duration kSaveJournalEvery = std::chrono::seconds(10);
+// A journalctl that has run for so long works, even if the journal has no new entry.
+constexpr Duration kJournalctlWorksAfter = std::chrono::seconds(3);
 
 // Appends what arrives within FileTailer::kPollEvery, up to about `max_bytes`. False: the writer
 // has closed the pipe.
@@ -62,6 +65,7 @@ void JournalFollower::Loop() {
     const Status status = RunJournalctl();
     if (status.ok()) return;
     LogWarning("journal: {}; trying again", Message(status));
+    errors_.Set({fmt::format("the journal cannot be read: {}", Message(status))});
     wait = std::clamp<Duration>(entries_ > before ? Duration(0) : 2 * wait, std::chrono::seconds(1),
                                 kMaxRestartWait);
   }
@@ -85,14 +89,26 @@ std::vector<std::string> JournalFollower::Command() const {
 // OK: the follower is stopped.
 Status JournalFollower::RunJournalctl() {
   RETURN_IF_ERROR(store_->Save());
-  std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
-    return Unavailable("cannot create a pipe: {}", std::generic_category().message(errno));
+  std::array<int, 2> ends{-1, -1};
+  std::array<int, 2> messages{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0 ||
+      ::pipe2(messages.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
+    const int error = errno;
+    for (const int end : ends) {
+      if (end >= 0) ::close(end);
+    }
+    return Unavailable("cannot create a pipe: {}", std::generic_category().message(error));
   }
-  const StatusOr<pid_t> child = StartChild(Command(), {.output = ends[1], .has_own_group = true});
+  message_.clear();
+  is_partial_ = false;
+  const StatusOr<pid_t> child =
+      StartChild(Command(), {.output = ends[1], .errors = messages[1], .has_own_group = true});
   ::close(ends[1]);
-  Status status = child.ok() ? Follow(ends[0]) : Annotate(child.status(), "journalctl");
+  ::close(messages[1]);
+  Status status =
+      child.ok() ? Follow(ends[0], messages[0]) : Annotate(child.status(), "journalctl");
   ::close(ends[0]);
+  ::close(messages[0]);
   if (child.ok()) {
     ::kill(*child, SIGKILL);
     ::waitpid(*child, nullptr, 0);
@@ -100,8 +116,23 @@ Status JournalFollower::RunJournalctl() {
   return status;
 }
 
-Status JournalFollower::Follow(int input) {
+// Logs what journalctl has printed to its standard error.
+void JournalFollower::ReadMessages(int messages) {
+  std::array<char, 4 << 10> piece{};
+  const ssize_t size = ::read(messages, piece.data(), piece.size());
+  std::string_view lines(piece.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
+  while (!lines.empty()) {
+    const std::string_view line = TakeLine(&lines);
+    if (line.empty()) continue;
+    LogWarning("journal: journalctl: {}", line);
+    message_ = line;
+    is_partial_ = is_partial_ || line.find("not seeing messages") != std::string_view::npos;
+  }
+}
+
+Status JournalFollower::Follow(int input, int messages) {
   const Clock& clock = SystemClock();
+  const Instant works_at = clock.Now() + kJournalctlWorksAfter;
   std::string stored_cursor = store_->position().cursor;  // journalctl prints this entry first
   JournalParser parser;
   std::deque<JournalEntry> entries;
@@ -124,7 +155,17 @@ Status JournalFollower::Follow(int input) {
       const Duration wait = KeepEntries(&entries, bytes.empty() || waiting_bytes >= kBatchBytes);
       flush_at = clock.Now() + wait;
     }
-    if (!is_open) return Unavailable("journalctl has exited");
+    ReadMessages(messages);
+    if (!is_open) {
+      return Unavailable("journalctl has exited{}{}", message_.empty() ? "" : ": ", message_);
+    }
+    if (is_partial_) {
+      errors_.Set(
+          {"most of the journal cannot be read: permission denied, as the agent's user is "
+           "in neither of the groups adm and systemd-journal"});
+    } else if (clock.Now() >= works_at) {
+      errors_.Set({});
+    }
     if (clock.Now() >= save_at) {
       RETURN_IF_ERROR(store_->Save());
       save_at = clock.Now() + kSaveJournalEvery;

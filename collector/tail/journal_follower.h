@@ -12,6 +12,7 @@
 #include "base/process/mailbox_thread.h"
 #include "collector/tail/file_tailer.h"
 #include "collector/tail/journal_store.h"
+#include "collector/tail/source_errors.h"
 #include "collector/tail/tail_event_journal.h"
 
 namespace carillon {
@@ -43,12 +44,15 @@ class JournalFollower {
   void Stop();
   // The number of journal entries written to the spool since the start.
   std::uint64_t entries() const { return entries_; }
+  // Why the journal, or a part of it, cannot be read now.
+  std::vector<std::string> errors() const { return errors_.Get(); }
 
  private:
   void Loop();
   std::vector<std::string> Command() const;
   Status RunJournalctl();
-  Status Follow(int input);
+  Status Follow(int input, int messages);
+  void ReadMessages(int messages);
   // Writes journal entries to the spool as events, and removes them from `entries`. Unless `flush`
   // is set, entries stay if further lines of a stack trace may follow them. Returns how long to
   // wait for such a line.
@@ -60,6 +64,9 @@ class JournalFollower {
   JournalStore* const store_;
   const KeepLines keep_;
   std::atomic<std::uint64_t> entries_{0};
+  SourceErrors errors_;
+  std::string message_;      // the last line that this run of journalctl has printed as an error
+  bool is_partial_ = false;  // it has said that it may read only a part of the journal
   LogPace retry_warnings_{1, std::chrono::minutes(1)};
   MailboxThread<> thread_;  // last: it uses all of the above
 };

@@ -1,10 +1,15 @@
 #include "collector/tail/tail_paths.h"
 
+#include <dirent.h>
 #include <glob.h>
+#include <sys/stat.h>
 
 #include <algorithm>
+#include <cctype>
+#include <cerrno>
 #include <filesystem>
 #include <iterator>
+#include <system_error>
 
 namespace carillon {
 namespace {
@@ -62,6 +67,39 @@ std::string Escape(const std::string& path) {
   return escaped;
 }
 
+// Where the functions below note errors: glob passes no argument of its caller to them.
+thread_local std::set<std::string>* glob_errors = nullptr;
+
+void NoteGlobError(const char* path) {
+  const int error = errno;
+  NoteCannotRead(path, error, glob_errors);
+  errno = error;
+}
+
+// The functions with which glob reads the file system. By itself, glob takes most errors for the
+// absence of a match.
+glob_t GlobThatNotesErrors() {
+  glob_t glob{};
+  glob.gl_opendir = [](const char* path) -> void* {
+    DIR* const directory = ::opendir(path);
+    if (directory == nullptr) NoteGlobError(path);
+    return directory;
+  };
+  glob.gl_readdir = [](void* directory) { return ::readdir(static_cast<DIR*>(directory)); };
+  glob.gl_closedir = [](void* directory) { ::closedir(static_cast<DIR*>(directory)); };
+  glob.gl_stat = [](const char* path, struct stat* info) {
+    const int result = ::stat(path, info);
+    if (result != 0) NoteGlobError(path);
+    return result;
+  };
+  glob.gl_lstat = [](const char* path, struct stat* info) {
+    const int result = ::lstat(path, info);
+    if (result != 0) NoteGlobError(path);
+    return result;
+  };
+  return glob;
+}
+
 class PathFinder {
  public:
   void Find(const std::string& pattern) {
@@ -93,8 +131,9 @@ class PathFinder {
   }
 
   void Glob(const std::string& pattern, std::vector<std::string>* paths) {
-    glob_t matches{};
-    if (::glob(pattern.c_str(), GLOB_BRACE, nullptr, &matches) == 0) {
+    glob_t matches = GlobThatNotesErrors();
+    glob_errors = &found_.errors;
+    if (::glob(pattern.c_str(), GLOB_BRACE | GLOB_ALTDIRFUNC, nullptr, &matches) == 0) {
       for (std::size_t i = 0; i < matches.gl_pathc; ++i) {
         if (found_.paths.size() >= kMaxPathsOfPattern) {
           found_.too_many = true;
@@ -104,6 +143,7 @@ class PathFinder {
       }
     }
     ::globfree(&matches);
+    glob_errors = nullptr;
   }
 
   void Walk(const std::string& directory, const std::string& rest, int depth) {
@@ -121,6 +161,7 @@ class PathFinder {
           !name.starts_with('.') && !entry->is_symlink(unknown) && entry->is_directory(unknown);
       if (enters) Walk(entry->path(), rest, depth - 1);
     }
+    if (error) NoteCannotRead(directory, error.value(), &found_.errors);
   }
 
   PatternPaths found_;
@@ -160,6 +201,16 @@ PatternPaths FindPaths(const std::string& pattern) {
     for (const std::string& one : all) finder.Find(one);
   }
   return finder.Take();
+}
+
+void NoteCannotRead(std::string_view path, int error, std::set<std::string>* errors) {
+  // Only root may enter lost+found, which holds no logs.
+  if (error == ENOENT || error == ENOTDIR || path.find("/lost+found") != std::string_view::npos) {
+    return;
+  }
+  std::string reason = std::generic_category().message(error);
+  reason.front() = static_cast<char>(std::tolower(static_cast<unsigned char>(reason.front())));
+  errors->insert(fmt::format("{} cannot be read: {}", path, reason));
 }
 
 bool IsPackedName(std::string_view path) {

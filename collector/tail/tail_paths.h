@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,8 +24,13 @@ Status CheckPattern(std::string_view pattern);
 struct PatternPaths {
   std::vector<std::string> paths;  // sorted, each once
   bool too_many = false;           // more than kMaxPathsOfPattern paths or directories
+  std::set<std::string> errors;  // NoteCannotRead of each path that the search could not look into
 };
 PatternPaths FindPaths(const std::string& pattern);
+
+// Adds "PATH cannot be read: REASON" to `errors` for the errno `error`, unless that only says that
+// the path does not exist.
+void NoteCannotRead(std::string_view path, int error, std::set<std::string>* errors);
 
 // Whether the name is that of a compressed file (.gz, .xz, ...) or of a temporary file (.tmp).
 bool IsPackedName(std::string_view path);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 
 #include "ring/report/problem.h"
@@ -12,12 +13,24 @@ namespace carillon {
 // is small enough to be harmless.
 inline constexpr char kSmallClockErrorMark[] = "differ as much";
 
-// Whether a problem is only advice on the setup: gossip has no key, or a clock error is small
-// enough for the nodes to compensate. No restart or repair ends such a problem, so a script must
-// not wait for its end.
+// The kinds of problem that say that events may not reach the cluster: a collector has not reported
+// for kCollectorSilence, or an agent cannot read a file, a directory, or the journal.
+inline constexpr char kCollectorSilent[] = "collector_silent";
+inline constexpr char kSourceUnreadable[] = "source_unreadable";
+inline constexpr std::chrono::seconds kCollectorSilence{45};
+// `not_ready` in the status of a collector that was told to stop: its goodbye.
+inline constexpr char kCollectorStopping[] = "stopping";
+
+inline bool IsAboutSenders(const ClusterProblem& problem) {
+  return problem.kind == kCollectorSilent || problem.kind == kSourceUnreadable;
+}
+
+// Whether a problem is only advice: gossip has no key, a clock error is small enough for the nodes
+// to compensate, or the problem is a sender's. No restart or repair of a node ends such a problem,
+// so a script must not wait for its end.
 inline bool IsAdvice(const ClusterProblem& problem) {
   if (problem.kind == "follower_missed") return true;  // nothing brings expired events back
-  return problem.kind == "gossip_key" ||
+  return problem.kind == "gossip_key" || IsAboutSenders(problem) ||
          (problem.kind == "clock" && problem.text.find(kSmallClockErrorMark) != std::string::npos);
 }
 
