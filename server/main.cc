@@ -37,6 +37,7 @@
 #include "server/http/http_server.h"
 #include "server/local/node_runtime.h"
 #include "server/members/cluster_log.h"
+#include "server/members/collector_exchange.h"
 #include "server/node_certificates.h"
 #include "server/node_status.h"
 #include "server/node_stop.h"
@@ -185,10 +186,12 @@ int AwaitStop(const std::function<void()>& reload) {
 }
 
 // Other members are not asked: each logs its own problems.
-void LogClusterChanges(const ServerCore& core, ClusterLog* log) {
+void LogClusterChanges(const ServerCore& core, MemberReports* members, ClusterLog* log) {
   constexpr std::size_t kRecentVersions = 256;  // more than a ring makes between two checks
   const ClusterView view = core.View(kRecentVersions);
-  const ClusterProblems problems = ProblemsOf(view, core.OwnProblems());
+  ClusterProblems known = members->collectors()->Advice(SystemClock().Now());
+  for (ClusterProblem& own : core.OwnProblems()) known.push_back(std::move(own));
+  const ClusterProblems problems = ProblemsOf(view, known);
   for (const ClusterLog::Line& line : log->Observe(view, problems, SystemClock().Now())) {
     LogLine(line.level, line.text);
   }
@@ -204,7 +207,7 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
     core->gate()->HearMajority(core->ReachesMajority());
     network->PollStrangers();
     members->Poll();
-    LogClusterChanges(*core, log);
+    LogClusterChanges(*core, members, log);
     return kCheckEvery;
   };
   return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
@@ -411,6 +414,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   CatalogService catalog(CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups));
   CopyMonitor copies(core.get(), runtime.parts(), catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
+  CollectorExchange collectors(core.get(), &members, core_options.directories.front());
   ClusterLog log(*core->node()->state());
   RegisterStatus(
       {core.get(), &members, &followers, &network, OtherSeed(config, core_options.address)});
@@ -434,8 +438,10 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   TaskGroup checks(&runtime.scheduler);
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
   checks.Add(SeedSearchOf(config, core_options.address, core.get(), network.peers()));
+  checks.Add({.name = "list of collectors", .step = [&collectors] { return collectors.Step(); }});
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();
+  collectors.Save();
   stop.Drain(std::chrono::seconds(config.drain_seconds), http.get(), grpc.get(), kStopGrace);
   StopAll(formation, catalog, followers, dictionaries, copies, queries, members);
   stop.AwaitPorts();

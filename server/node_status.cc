@@ -44,6 +44,15 @@ std::vector<Metrics::Sample> FiringSamplesOf(const std::vector<FollowerStatus>& 
   return samples;
 }
 
+std::vector<Metrics::Sample> SamplesByCollector(const std::map<std::string, double>& values) {
+  std::vector<Metrics::Sample> samples;
+  samples.reserve(values.size());
+  for (const auto& [name, value] : values) {
+    samples.push_back({.labels = {{"collector", name}}, .value = value});
+  }
+  return samples;
+}
+
 // A ttl that was raised below kLevel5 has not saved the events that wait for a follower.
 std::uint64_t TtlOfBacklog(ServerCore* core, const FollowerStatus& follower) {
   const SharedState state = core->node()->state();
@@ -82,6 +91,16 @@ void RegisterStatus(const StatusParts& parts) {
       "follower_lag_seconds",
       "Age of the oldest work of each view, hook, group, export, and alert that this node runs.",
       [parts] { return SamplesOf(parts.followers->Statuses()); });
+  const CollectorReports* const collectors = parts.members->collectors();
+  metrics->AddSamples(
+      "silent_collector_seconds",
+      "Time since the last report of each collector or agent that has gone without a goodbye.",
+      [collectors] { return SamplesByCollector(collectors->SilentSeconds(SystemClock().Now())); });
+  metrics->AddSamples(
+      "unreadable_sources", "Errors of its sources that each agent reports, if it has any.",
+      [collectors] {
+        return SamplesByCollector(collectors->SourceErrorCounts(SystemClock().Now()));
+      });
   metrics->AddSamples("alerts_firing", "Rows that fire, for each alert that this node runs.",
                       [parts] { return FiringSamplesOf(parts.followers->Statuses()); });
 }

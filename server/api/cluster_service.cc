@@ -91,7 +91,8 @@ void GetActivity(const AdminCall& call, const v1::GetActivityRequest& /*request*
   if (call.rpc.trace() != nullptr)
     call.rpc.trace()->SetOpenEnded();  // a member that hangs is no news
   const SharedState state = call.state();
-  call.members->AskAll(state, MemberReports::kActivity, [=](const MemberReports::Reports& reports) {
+  call.members->AskAll(state, MemberReports::kActivity, [=](MemberReports::Reports reports) {
+    call.members->AddCollectors(*state, &reports);  // for `carillon collector status --all`
     response->set_json(ArrayOf(*state, reports));
     call.Finish(OkStatus());
   });

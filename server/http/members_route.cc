@@ -14,16 +14,22 @@ namespace {
 
 using Reports = MemberReports::Reports;
 
+// What a route does before it asks all members.
+Status PrepareToAsk(const RouteContext& context, const HttpRequest& request) {
+  RETURN_IF_ERROR(QueryString::Parse(request.query, {}).status());
+  if (context.members == nullptr)
+    return Unimplemented("this node cannot ask the other nodes for their status");
+  if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();
+  return OkStatus();
+}
+
 // Asks all members, and answers what `write` makes of their reports.
 void AnswerFromAll(const RouteContext& context, const HttpRequest& request,
                    std::string_view subject,
                    std::function<HttpResponse(const ClusterState&, const Reports&)> write,
                    Reply reply) {
-  const auto query = QueryString::Parse(request.query, {});
-  if (!query.ok()) return reply(Problem(query.status()));
-  if (context.members == nullptr)
-    return reply(Problem(Unimplemented("this node cannot ask the other nodes for their status")));
-  if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();
+  if (const Status ready = PrepareToAsk(context, request); !ready.ok())
+    return reply(Problem(ready));
   const SharedState state = context.core->node()->state();
   context.members->AskAll(state, subject,
                           [state, write = std::move(write), reply = std::move(reply)](
@@ -82,12 +88,11 @@ void HandleSizes(const RouteContext& context, HttpRequest request, Reply reply) 
 }
 
 void HandleCollectors(const RouteContext& context, HttpRequest request, Reply reply) {
-  AnswerFromAll(
-      context, request, MemberReports::kCollectors,
-      [](const ClusterState& /*state*/, const Reports& reports) {
-        return TextResponse(kJsonType, CollectorsJson(reports) + "\n");
-      },
-      std::move(reply));
+  if (const Status ready = PrepareToAsk(context, request); !ready.ok())
+    return reply(Problem(ready));
+  context.members->MergeCollectors([members = context.members, reply = std::move(reply)] {
+    reply(TextResponse(kJsonType, members->collectors()->Json(SystemClock().Now()) + "\n"));
+  });
 }
 
 }  // namespace carillon

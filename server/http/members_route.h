@@ -17,8 +17,8 @@ void HandleActivity(const RouteContext& context, HttpRequest request, Reply repl
 // Returns the size of each bucket: events, raw_bytes, value_bytes, and its first second. The header
 // X-Carillon-Partial means that a node did not respond, so the counts may be too low.
 void HandleSizes(const RouteContext& context, HttpRequest request, Reply reply);
-// Returns the newest /status of each collector that has sent one to a node in the last ten minutes,
-// with its age in `heard_seconds_ago`.
+// Returns the newest /status of each collector that CollectorReports shows, with its age in
+// `heard_seconds_ago`.
 void HandleCollectors(const RouteContext& context, HttpRequest request, Reply reply);
 
 }  // namespace carillon

@@ -4,71 +4,128 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 #include <utility>
 
 #include "base/text/json_writer.h"
 #include "base/text/split.h"
+#include "base/text/units.h"
+#include "ring/report/advice.h"
 
 namespace carillon {
 namespace {
 
-constexpr std::size_t kMaxNameBytes = 300;
+constexpr std::size_t kMaxCollectorNameBytes = 300;
+constexpr char kListCollectors[] = "carillon collector status --all";
 
-struct Parsed {
-  std::string name;
-  std::string json;  // in one line
-  ClusterProblems problems;
-};
+template <typename T>
+T ValueAt(simdjson::dom::element element, std::string_view pointer) {
+  T value{};
+  return element.at_pointer(pointer).get(value) == simdjson::SUCCESS ? value : T{};
+}
 
-ClusterProblems ProblemsIn(simdjson::dom::object report, std::string_view collector) {
+std::string StringAt(simdjson::dom::element element, std::string_view pointer) {
+  return std::string(ValueAt<std::string_view>(element, pointer));
+}
+
+// Those about the agent's sources, or all others.
+ClusterProblems ProblemsIn(simdjson::dom::element report, std::string_view collector,
+                           bool of_sources) {
   constexpr std::size_t kMaxProblems = 8;
   ClusterProblems problems;
   simdjson::dom::array entries;
   if (report["problems"].get(entries) != simdjson::SUCCESS) return problems;
   for (const simdjson::dom::element entry : entries) {
-    const auto field = [&entry](const char* key) {
-      std::string_view text;
-      return entry[key].get(text) == simdjson::SUCCESS ? std::string(text) : "";
-    };
-    if (field("text").empty() || problems.size() == kMaxProblems) continue;
-    problems.push_back({.kind = "collector",
-                        .severity = SeverityNamed(field("severity")),
-                        .text = fmt::format("on the collector {}, {}", collector, field("text")),
-                        .next = field("next")});
+    const std::string text = StringAt(entry, "/text");
+    if (text.empty() || problems.size() == kMaxProblems) continue;
+    if ((StringAt(entry, "/kind") == kSourceUnreadable) != of_sources) continue;
+    problems.push_back({.kind = of_sources ? kSourceUnreadable : "collector",
+                        .severity = SeverityNamed(StringAt(entry, "/severity")),
+                        .text = fmt::format("on the collector {}, {}", collector, text),
+                        .next = StringAt(entry, "/next")});
   }
   return problems;
 }
 
-StatusOr<Parsed> Parse(std::string_view report) {
-  simdjson::dom::parser parser;
-  simdjson::dom::object object;
-  std::string_view name;
-  if (parser.parse(report.data(), report.size()).get(object) != simdjson::SUCCESS ||
-      object["name"].get(name) != simdjson::SUCCESS || name.empty() ||
-      name.size() > kMaxNameBytes) {
-    return InvalidArgument("a collector's report must be a JSON object with a name");
-  }
-  return Parsed{.name = std::string(name),
-                .json = simdjson::minify(object),
-                .problems = ProblemsIn(object, name)};
+double SecondsIn(Duration time) {
+  return std::chrono::duration<double>(time).count();
+}
+
+ClusterProblem SilenceProblem(const std::string& name, Duration silence, bool says_goodbye) {
+  return {.kind = kCollectorSilent,
+          .severity = says_goodbye ? Severity::kWarning : Severity::kInfo,
+          .text = fmt::format("the collector {} has not reported for {}{}", name,
+                              FormatSeconds(SecondsIn(silence)),
+                              says_goodbye ? "" : ", but its version also does so when stopped"),
+          .next = fmt::format("start it, or carillon collector forget {}", name)};
 }
 
 }  // namespace
+
+StatusOr<CollectorReports::Report> CollectorReports::Parse(std::string_view report) {
+  constexpr double kMaxUptimeSeconds = 1e9;
+  simdjson::dom::parser parser;
+  simdjson::dom::element json;
+  const bool is_json = parser.parse(report.data(), report.size()).get(json) == simdjson::SUCCESS;
+  const std::string name = is_json && json.is_object() ? StringAt(json, "/name") : "";
+  if (name.empty() || name.size() > kMaxCollectorNameBytes) {
+    return InvalidArgument("a collector's report must be a JSON object with a name");
+  }
+  const std::chrono::duration<double> uptime(
+      std::clamp(ValueAt<double>(json, "/uptime_seconds"), 0.0, kMaxUptimeSeconds));
+  return Report{.name = name,
+                .json = simdjson::minify(json),
+                .problems = ProblemsIn(json, name, /*of_sources=*/false),
+                .source_problems = ProblemsIn(json, name, /*of_sources=*/true),
+                .spool_id = StringAt(json, "/spool/id"),
+                .uptime = std::chrono::duration_cast<Duration>(uptime),
+                .has_stopped = StringAt(json, "/not_ready") == kCollectorStopping,
+                .is_forgotten = ValueAt<bool>(json, "/forgotten"),
+                .holds_events = ValueAt<double>(json, "/spool/chunks_waiting") > 0 ||
+                                ValueAt<double>(json, "/spool/dead_letter_bytes") > 0,
+                .heard = {}};
+}
 
 Status CollectorReports::Hear(std::string_view report, Instant now) {
   if (report.size() > kMaxReportBytes) {
     return InvalidArgument("the collector's report has {} bytes; the limit is {}", report.size(),
                            kMaxReportBytes);
   }
-  ASSIGN_OR_RETURN(Parsed parsed, Parse(report));
+  ASSIGN_OR_RETURN(Report parsed, Parse(report));
+  parsed.heard = now;
   const std::lock_guard lock(mutex_);
-  std::erase_if(by_name_, [now](const auto& one) { return now - one.second.heard > kKept; });
-  if (by_name_.size() >= kMaxCollectors && !by_name_.contains(parsed.name)) {
-    return ResourceExhausted("too many collectors: the limit is {}", kMaxCollectors);
+  return Take(std::move(parsed), now);
+}
+
+Status CollectorReports::Take(Report report, Instant now) {
+  const auto known = by_name_.find(report.name);
+  if (known == by_name_.end()) {
+    if (by_name_.size() >= kMaxCollectors && !MakeRoom(report, now)) {
+      return ResourceExhausted("too many collectors: the limit is {}", kMaxCollectors);
+    }
+    ++changes_;
+  } else if (known->second.heard > report.heard) {
+    return OkStatus();
+  } else if (known->second.has_stopped != report.has_stopped ||
+             known->second.is_forgotten != report.is_forgotten) {
+    ++changes_;
   }
-  by_name_[parsed.name] = {
-      .json = std::move(parsed.json), .problems = std::move(parsed.problems), .heard = now};
+  Report& kept = by_name_[report.name];
+  kept = std::move(report);
   return OkStatus();
+}
+
+// Removes the oldest report that is not shown, or else the oldest of all if it is not current.
+bool CollectorReports::MakeRoom(const Report& report, Instant now) {
+  const std::vector<const Report*> shown = Shown(now);
+  const std::set<const Report*> is_shown(shown.begin(), shown.end());
+  const auto least = std::ranges::min_element(by_name_, {}, [&](const auto& one) {
+    return std::pair(is_shown.contains(&one.second), one.second.heard);
+  });
+  const Report& old = least->second;
+  if (old.heard >= report.heard || (is_shown.contains(&old) && IsCurrent(old, now))) return false;
+  by_name_.erase(least);
+  return true;
 }
 
 std::string CollectorReports::Encode(Instant now, std::size_t max_bytes) const {
@@ -81,57 +138,144 @@ std::string CollectorReports::Encode(Instant now, std::size_t max_bytes) const {
             [](const Report* a, const Report* b) { return a->heard > b->heard; });
   std::string lines;
   for (const Report* report : reports) {
-    const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(now - report->heard);
+    // Rounded up, so that a report does not get younger as it passes between nodes.
+    const auto age =
+        std::chrono::ceil<std::chrono::milliseconds>(std::max(now - report->heard, Duration(0)));
     const std::string line = fmt::format("{} {}\n", age.count(), report->json);
     if (lines.size() + line.size() <= max_bytes) lines += line;
   }
   return lines;
 }
 
-ClusterProblems CollectorReports::Problems(Instant now) const {
-  // A collector reports every second. After a longer silence it has stopped, or asks another node.
-  constexpr Duration kCurrent = std::chrono::seconds(30);
-  const std::lock_guard lock(mutex_);
-  ClusterProblems problems;
-  for (const auto& [name, report] : by_name_) {
-    if (now - report.heard > kCurrent) continue;
-    problems.insert(problems.end(), report.problems.begin(), report.problems.end());
+void CollectorReports::Merge(std::string_view lines, Instant at) {
+  while (!lines.empty()) {
+    const std::string_view line = TakeLine(&lines);
+    std::uint32_t age_ms = 0;  // enough for kKept
+    const auto [end, error] = std::from_chars(line.data(), line.data() + line.size(), age_ms);
+    const std::chrono::milliseconds age(age_ms);
+    if (error != std::errc() || age > kKept) continue;
+    StatusOr<Report> parsed = Parse(line.substr(static_cast<std::size_t>(end - line.data())));
+    if (!parsed.ok()) continue;
+    parsed->heard = at - age;
+    const std::lock_guard lock(mutex_);
+    (void)Take(*std::move(parsed), at);  // without room, the running collectors stay
   }
-  return problems;
 }
 
-std::string CollectorsJson(const std::vector<StatusOr<std::string>>& members) {
-  struct Newest {
-    std::uint64_t age_ms = 0;
-    std::string json;
-  };
-  std::map<std::string, Newest> newest;
-  for (const auto& member : members) {
-    if (!member.ok()) continue;
-    std::string_view lines = *member;
-    while (!lines.empty()) {
-      const std::string_view line = TakeLine(&lines);
-      std::uint64_t age_ms = 0;
-      const auto [end, error] = std::from_chars(line.data(), line.data() + line.size(), age_ms);
-      if (error != std::errc()) continue;
-      auto parsed = Parse(line.substr(static_cast<std::size_t>(end - line.data())));
-      if (!parsed.ok()) continue;
-      const auto [known, is_new] = newest.try_emplace(parsed->name);
-      if (!is_new && known->second.age_ms <= age_ms) continue;
-      known->second = {.age_ms = age_ms, .json = std::move(parsed->json)};
-    }
+void CollectorReports::HandleExchanged(Instant at) {
+  const std::lock_guard lock(mutex_);
+  if (!exchanged_ || at - *exchanged_ > kCollectorSilence) exchanging_since_ = at;
+  exchanged_ = std::max(at, exchanged_.value_or(at));
+  changes_ +=
+      std::erase_if(by_name_, [at](const auto& one) { return at - one.second.heard > kKept; });
+}
+
+std::uint64_t CollectorReports::changes() const {
+  const std::lock_guard lock(mutex_);
+  return changes_;
+}
+
+std::vector<const CollectorReports::Report*> CollectorReports::Shown(Instant now) const {
+  // A report is up to a second old when it is sent, so a start seems later than it was. A copied
+  // spool has the same id, but its collector reports after the other's start.
+  std::map<std::string_view, const Report*> newest_of_spool;
+  for (const auto& [name, report] : by_name_) {
+    const Report*& newest = newest_of_spool[report.spool_id];
+    if (newest == nullptr || newest->heard < report.heard) newest = &report;
   }
+  std::vector<const Report*> shown;
+  for (const auto& [name, report] : by_name_) {
+    const Report* const newest = newest_of_spool.at(report.spool_id);
+    const bool is_replaced = !report.spool_id.empty() && newest != &report &&
+                             report.heard <= newest->heard - newest->uptime;
+    const bool is_brief = report.spool_id.empty() || (report.has_stopped && !report.holds_events);
+    if (report.is_forgotten || is_replaced) continue;
+    if (now - report.heard <= (is_brief ? kShownAfterStop : kKept)) shown.push_back(&report);
+  }
+  return shown;
+}
+
+bool CollectorReports::IsCurrent(const Report& report, Instant now) {
+  constexpr Duration kCurrent = std::chrono::seconds(30);
+  return !report.has_stopped && now - report.heard <= kCurrent;
+}
+
+bool CollectorReports::IsSilent(const Report& report) const {
+  return exchanged_ && !report.has_stopped &&
+         *exchanged_ - std::max(report.heard, exchanging_since_) > kCollectorSilence;
+}
+
+std::string CollectorReports::Json(Instant now) const {
+  const std::lock_guard lock(mutex_);
   std::string out = "[";
-  for (const auto& [name, report] : newest) {
+  for (const Report* report : Shown(now)) {
     JsonWriter age;
-    age.BeginObject().Key("heard_seconds_ago").Decimal(static_cast<double>(report.age_ms) / 1000);
+    age.BeginObject().Key("heard_seconds_ago");
+    age.Decimal(SecondsIn(std::max(now - report->heard, Duration(0))));
     // The report goes on where this object ends.
     std::string head = age.EndObject().Take();
     head.back() = ',';
     out += fmt::format("{}{}{}", out.size() > 1 ? ",\n" : "", head,
-                       std::string_view(report.json).substr(1));
+                       std::string_view(report->json).substr(1));
   }
   return out + "]";
+}
+
+ClusterProblems CollectorReports::Problems(Instant now) const {
+  const std::lock_guard lock(mutex_);
+  ClusterProblems problems;
+  for (const Report* report : Shown(now)) {
+    if (!IsCurrent(*report, now)) continue;
+    problems.insert(problems.end(), report->problems.begin(), report->problems.end());
+  }
+  return problems;
+}
+
+ClusterProblems CollectorReports::Advice(Instant now) const {
+  const std::lock_guard lock(mutex_);
+  ClusterProblems problems;
+  std::size_t silent = 0;
+  std::size_t unreadable = 0;
+  for (const Report* report : Shown(now)) {
+    if (IsSilent(*report) && ++silent <= kMaxNamed) {
+      problems.push_back(
+          SilenceProblem(report->name, now - report->heard, !report->spool_id.empty()));
+    }
+    const ClusterProblems& of_sources = report->source_problems;
+    if (IsCurrent(*report, now) && !of_sources.empty() && ++unreadable <= kMaxNamed) {
+      problems.insert(problems.end(), of_sources.begin(), of_sources.end());
+    }
+  }
+  const auto count_rest = [&problems](const char* kind, std::size_t all, std::string_view what) {
+    if (all <= kMaxNamed) return;
+    problems.push_back({.kind = kind,
+                        .severity = Severity::kInfo,
+                        .text = fmt::format("{} collectors in all {}", all, what),
+                        .next = kListCollectors});
+  };
+  count_rest(kCollectorSilent, silent, "do not report");
+  count_rest(kSourceUnreadable, unreadable, "cannot read a source");
+  return problems;
+}
+
+std::map<std::string, double> CollectorReports::SilentSeconds(Instant now) const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, double> seconds;
+  for (const Report* report : Shown(now)) {
+    if (!IsSilent(*report) || report->spool_id.empty()) continue;
+    seconds[report->name] = SecondsIn(now - report->heard);
+  }
+  return seconds;
+}
+
+std::map<std::string, double> CollectorReports::SourceErrorCounts(Instant now) const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, double> counts;
+  for (const Report* report : Shown(now)) {
+    if (!IsCurrent(*report, now) || report->source_problems.empty()) continue;
+    counts[report->name] = static_cast<double>(report->source_problems.size());
+  }
+  return counts;
 }
 
 }  // namespace carillon

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,40 +14,87 @@
 
 namespace carillon {
 
-// The status reports of collectors. Each collector regularly asks a node for the list of tenants,
-// rotating among the nodes, and sends its own status with that request. A report is the JSON object
-// of the collector's /status, and its `name` identifies the collector. Threads: any.
+// The newest status report of each collector. A collector asks a node for the list of tenants every
+// second, rotating among its endpoints, and sends its own status with that request. A report is the
+// JSON object of the collector's /status, and its `name` identifies the collector. Nodes exchange
+// their reports (CollectorExchange), so each node knows all collectors.
+//
+// A collector is *silent* if no node has had a report for kCollectorSilence, unless it has
+//   * said goodbye: `not_ready` of its last report is "stopping",
+//   * been replaced: a collector of another name has started on its spool (`spool.id`), or
+//   * been forgotten by an admin: a report with "forgotten":true stands for it.
+// The reports of such collectors are kept too, because they outrank the older reports that a
+// returning node still has.
+//
+// Threads: any.
 class CollectorReports {
  public:
   static constexpr std::size_t kMaxReportBytes = std::size_t{16} << 10;
   static constexpr std::size_t kMaxCollectors = 1'000;
   // A collector that has not reported for this long is forgotten.
-  static constexpr Duration kKept = std::chrono::minutes(10);
+  static constexpr Duration kKept = std::chrono::hours(7 * 24);
+  // How long a collector is shown that has stopped with an empty spool. Also how long a collector
+  // before version 0.6 is shown, which may stop without a goodbye.
+  static constexpr Duration kShownAfterStop = std::chrono::minutes(10);
+  // Advice names so many collectors for each kind of problem, and counts the others.
+  static constexpr std::size_t kMaxNamed = 10;
 
-  // Replaces the collector's previous report.
-  // INVALID_ARGUMENT: the report is malformed. RESOURCE_EXHAUSTED: there are too many collectors.
+  // Replaces the collector's previous report. At kMaxCollectors, it displaces the report of a
+  // collector that is not running, preferably one that is not shown.
+  // INVALID_ARGUMENT: the report is malformed. RESOURCE_EXHAUSTED: too many collectors are running.
   Status Hear(std::string_view report, Instant now);
 
   // Encodes the reports for other nodes, newest first and up to `max_bytes` in total. Each is one
   // line with its age in ms.
   std::string Encode(Instant now, std::size_t max_bytes) const;
+  // Takes the newer reports from lines that were encoded at `at` or later. Skips malformed lines.
+  void Merge(std::string_view lines, Instant at);
+  // The reports that the other nodes had at `at` are merged. Silence counts up to that time, and
+  // only while such calls follow each other, so an outage of the cluster makes no collector silent.
+  void HandleExchanged(Instant at);
+  // Grows when a collector comes, stops, starts again, or is forgotten.
+  std::uint64_t changes() const;
+
+  // A JSON array of the reports that are shown, by name, each with `heard_seconds_ago`.
+  std::string Json(Instant now) const;
 
   // The problems that collectors have listed in status reports of the last 30 s. Each becomes a
   // problem of the cluster with the kind "collector".
   ClusterProblems Problems(Instant now) const;
+  // The problems of the kinds kCollectorSilent and kSourceUnreadable.
+  ClusterProblems Advice(Instant now) const;
+  // For the metrics, by name: for how many seconds each silent collector has been silent, and how
+  // many errors of its sources each running agent lists.
+  std::map<std::string, double> SilentSeconds(Instant now) const;
+  std::map<std::string, double> SourceErrorCounts(Instant now) const;
 
  private:
   struct Report {
-    std::string json;
+    std::string name;
+    std::string json;  // in one line
     ClusterProblems problems;
+    ClusterProblems source_problems;
+    std::string spool_id;  // empty: a version before 0.6
+    Duration uptime{0};
+    bool has_stopped = false;
+    bool is_forgotten = false;
+    bool holds_events = false;  // waiting chunks or dead letters
     Instant heard;
   };
+
+  static StatusOr<Report> Parse(std::string_view report);
+  static bool IsCurrent(const Report& report, Instant now);
+  // These need mutex_ held.
+  Status Take(Report report, Instant now);
+  bool MakeRoom(const Report& report, Instant now);
+  std::vector<const Report*> Shown(Instant now) const;
+  bool IsSilent(const Report& report) const;
+
   mutable std::mutex mutex_;
   std::map<std::string, Report> by_name_;
+  std::optional<Instant> exchanged_;  // the last HandleExchanged
+  Instant exchanging_since_;          // the first one after a gap
+  std::uint64_t changes_ = 0;
 };
-
-// Merges the nodes' encoded reports into a JSON array: the newest report of each collector, by
-// name, with `heard_seconds_ago`. Malformed reports are left out.
-std::string CollectorsJson(const std::vector<StatusOr<std::string>>& members);
 
 }  // namespace carillon

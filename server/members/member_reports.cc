@@ -220,7 +220,30 @@ void MemberReports::AskWithin(const ClusterState& state, std::string_view subjec
   gathering->Close();
 }
 
+void MemberReports::MergeCollectors(std::function<void()> done) {
+  const Instant asked = SystemClock().Now();
+  AskAll(core_->node()->state(), kCollectors,
+         [this, asked, done = std::move(done)](const Reports& reports) {
+           for (const StatusOr<std::string>& lines : reports) {
+             if (lines.ok()) collectors_.Merge(*lines, asked);
+           }
+           collectors_.HandleExchanged(asked);
+           if (done) done();
+         });
+}
+
+void MemberReports::AddCollectors(const ClusterState& state, Reports* reports) {
+  const auto self = state.IndexOf(core_->self());
+  if (!self || !(*reports)[*self].ok()) return;
+  std::string& json = *(*reports)[*self];
+  json.insert(json.rfind('}'), ",\"collectors\":" + collectors_.Json(SystemClock().Now()));
+}
+
 ClusterProblems MemberReports::WithOwnProblems(ClusterProblems of_others) {
+  // Every node knows all collectors, so this advice is not in the nodes' reports.
+  for (ClusterProblem& advice : collectors_.Advice(SystemClock().Now())) {
+    of_others.push_back(std::move(advice));
+  }
   for (ClusterProblem& own : core_->OwnProblems()) {
     own.text = AsUtf8(own.text);  // it may quote a hook's response, and protobuf takes only UTF-8
     own.next = AsUtf8(own.next);

@@ -34,7 +34,7 @@ class MemberReports {
   static constexpr std::string_view kActivity = "activity";
   // The node's partition transfers (EncodeTransfers).
   static constexpr std::string_view kTransfers = "transfers";
-  // CollectorReports::Encode: the reports that collectors have sent to this node.
+  // CollectorReports::Encode: the reports of collectors that this node has.
   static constexpr std::string_view kCollectors = "collectors";
 
   // `core` outlives it. `directories`: the node's data directories. `security`: the security
@@ -53,6 +53,10 @@ class MemberReports {
   void AskHttpAddresses(std::function<void(const HttpAddresses&)> done);
 
   CollectorReports* collectors() { return &collectors_; }
+  // Merges the other nodes' reports of collectors into collectors(). `done` may be empty.
+  void MergeCollectors(std::function<void()> done);
+  // Adds collectors() as `collectors` to this node's report among the kActivity `reports`.
+  void AddCollectors(const ClusterState& state, std::vector<StatusOr<std::string>>* reports);
 
   using Done = std::function<void(StatusOr<std::string>)>;
   // Passes this node's report on `subject`, such as kNode or kTransfers, to `done`. UNIMPLEMENTED:

@@ -1,6 +1,6 @@
 # Prometheus alerts for nodes and collectors. List this file under `rule_files`.
 # Each alert names the next step. docs/operating/MONITORING.md explains the problems, and has
-# the scrape job `carillon` that some rules refer to.
+# the scrape jobs `carillon` and `carillon-collector` that some rules refer to.
 groups:
   - name: carillon-problems  # the list of `carillon ring status`; every node reports all of it
     rules:
@@ -155,6 +155,29 @@ groups:
           next: "carillon ring status"
   - name: carillon-collectors
     rules:
+      - alert: CarillonCollectorSilent  # from the nodes, so it needs no scrape of the collector
+        expr: max by (collector) (carillon_silent_collector_seconds) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.collector }} has stopped reporting; its events may not arrive"
+          next: "Start it, or carillon collector forget {{ $labels.collector }}"
+      - alert: CarillonCollectorDown  # also covers agents that send to collectors
+        expr: up{job="carillon-collector"} == 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Prometheus cannot reach the collector or agent {{ $labels.instance }}"
+          next: "Start it, or remove it from the scrape job"
+      - alert: CarillonSourceUnreadable
+        expr: >-
+          max by (collector) (carillon_unreadable_sources) > 0
+          or carillon_collector_source_errors > 0 unless on () carillon_unreadable_sources
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The agent {{ $labels.collector }}{{ $labels.instance }} cannot read a source"
+          next: "carillon ring status, or the agent's log, has the reason"
       - alert: CarillonCollectorAlone
         expr: carillon_collector_ring_reachable == 0
         for: 2m

@@ -43,7 +43,28 @@ tests:
         values: '100x40'
       - series: 'up{job="carillon", instance="n1"}'
         values: '1x9 0x30'
+      - series: 'carillon_silent_collector_seconds{collector="edge1:7490", instance="n1"}'
+        values: '_x10 50+60x30'
+      - series: 'carillon_unreadable_sources{collector="web1:7490", instance="n1"}'
+        values: '1x40'
+      - series: 'carillon_collector_source_errors{instance="web1:7491"}'
+        values: '1x40'
     alert_rule_test:
+      - {eval_time: 9m, alertname: CarillonCollectorSilent}
+      - eval_time: 20m
+        alertname: CarillonCollectorSilent
+        exp_alerts:
+          - exp_labels: {severity: page, collector: "edge1:7490"}
+            exp_annotations:
+              summary: "edge1:7490 has stopped reporting; its events may not arrive"
+              next: "Start it, or carillon collector forget edge1:7490"
+      - eval_time: 20m
+        alertname: CarillonSourceUnreadable
+        exp_alerts:
+          - exp_labels: {severity: ticket, collector: "web1:7490"}
+            exp_annotations:
+              summary: "The agent web1:7490 cannot read a source"
+              next: "carillon ring status, or the agent's log, has the reason"
       - {eval_time: 9m, alertname: CarillonCriticalProblem}
       - eval_time: 20m
         alertname: CarillonCriticalProblem

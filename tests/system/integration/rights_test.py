@@ -156,6 +156,8 @@ def examples():
         ("user revoke", "bob --read shop", ""),
         ("user remove", "bob", ""),
 
+        ("collector status --all", "", "ready"),
+        ("collector forget", "{collector_name}", "forgot"),
         ("tenant create", "acme", ""),
         ("tenant set", "acme --file tenant.toml", ""),
         ("tenant list", "", "acme"),
@@ -338,6 +340,7 @@ class RightsTest(support.NodeTest):
                                    os.path.join(self.root, "edge.toml"))
         self.addCleanup(edge.kill)
         self.collector = edge.http
+        self.collector_name = f"{socket.gethostname()}:{edge.http.rpartition(':')[2]}"
         receiver = hook_program.Program()
         self.addCleanup(receiver.stop)
         self.hook = receiver.url

@@ -4,8 +4,10 @@
 
 #include <simdjson.h>
 
+#include "base/text/controls.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
+#include "ring/report/advice.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {
@@ -43,9 +45,33 @@ bool IsRefused(const CollectorStatus& of) {
   return of.ring_reachable && !of.ring_trouble.empty();
 }
 
+// The next three are false for a collector that was asked directly.
+bool HasStopped(const CollectorStatus& of) {
+  return of.heard_seconds_ago && of.not_ready == kCollectorStopping;
+}
+
+bool IsSilentCollector(const CollectorStatus& of) {
+  const std::chrono::duration<double> age(of.heard_seconds_ago.value_or(0));
+  return !HasStopped(of) && age > kCollectorSilence;
+}
+
+bool HoldsBackEvents(const CollectorStatus& of) {
+  constexpr double kUsualLagSeconds = 30;
+  if (!of.heard_seconds_ago) return false;
+  return of.dead_letter_bytes > 0 ||
+         (HasStopped(of) ? of.chunks_waiting > 0 : of.lag_seconds > kUsualLagSeconds);
+}
+
 std::vector<std::string> RowOf(const AskedCollector& asked) {
   if (!asked.status.ok()) return {asked.url, "-", "-", "-", "-", "-", "-", "-", "-", "no answer"};
   const CollectorStatus& of = *asked.status;
+  if (HasStopped(of) || IsSilentCollector(of)) {
+    return {asked.url, "-",
+            "-",       "-",
+            "-",       FormatBytes(of.spool_bytes),
+            "-",       "-",
+            "-",       HasStopped(of) ? "stopped" : "silent"};
+  }
   std::uint64_t refused = 0;
   for (const auto& [reason, count] : of.refused) refused += count;
   return {asked.url,
@@ -67,7 +93,18 @@ void AppendTroubles(const AskedCollector& asked, std::string* out) {
   const auto say = [&](std::string_view what) { *out += fmt::format("{}: {}\n", asked.url, what); };
   if (!asked.status.ok()) return say(Message(asked.status.status()));
   const CollectorStatus& of = *asked.status;
+  if (IsSilentCollector(of)) {
+    say(fmt::format("has not reported for {}: start it, or run `carillon collector forget {}`",
+                    FormatSeconds(of.heard_seconds_ago.value_or(0)), asked.url));
+  }
+  if (HoldsBackEvents(of)) {
+    say(fmt::format("holds events that the cluster lacks: {}, and {} of dead letters",
+                    Counted(of.chunks_waiting, "waiting chunk"),
+                    FormatBytes(of.dead_letter_bytes)));
+  }
+  if (HasStopped(of)) return;
   if (!of.not_ready.empty()) say(of.not_ready);
+  if (IsSilentCollector(of)) return;
   const std::string why = of.ring_trouble.empty() ? "" : fmt::format(" ({})", of.ring_trouble);
   if (of.ring_expected && !of.ring_reachable) {
     say(fmt::format("cannot reach the cluster: events stay in its spool{}", why));
@@ -78,6 +115,7 @@ void AppendTroubles(const AskedCollector& asked, std::string* out) {
     say(fmt::format("writes no files of its archive: {}", of.archive_trouble));
   }
   for (const std::string& problem : of.problems) say(problem);
+  for (const std::string& problem : of.advice) say(problem);
   if (of.tenants_refused > 0) {
     const std::string count = of.tenants_refused == 1
                                   ? "1 tenant or key"
@@ -122,8 +160,11 @@ StatusOr<CollectorStatus> ParseCollectorStatus(std::string_view json) {
                          .tenants_refused = CountAt(root, "/tenants/refused"),
                          .requests_per_second = NumberAt(root, "/per_second/requests"),
                          .events_per_second = NumberAt(root, "/per_second/events"),
+                         .spool_id = TextAt(root, "/spool/id"),
                          .spool_bytes = CountAt(root, "/spool/bytes"),
                          .spool_limit_bytes = CountAt(root, "/spool/limit_bytes"),
+                         .chunks_waiting = CountAt(root, "/spool/chunks_waiting"),
+                         .dead_letter_bytes = CountAt(root, "/spool/dead_letter_bytes"),
                          .lag_seconds = std::max(NumberAt(root, "/lag_seconds"), 0.0),
                          .duplicates = CountAt(root, "/totals/duplicates"),
                          .times_replaced = CountAt(root, "/totals/times_replaced"),
@@ -135,7 +176,8 @@ StatusOr<CollectorStatus> ParseCollectorStatus(std::string_view json) {
   simdjson::dom::array problems;
   if (root["problems"].get(problems) == simdjson::SUCCESS) {
     for (const simdjson::dom::element problem : problems) {
-      status.problems.push_back(TextAt(problem, "/text"));
+      const bool is_advice = TextAt(problem, "/kind") == kSourceUnreadable;
+      (is_advice ? status.advice : status.problems).push_back(TextAt(problem, "/text"));
     }
   }
   simdjson::dom::object refused;
@@ -148,10 +190,44 @@ StatusOr<CollectorStatus> ParseCollectorStatus(std::string_view json) {
   return status;
 }
 
+StatusOr<std::vector<AskedCollector>> CollectorsOfCluster(std::string_view activity) {
+  simdjson::dom::parser parser;
+  simdjson::dom::array nodes;
+  if (parser.parse(simdjson::padded_string(activity)).get(nodes) != simdjson::SUCCESS) {
+    return DataLoss("the node's report is malformed");
+  }
+  for (const Element node : nodes) {
+    simdjson::dom::array reports;
+    if (node["collectors"].get(reports) != simdjson::SUCCESS) continue;
+    std::vector<AskedCollector> collectors;
+    for (const Element report : reports) {
+      StatusOr<CollectorStatus> status = ParseCollectorStatus(simdjson::minify(report));
+      if (status.ok()) status->heard_seconds_ago = NumberAt(report, "/heard_seconds_ago");
+      collectors.push_back(
+          {.url = EscapeControls(TextAt(report, "/name")), .status = std::move(status)});
+    }
+    return collectors;
+  }
+  return Unimplemented("the node is older than version 0.6, and does not list its collectors");
+}
+
+std::string ForgettingReport(std::string_view name, std::string_view spool_id) {
+  JsonWriter json;
+  json.BeginObject().Field("name", name).Key("forgotten").Bool(true);
+  json.Field("not_ready", kCollectorStopping);
+  constexpr std::uint64_t kNone = 0;
+  json.Field("uptime_seconds", kNone).Field("lag_seconds", kNone);
+  json.Key("per_second").BeginObject().Field("events", kNone).EndObject();
+  json.Key("spool").BeginObject().Field("id", spool_id).Field("bytes", kNone);
+  return json.Field("dead_letter_bytes", kNone).EndObject().EndObject().Take();
+}
+
 bool AllWell(const std::vector<AskedCollector>& collectors) {
   return std::all_of(collectors.begin(), collectors.end(), [](const AskedCollector& asked) {
     if (!asked.status.ok()) return false;
     const CollectorStatus& of = *asked.status;
+    if (IsSilentCollector(of) || HoldsBackEvents(of)) return false;
+    if (HasStopped(of)) return true;
     const bool is_heard = !of.ring_expected || (of.ring_reachable && of.ring_trouble.empty());
     return is_heard && of.not_ready.empty() && of.archive_trouble.empty() && of.problems.empty();
   });

@@ -122,7 +122,10 @@ std::string SummaryText(const ClusterView& view, const ClusterProblems& problems
                         bool for_terminal) {
   const ClusterState& state = *view.state;
   std::string text = ClusterLine(state, for_terminal);
-  if (IsClusterWell(problems)) text += "all is well\n";
+  if (IsClusterWell(problems)) {
+    text +=
+        std::ranges::any_of(problems, IsAboutSenders) ? "the nodes are well\n" : "all is well\n";
+  }
   text += ProblemLines(problems);
   text += HintForOneNode(state);
   text += LeavingText(view);

@@ -2,17 +2,32 @@
 
 #include <gmock/gmock.h>
 
+#include "ring/report/advice.h"
+
 namespace carillon {
 namespace {
 
+using std::chrono::hours;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::SizeIs;
 
 constexpr std::size_t kAll = 1'000'000;
 
 class CollectorReportsTest : public testing::Test {
  protected:
+  static std::string ReportOf(std::string_view name, std::string_view spool,
+                              std::string_view more = "") {
+    return fmt::format(R"({{"name":"{}","spool":{{"id":"{}"}}{}}})", name, spool, more);
+  }
+  // The advice of first_ after a minute of exchanges that ends `later` than now_.
+  ClusterProblems AdviceAfter(Duration later) {
+    for (int left = 60; left >= 0; left -= 5) first_.HandleExchanged(now_ + later - seconds(left));
+    return first_.Advice(now_ + later);
+  }
+
   const Instant now_{seconds(1000)};
   CollectorReports first_;
   CollectorReports second_;
@@ -28,8 +43,10 @@ TEST_F(CollectorReportsTest, TellsTheNewestReportOfEachCollector) {
   const std::string want =
       "[{\"heard_seconds_ago\":1.50,\"name\":\"web1:7490\",\"n\":3},\n"
       "{\"heard_seconds_ago\":0.00,\"name\":\"web2:7490\"}]";
-  EXPECT_EQ(CollectorsJson({of_first, of_second, Unavailable("away")}), want);
-  EXPECT_EQ(CollectorsJson({of_second, of_first}), want);
+  first_.Merge(of_second, now_);
+  second_.Merge(of_first, now_);
+  EXPECT_EQ(first_.Json(now_), want);
+  EXPECT_EQ(second_.Json(now_), want);
 }
 
 TEST_F(CollectorReportsTest, TheProblemsOfACollectorCountWhileItReports) {
@@ -72,8 +89,73 @@ TEST_F(CollectorReportsTest, TellsTheNewestWhenThereIsNoRoomForAll) {
 }
 
 TEST_F(CollectorReportsTest, LeavesOutWhatAMemberSaysBadly) {
-  EXPECT_EQ(CollectorsJson({std::string("7\nx {}\n5 {\"name\":\n\n3 {\"name\":\"a\"}")}),
-            "[{\"heard_seconds_ago\":0.00,\"name\":\"a\"}]");
+  first_.Merge("7\nx {}\n5 {\"name\":\n\n3 {\"name\":\"a\"}", now_);
+  EXPECT_EQ(first_.Json(now_), "[{\"heard_seconds_ago\":0.00,\"name\":\"a\"}]");
+}
+
+TEST_F(CollectorReportsTest, ASilentCollectorIsAdviceForAWeek) {
+  EXPECT_TRUE(first_.Hear(ReportOf("a", "1"), now_).ok());
+  EXPECT_THAT(AdviceAfter(seconds(45)), IsEmpty());
+  const ClusterProblems advice = AdviceAfter(hours(6 * 24));
+  ASSERT_THAT(advice, SizeIs(1));
+  EXPECT_THAT(advice[0].text, HasSubstr("the collector a has not reported"));
+  EXPECT_TRUE(IsClusterWell(advice));
+  EXPECT_THAT(AdviceAfter(hours(8 * 24)), IsEmpty());
+}
+
+TEST_F(CollectorReportsTest, AnOutageOfTheClusterMakesNoCollectorSilent) {
+  EXPECT_TRUE(first_.Hear(ReportOf("a", "1"), now_).ok());
+  first_.HandleExchanged(now_);
+  first_.HandleExchanged(now_ + hours(1));
+  EXPECT_THAT(first_.Advice(now_ + hours(1)), IsEmpty());
+}
+
+TEST_F(CollectorReportsTest, AGoodbyeOutranksTheOldReportOfAReturningNode) {
+  EXPECT_TRUE(second_.Hear(ReportOf("a", "1"), now_).ok());
+  EXPECT_TRUE(
+      first_.Hear(ReportOf("a", "1", R"(,"not_ready":"stopping")"), now_ + seconds(1)).ok());
+  EXPECT_THAT(AdviceAfter(hours(1)), IsEmpty());
+  first_.Merge(second_.Encode(now_ + hours(1), kAll), now_ + hours(1));
+  EXPECT_THAT(AdviceAfter(hours(2)), IsEmpty());
+  EXPECT_EQ(first_.Json(now_ + hours(2)), "[]");
+}
+
+TEST_F(CollectorReportsTest, ACollectorThatStoppedWithEventsStaysListed) {
+  constexpr char kReport[] =
+      R"({"name":"a","not_ready":"stopping","spool":{"id":"1","chunks_waiting":3}})";
+  EXPECT_TRUE(first_.Hear(kReport, now_).ok());
+  EXPECT_THAT(AdviceAfter(hours(24)), IsEmpty());
+  EXPECT_THAT(first_.Json(now_ + hours(24)), HasSubstr("chunks_waiting"));
+}
+
+TEST_F(CollectorReportsTest, ASuccessorOnTheSpoolReplacesACollectorButACopyDoesNot) {
+  EXPECT_TRUE(first_.Hear(ReportOf("old", "1"), now_).ok());
+  EXPECT_TRUE(first_.Hear(ReportOf("original", "2"), now_).ok());
+  const Instant later = now_ + seconds(100);
+  EXPECT_TRUE(first_.Hear(ReportOf("new", "1", R"(,"uptime_seconds":90)"), later).ok());
+  EXPECT_TRUE(first_.Hear(ReportOf("copy", "2", R"(,"uptime_seconds":900)"), later).ok());
+  const ClusterProblems advice = AdviceAfter(seconds(100));
+  ASSERT_THAT(advice, SizeIs(1));
+  EXPECT_THAT(advice[0].text, HasSubstr("original"));
+}
+
+TEST_F(CollectorReportsTest, AnOldVersionWithoutGoodbyesIsOnlyMentionedBriefly) {
+  EXPECT_TRUE(first_.Hear(R"({"name":"a"})", now_).ok());
+  const ClusterProblems advice = AdviceAfter(seconds(100));
+  ASSERT_THAT(advice, SizeIs(1));
+  EXPECT_EQ(advice[0].severity, Severity::kInfo);
+  EXPECT_THAT(first_.SilentSeconds(now_ + seconds(100)), IsEmpty());
+  EXPECT_THAT(AdviceAfter(hours(1)), IsEmpty());
+}
+
+TEST_F(CollectorReportsTest, SilentCollectorsMakeRoomAndFillNoPage) {
+  for (std::size_t i = 0; i < CollectorReports::kMaxCollectors; ++i) {
+    EXPECT_TRUE(first_.Hear(ReportOf(std::to_string(i), std::to_string(i)), now_).ok());
+  }
+  EXPECT_TRUE(first_.Hear(ReportOf("new", "new"), now_ + hours(1)).ok());
+  const ClusterProblems advice = AdviceAfter(hours(1));
+  ASSERT_THAT(advice, SizeIs(CollectorReports::kMaxNamed + 1));
+  EXPECT_EQ(advice.back().text, "999 collectors in all do not report");
 }
 
 }  // namespace
