@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "base/reason.h"
+
 namespace carillon {
 
 std::string_view CodeName(StatusCode code) {
@@ -37,7 +39,7 @@ Status FormatStatus(StatusCode code, fmt::string_view format, fmt::format_args a
 
 Status Annotate(const Status& status, std::string_view context) {
   if (status.ok()) return status;
-  return MakeStatus(status.code(), fmt::format("{}: {}", context, Message(status)));
+  return Restate(status, status.code(), fmt::format("{}: {}", context, Message(status)));
 }
 
 }  // namespace carillon

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/checksum.h"
+#include "base/model/arrived_error.h"
 #include "base/model/epoch_refusal.h"
 #include "collector/dialects/native_chunk.h"
 
@@ -51,10 +52,11 @@ Status StatusOfAnswer(const HttpAnswer& answer) {
     case 403:
       return MakeStatus(StatusCode::kPermissionDenied, text);
     case 429:
-      return ResourceExhausted("{}", text);
+      return ArrivedError(StatusCode::kResourceExhausted, text);
     default:
-      return Unavailable("the receiving collector returned HTTP status {}: {}", answer.status,
-                         text);
+      return Annotate(
+          ArrivedError(StatusCode::kUnavailable, text),
+          fmt::format("the receiving collector returned HTTP status {}", answer.status));
   }
 }
 

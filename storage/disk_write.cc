@@ -4,11 +4,11 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/invariant.h"
-#include "base/model/error_reason.h"
 #include "base/model/event_origin.h"
 #include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
 #include "base/process/log.h"
+#include "base/reason.h"
 #include "storage/planned_write.h"
 
 namespace carillon {
@@ -54,7 +54,9 @@ Status CheckRemainders(const Commit& commit, PartitionId partition, const IndexU
       if (!adds(chunk) || !IsRemainderOf(chunk.key, old)) continue;
       ASSIGN_OR_RETURN(const auto listed, overlay.FindLine(partition, commit.bucket, chunk.key));
       if (listed) continue;
-      return AlreadyExists("{} chunk {} meanwhile: try again", kRivalDeletionMark, ToString(old));
+      return WithReason(AlreadyExists("another deletion has changed chunk {} meanwhile: try again",
+                                      ToString(old)),
+                        ErrorReason::kRivalDeletion);
     }
   }
   return OkStatus();

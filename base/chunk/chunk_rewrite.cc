@@ -12,6 +12,7 @@
 #include "base/model/event_origin.h"
 #include "base/model/removed_chunk.h"
 #include "base/model/restore_mark.h"
+#include "base/reason.h"
 #include "base/text/split.h"
 
 namespace carillon {
@@ -364,8 +365,9 @@ Status ChunkRewrite::CommitItems(const std::vector<Item*>& items) {
     lines.push_back(item->next.events == 0 ? RemovalLine(item->next.key) : item->next);
   }
   const Status status = CommitLines(opener_->store(), bucket_, std::move(lines));
-  const bool names_a_chunk = Message(status).find(":chunk") != std::string_view::npos;
-  if (status.code() == StatusCode::kFailedPrecondition && names_a_chunk) {
+  const ErrorReason reason = FactsOf(status).reason;
+  if (reason == ErrorReason::kRivalDeletion || reason == ErrorReason::kNumberRemoved ||
+      reason == ErrorReason::kChunkNotStored || reason == ErrorReason::kChunkDiffers) {
     refusal_ = status;  // a rival was faster: the next round finds out what it did
     return OkStatus();
   }

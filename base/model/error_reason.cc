@@ -1,16 +1,15 @@
 #include "base/model/error_reason.h"
 
-#include "base/model/removed_chunk.h"
+#include "base/reason.h"
 
 namespace carillon {
 
 std::string_view ErrorReasonOf(const Status& status) {
-  if (KeyConflictOf(status) == KeyConflict::kRemoved) return "CHUNK_REMOVED";
-  if (status.code() != StatusCode::kFailedPrecondition) return {};
-  const std::string_view message = Message(status);
-  if (message.starts_with(kStaleRouteMark)) return "STALE_RING";
-  if (message.find(kNotStoredMark) != std::string_view::npos) return "CHUNK_NOT_STORED";
-  if (message.find(kOtherBytesMark) != std::string_view::npos) return "CHUNK_DIFFERS";
+  const ErrorReason reason = FactsOf(status).reason;
+  if (reason == ErrorReason::kNumberRemoved) return "CHUNK_REMOVED";
+  if (reason == ErrorReason::kStaleRing) return "STALE_RING";
+  if (reason == ErrorReason::kChunkNotStored) return "CHUNK_NOT_STORED";
+  if (reason == ErrorReason::kChunkDiffers) return "CHUNK_DIFFERS";
   return {};
 }
 

@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/model/bucket.h"
 #include "base/model/chunk_key.h"
+#include "base/reason.h"
 #include "base/status.h"
 
 // Whether stored events are kept, hidden, or gone. Times are seconds since 1970. A ttl or a time of
@@ -73,16 +74,15 @@ inline std::string WarningOfLongerTtl(std::string_view bucket, std::uint64_t ttl
       bucket, FormatTtl(ttl_seconds));
 }
 
-inline constexpr std::string_view kExpiredChunkSuffix = " has expired and was removed";
-
 // The NOT_FOUND error for a read of an expired chunk. Clients of every release recognize it as a
 // removal (SaysRemoved), so a reader that has listed the chunk skips it.
 inline Status ChunkHasExpired(const ChunkKey& chunk) {
-  return NotFound("chunk {}{}", ToString(chunk), kExpiredChunkSuffix);
+  return WithReason(NotFound("chunk {} has expired and was removed", ToString(chunk)),
+                    ErrorReason::kChunkExpired);
 }
 
 inline bool SaysExpired(const Status& status) {
-  return status.code() == StatusCode::kNotFound && Message(status).ends_with(kExpiredChunkSuffix);
+  return HasReason(status, ErrorReason::kChunkExpired);
 }
 
 }  // namespace carillon

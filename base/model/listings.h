@@ -12,6 +12,7 @@
 #include "base/model/bucket_changes.h"
 #include "base/model/chunk_info.h"
 #include "base/model/epoch_set.h"
+#include "base/reason.h"
 #include "base/status.h"
 
 // What a node answers when it is asked what a bucket holds and what has changed, as plain data.
@@ -40,7 +41,8 @@ struct SecondsAnswer {
 
 // The error for a caller that needs a complete list, and would get a partial one.
 inline Status ListIsPartial() {
-  return Unavailable("too few nodes answer to list all events");
+  return WithReason(Unavailable("too few nodes answer to list all events"),
+                    ErrorReason::kPartialList);
 }
 
 // Whether `key` has the epoch and dc of `second`. SecondsAnswer::removed is ordered like the

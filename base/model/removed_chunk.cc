@@ -3,39 +3,39 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/reason.h"
+
 namespace carillon {
-namespace {
-
-constexpr std::string_view kRemovedSuffix = " was removed";
-
-constexpr std::string_view kNumber = " was removed: its number is not used again";
-
-}  // namespace
 
 Status IsRemoved(const ChunkKey& chunk) {
-  return NotFound("chunk {}{}", ToString(chunk), kRemovedSuffix);
+  return WithReason(NotFound("chunk {} was removed", ToString(chunk)), ErrorReason::kChunkRemoved);
 }
 
 bool SaysRemoved(const Status& status) {
-  return status.code() == StatusCode::kNotFound && Message(status).ends_with(kRemovedSuffix);
+  return HasReason(status, ErrorReason::kChunkRemoved) ||
+         HasReason(status, ErrorReason::kChunkExpired);
 }
 
 Status IsNumberOfRemoved(const ChunkKey& chunk) {
-  return AlreadyExists("{}{}", ToString(chunk), kNumber);
+  const std::string key = ToString(chunk);
+  return WithFacts(AlreadyExists("{} was removed: its number is not used again", key),
+                   {.reason = ErrorReason::kNumberRemoved, .subject = key});
+}
+
+Status CommitNamesRemoved(const ChunkKey& chunk) {
+  const Status cause = IsNumberOfRemoved(chunk);
+  return Restate(cause, StatusCode::kFailedPrecondition, fmt::format("chunk {}", Message(cause)));
 }
 
 KeyConflict KeyConflictOf(const Status& status) {
-  const bool exists = status.code() == StatusCode::kAlreadyExists;
-  if (!exists && status.code() != StatusCode::kFailedPrecondition) return KeyConflict::kNone;
-  if (Message(status).find(kNumber) != std::string_view::npos) return KeyConflict::kRemoved;
-  return exists ? KeyConflict::kOtherBytes : KeyConflict::kNone;
+  if (HasReason(status, ErrorReason::kNumberRemoved)) return KeyConflict::kRemoved;
+  return status.code() == StatusCode::kAlreadyExists ? KeyConflict::kOtherBytes
+                                                     : KeyConflict::kNone;
 }
 
 std::optional<ChunkInfo> TakeRemovedChunk(const Status& refusal, Commit* commit) {
   if (KeyConflictOf(refusal) != KeyConflict::kRemoved) return std::nullopt;
-  std::string_view text = Message(refusal).substr(0, Message(refusal).find(kNumber));
-  text.remove_prefix(text.rfind(' ') + 1);  // without a space, nothing
-  const StatusOr<ChunkKey> key = ParseChunkKey(text);
+  const StatusOr<ChunkKey> key = ParseChunkKey(FactsOf(refusal).subject);
   if (!key.ok()) return std::nullopt;
   const auto found = std::ranges::find(commit->chunks, *key, &ChunkInfo::key);
   if (found == commit->chunks.end()) return std::nullopt;

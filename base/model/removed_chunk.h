@@ -15,11 +15,13 @@ Status IsRemoved(const ChunkKey& chunk);
 // Whether a read failed because the chunk was removed. A reader that has listed the chunk skips it.
 bool SaysRemoved(const Status& status);
 
-// ALREADY_EXISTS: the error for a put or a commit that uses the number of a removed chunk.
+// The errors for a put (ALREADY_EXISTS) and for a commit (FAILED_PRECONDITION) that use the number
+// of a removed chunk.
 Status IsNumberOfRemoved(const ChunkKey& chunk);
+Status CommitNamesRemoved(const ChunkKey& chunk);
 
 // Why the key of a put or a commit was refused: its chunk was removed, or it holds other bytes. The
-// code is ALREADY_EXISTS for a put and FAILED_PRECONDITION for a commit, so only the message tells
+// code is ALREADY_EXISTS for a put and FAILED_PRECONDITION for a commit, so only the reason tells
 // the causes apart.
 enum class KeyConflict : std::uint8_t {
   kNone,

@@ -4,6 +4,9 @@
 #include <thread>
 #include <utility>
 
+#include "base/model/arrived_error.h"
+#include "base/reason.h"
+
 namespace carillon {
 
 StatusOr<std::unique_ptr<Jobs>> Jobs::Connect(ClientOptions options) {
@@ -28,7 +31,7 @@ StatusOr<v1::Job> Jobs::Await(v1::Job job, const std::function<void(const v1::Jo
   const Instant started_at = SystemClock().Now();
   Instant progressed_at = started_at;
   const auto error_of = [](const v1::Job& one) {
-    return MakeStatus(static_cast<StatusCode>(one.error_code()), one.error());
+    return ArrivedError(static_cast<StatusCode>(one.error_code()), one.error());
   };
   while (job.state() == "running") {
     const Instant now = SystemClock().Now();
@@ -44,7 +47,7 @@ StatusOr<v1::Job> Jobs::Await(v1::Job job, const std::function<void(const v1::Jo
           job.is_stored() || newer.ok()
               ? fmt::format("job {0} continues: see carillon job show {0}", job.name())
               : fmt::format("job {} may have ended with its node: start it again", job.name());
-      return MakeStatus(trouble.code(), fmt::format("{}; {}", Message(trouble), outlook));
+      return Restate(trouble, trouble.code(), fmt::format("{}; {}", Message(trouble), outlook));
     }
     if (newer.ok()) job = *std::move(newer);
     report(job);

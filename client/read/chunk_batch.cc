@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "base/model/arrived_error.h"
 
 namespace carillon {
 namespace {
@@ -83,7 +84,8 @@ StatusOr<ChunkAnswer> ChunkBatch::Next() {
     }
     // The node is busy, and nothing is wrong with the chunk.
     if (static_cast<StatusCode>((*message)->code) == StatusCode::kResourceExhausted) {
-      RETURN_IF_ERROR(HandleBreak(ResourceExhausted("{}", (*message)->message)));
+      RETURN_IF_ERROR(
+          HandleBreak(ArrivedError(StatusCode::kResourceExhausted, (*message)->message)));
       continue;
     }
     retry_.NoteProgress();
@@ -123,7 +125,7 @@ StatusOr<StatusOr<Bytes>> ChunkBatch::TakeAnswer(const wire::GetChunksResponse& 
     return Internal("malformed response: the client asked for chunk {}, the node answered '{}'",
                     key, answer.key);
   if (answer.code != 0) {
-    return StatusOr<Bytes>(MakeStatus(static_cast<StatusCode>(answer.code), answer.message));
+    return StatusOr<Bytes>(ArrivedError(static_cast<StatusCode>(answer.code), answer.message));
   }
   const std::uint32_t crc = Crc32c(answer.value);
   if (crc != answer.value_crc) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/checksum.h"
+#include "base/model/arrived_error.h"
 
 namespace carillon {
 
@@ -62,7 +63,7 @@ StatusOr<std::optional<RangeItem>> RangeCursor::AcceptChunk(wire::ReadRangeRespo
   events_in_current_ += message.chunk->events;
   RangeItem item{.epoch = message.chunk->key.epoch, .dc = message.chunk->key.dc};
   if (message.code != 0) {
-    item.status = MakeStatus(static_cast<StatusCode>(message.code), message.message);
+    item.status = ArrivedError(static_cast<StatusCode>(message.code), message.message);
   } else {
     item.status = CheckValue(*message.chunk, Crc32c(message.value), message.value.size());
   }

@@ -6,6 +6,7 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
 
+#include "base/model/arrived_error.h"
 #include "base/model/retry_hint.h"
 #include "base/time/backoff.h"
 #include "client/transport/conversion.h"
@@ -260,7 +261,7 @@ void RingView::Start(std::shared_ptr<Fetch> fetch) {
       &call->request, &call->response, [this, fetch](const grpc::Status& status) mutable {
         HandleFetched(
             std::exchange(fetch, nullptr),
-            MakeStatus(static_cast<StatusCode>(status.error_code()), status.error_message()));
+            ArrivedError(static_cast<StatusCode>(status.error_code()), status.error_message()));
       });
 }
 

@@ -11,6 +11,8 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/generic_stub.h>
 
+#include "base/model/arrived_error.h"
+#include "base/reason.h"
 #include "base/time/backoff.h"
 #include "client/transport/node_frames.h"
 #include "client/transport/retry_deadline.h"
@@ -19,14 +21,14 @@
 namespace carillon {
 
 Status ToStatus(const grpc::Status& status) {
-  return MakeStatus(static_cast<StatusCode>(status.error_code()), status.error_message());
+  return ArrivedError(static_cast<StatusCode>(status.error_code()), status.error_message());
 }
 
 namespace {
 
 bool IsNoConnection(const Status& status) {
-  return status.code() == StatusCode::kUnavailable &&
-         Message(status).find("failed to connect") != std::string_view::npos;  // gRPC's words
+  return HasReason(status, ErrorReason::kNoConnection) ||
+         HasReason(status, ErrorReason::kClosedAtOnce);
 }
 
 }  // namespace

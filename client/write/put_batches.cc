@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/model/arrived_error.h"
 #include "base/model/removed_chunk.h"
 #include "base/process/flush_scope.h"
 #include "carillon/v1/events.pb.h"
@@ -58,7 +59,7 @@ Rope MessageOf(const Batch& batch) {
 }
 
 StatusOr<PutReply> ReplyOf(const v1::ChunkPut& put) {
-  if (put.code() != 0) return MakeStatus(static_cast<StatusCode>(put.code()), put.message());
+  if (put.code() != 0) return ArrivedError(static_cast<StatusCode>(put.code()), put.message());
   return PutReply{.already_stored = put.already_stored(),
                   .replicas_written = put.cost().replicas_written(),
                   .bytes_between_nodes = put.cost().bytes_between_nodes()};

@@ -2,6 +2,7 @@
 
 #include "base/checksum.h"
 #include "base/coding.h"
+#include "base/model/arrived_error.h"
 
 namespace carillon {
 namespace {
@@ -177,7 +178,7 @@ StatusOr<CopyReply> DecodeCopyReply(ByteSpan bytes) {
   if (code > static_cast<std::uint8_t>(StatusCode::kUnauthenticated)) {
     return DataLoss("another collector replied with the unknown status code {}", code);
   }
-  if (code != 0) reply.status = MakeStatus(static_cast<StatusCode>(code), std::string(message));
+  if (code != 0) reply.status = ArrivedError(static_cast<StatusCode>(code), message);
   return reply;
 }
 

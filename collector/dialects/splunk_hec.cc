@@ -1,6 +1,7 @@
 #include "collector/dialects/splunk_hec.h"
 
 #include "base/ingest/event_fields.h"
+#include "base/reason.h"
 #include "base/text/split.h"
 #include "collector/dialects/answers.h"
 #include "collector/dialects/event_writer.h"
@@ -80,8 +81,12 @@ EdgeAnswer HecAnswer(const EdgeOutcome& outcome) {
   }
   if (http == 403) return CodeAnswer(403, 1, "Token disabled", 0);
   if (http == 503) return CodeAnswer(http, 9, "Server is busy", 0);
-  if (http == 400 && Message(status) == "no data") return CodeAnswer(400, 5, "No data", 0);
+  if (HasReason(status, ErrorReason::kNoEvents)) return CodeAnswer(400, 5, "No data", 0);
   return CodeAnswer(http, http == 500 ? 8 : 6, Message(status), 0);
+}
+
+Status NoHecData() {
+  return WithReason(InvalidArgument("no data"), ErrorReason::kNoEvents);
 }
 
 void SetStream(std::string_view index, std::string_view sourcetype, std::string* stream) {
@@ -109,7 +114,7 @@ class SplunkEventsDialect final : public Dialect {
     events->EndAtRejection();
     JsonDocument document;
     RETURN_IF_ERROR(document.ParseSequence(request.body));
-    if (document.root().size() == 0) return InvalidArgument("no data");
+    if (document.root().size() == 0) return NoHecData();
     EventWriter writer("events", events);
     for (const JsonValue item : document.root().items()) {
       if (!item.IsArray()) {
@@ -235,7 +240,7 @@ class SplunkRawDialect final : public Dialect {
       }
       RETURN_IF_ERROR(writer.Finish({.stream = stream}, &out));
     }
-    return events->empty() ? InvalidArgument("no data") : OkStatus();
+    return events->empty() ? NoHecData() : OkStatus();
   }
 
   EdgeAnswer Answer(const EdgeRequest&, const EdgeOutcome& outcome) const override {

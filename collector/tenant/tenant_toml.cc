@@ -10,6 +10,7 @@
 #include "base/ingest/json_document.h"
 #include "base/ingest/json_text.h"
 #include "base/model/bucket.h"
+#include "base/reason.h"
 #include "base/text/text_mark.h"
 #include "base/time/duration_text.h"
 #include "collector/tenant/tenant_table.h"
@@ -21,22 +22,23 @@ constexpr std::size_t kMaxUserAgentFields = 8;
 
 using Readers = std::map<std::string_view, std::function<Status(const toml::node&)>>;
 
+Status RefuseLine(const toml::node& node, std::string_view why) {
+  return WithReason(InvalidArgument("line {}: {}", node.source().begin.line, why),
+                    ErrorReason::kNamesLine);
+}
+
 // Gives each key of the table to its reader; unknown ones are errors.
 Status ReadTable(const toml::node& node, const Readers& readers) {
   const toml::table* table = node.as_table();
-  if (table == nullptr) return InvalidArgument("line {}: want a table", node.source().begin.line);
+  if (table == nullptr) return RefuseLine(node, "want a table");
   for (const auto& [name, value] : *table) {
     const auto reader = readers.find(name.str());
     if (reader == readers.end()) {
-      return InvalidArgument("line {}: unknown key '{}'", value.source().begin.line, name.str());
+      return RefuseLine(value, fmt::format("unknown key '{}'", name.str()));
     }
     const Status status = reader->second(value);
-    const bool placed = Message(status).starts_with("line ");
-    if (!status.ok()) {
-      return placed ? status
-                    : InvalidArgument("line {}: {}: {}", value.source().begin.line, name.str(),
-                                      Message(status));
-    }
+    if (HasReason(status, ErrorReason::kNamesLine)) return status;
+    if (!status.ok()) return RefuseLine(value, fmt::format("{}: {}", name.str(), Message(status)));
   }
   return OkStatus();
 }
@@ -147,8 +149,7 @@ StatusOr<TenantKey> ReadKey(const toml::node& node) {
                                       return OkStatus();
                                     }}}));
   if (!has_hash) {
-    return InvalidArgument("line {}: a key without sha256: each write key needs its hash",
-                           node.source().begin.line);
+    return RefuseLine(node, "a key without sha256: each write key needs its hash");
   }
   return key;
 }
@@ -199,9 +200,8 @@ StatusOr<FieldTest> ReadTest(const toml::node& node) {
                                       return OkStatus();
                                     }}}));
   if (test.field.empty() || conditions != 1) {
-    return InvalidArgument(
-        "line {}: want a field, and one of equals, prefix, exists in a rule's condition",
-        node.source().begin.line);
+    return RefuseLine(node,
+                      "want a field, and one of equals, prefix, exists in a rule's condition");
   }
   return test;
 }
@@ -279,15 +279,14 @@ StatusOr<EventRule> ReadRule(const toml::node& node) {
        {"subtype", Text(&rule.subtype)}}));
   const auto known = kActions.find(action);
   if (known == kActions.end()) {
-    return InvalidArgument(
-        "line {}: do = '{}': want keep, drop, block, sample, redact, hash, remove, rename, set, or "
-        "route",
-        node.source().begin.line, action);
+    return RefuseLine(node, fmt::format("do = '{}': want keep, drop, block, sample, redact, hash, "
+                                        "remove, rename, set, or route",
+                                        action));
   }
   rule.action = known->second;
   rule.stream = StreamPattern(std::move(stream));
   if (const Status status = CheckAction(rule); !status.ok()) {
-    return InvalidArgument("line {}: {}: {}", node.source().begin.line, action, Message(status));
+    return RefuseLine(node, fmt::format("{}: {}", action, Message(status)));
   }
   return rule;
 }
@@ -429,8 +428,8 @@ StatusOr<Tenant> ParseTenant(std::string_view name, std::string_view document) {
   ASSIGN_OR_RETURN(const toml::table parsed, ParseToml(document));
   for (const auto& [key, node] : parsed) {
     if (key.str() != "tenants" && key.str() != "keys") continue;
-    return InvalidArgument(
-        "line {}: {}", node.source().begin.line,
+    return RefuseLine(
+        node,
         key.str() == "keys"
             ? "keys of a tenant in the ring are made by `carillon key create`"
             : "want one tenant: give only the settings of [tenants.NAME], without that header");

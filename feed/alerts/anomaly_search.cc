@@ -10,6 +10,7 @@
 
 #include "base/model/epoch_set.h"
 #include "base/model/settled.h"
+#include "base/reason.h"
 #include "feed/alerts/stored_defaults.h"
 #include "query/events/expired_range.h"
 #include "query/events/field_check.h"
@@ -195,10 +196,9 @@ class TallyReader {
 
 // A position in the SQL of TallyReader means nothing to the user.
 Status WithoutPosition(const Status& status) {
-  const std::string_view message = Message(status);
-  const std::size_t position = message.find(", at character ");
-  if (position == std::string_view::npos) return status;
-  return InvalidArgument("in where, by, errors, or duration: {}", message.substr(0, position));
+  const ErrorFacts facts = FactsOf(status);
+  if (facts.sql_position == 0) return status;
+  return InvalidArgument("in where, by, errors, or duration: {}", facts.subject);
 }
 
 // Of all days, so that a series that has been silent for the whole window is among them.

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/checksum.h"
 #include "base/coding.h"
+#include "base/model/arrived_error.h"
 
 namespace carillon {
 namespace {
@@ -83,7 +84,7 @@ Status DecodeRefusal(ByteSpan body) {
   constexpr auto kLast = static_cast<std::uint64_t>(StatusCode::kUnauthenticated);
   if (!decoder.Done() || code == 0 || code > kLast)
     return DataLoss("malformed message between nodes: an error reply cannot be decoded");
-  return MakeStatus(static_cast<StatusCode>(code), text);
+  return ArrivedError(static_cast<StatusCode>(code), text);
 }
 
 FrameReader::FrameReader(std::size_t max_body_bytes)

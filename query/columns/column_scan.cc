@@ -13,6 +13,7 @@
 #include "query/columns/block_filters.h"
 #include "query/columns/block_top.h"
 #include "query/columns/event_search.h"
+#include "query/result/too_large.h"
 
 namespace carillon::sql {
 namespace {
@@ -410,8 +411,8 @@ StatusOr<std::optional<RowBatch>> BlockScan::ComputeBatch(RowSpan rows) {
   std::size_t room = BlockEvaluator::kRoom;
   const auto too_many = [&]() -> StatusOr<std::optional<RowBatch>> {
     if (rows.size() > 1) return std::nullopt;
-    return InvalidArgument("functions build strings of more than {} MiB for one row",
-                           BlockEvaluator::kRoom >> 20);
+    return QueryTooLarge("functions build strings of more than {} MiB for one row",
+                         BlockEvaluator::kRoom >> 20);
   };
   RowBatch batch;
   for (const Expression& key : query_.keys) {

@@ -1,10 +1,11 @@
 #include "query/events/event_filter.h"
 
-#include <charconv>
 #include <chrono>
 
+#include "base/reason.h"
 #include "query/compute.h"
 #include "query/functions/work_budget.h"
+#include "query/parser/sql_reader.h"
 
 namespace carillon {
 namespace {
@@ -12,25 +13,19 @@ namespace {
 constexpr std::string_view kSelectOfFilter = "SELECT event FROM events WHERE ";
 
 // Makes the position in a refusal count from the start of the condition.
-Status WithinCondition(const Status& refusal) {
-  constexpr std::string_view kBefore = ", at character ";
-  const std::string_view message = Message(refusal);
-  const std::size_t at = message.rfind(kBefore);
-  if (at == std::string_view::npos) return refusal;
-  const std::string_view rest = message.substr(at + kBefore.size());
-  std::size_t position = 0;
-  const char* const end = std::from_chars(rest.data(), rest.data() + rest.size(), position).ptr;
-  if (position <= kSelectOfFilter.size()) return InvalidArgument("{}", message.substr(0, at));
-  return InvalidArgument("{}{}{}{}", message.substr(0, at), kBefore,
-                         position - kSelectOfFilter.size(),
-                         rest.substr(static_cast<std::size_t>(end - rest.data())));
+Status WithinCondition(std::string_view condition, const Status& refusal) {
+  const ErrorFacts facts = FactsOf(refusal);
+  if (facts.sql_position == 0) return refusal;
+  const int location =
+      static_cast<int>(facts.sql_position) - 1 - static_cast<int>(kSelectOfFilter.size());
+  return sql::RefuseAt(condition, location, facts.subject);
 }
 
 StatusOr<std::shared_ptr<const sql::Query>> ParseFilter(const std::string& text, WallTime now) {
   const auto now_us =
       std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
   auto parsed = sql::ParseSql(text, {now_us});
-  if (!parsed.ok()) return WithinCondition(parsed.status());
+  if (!parsed.ok()) return WithinCondition(text.substr(kSelectOfFilter.size()), parsed.status());
   return std::shared_ptr<const sql::Query>(*std::move(parsed));
 }
 

@@ -5,6 +5,7 @@
 #include <pg_query.h>
 #include <re2/re2.h>
 
+#include "base/reason.h"
 #include "query/parser/field_names.h"
 #include "query/parser/long_names.h"
 #include "query/parser/sql_select.h"
@@ -111,8 +112,7 @@ StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
 }
 
 bool NeedsStages(const Status& refusal) {
-  return refusal.code() == StatusCode::kInvalidArgument &&
-         Message(refusal).find(kNeedsStages) != std::string_view::npos;
+  return HasReason(refusal, ErrorReason::kNeedsStages);
 }
 
 }  // namespace carillon::sql

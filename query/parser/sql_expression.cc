@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/reason.h"
 #include "base/text/ascii.h"
 #include "base/time/event_time.h"
 #include "query/functions/functions.h"
@@ -101,7 +102,9 @@ ExpressionReader::ExpressionReader(const SelectContext& context, Query* query, S
 Status RefuseAt(std::string_view sql, int location, std::string_view why) {
   if (location < 0) return InvalidArgument("{}", why);
   const std::size_t at = std::min(static_cast<std::size_t>(location), sql.size());
-  return InvalidArgument("{}, at character {}: {}", why, at + 1, WholeText(sql.substr(at, 30)));
+  return WithFacts(
+      InvalidArgument("{}, at character {}: {}", why, at + 1, WholeText(sql.substr(at, 30))),
+      {.sql_position = at + 1, .subject = std::string(why)});
 }
 
 std::string WithPsqlHint(std::string_view why) {

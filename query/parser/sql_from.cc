@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/contains.h"
+#include "base/reason.h"
 #include "base/time/event_time.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/query_edits.h"
@@ -187,7 +188,7 @@ Status SelectReader::ReadFromItem(const Node& item, JoinKind kind, bool is_nulla
     SelectContext nested = Nested();
     if (item.Flag("lateral") && context_.stages != nullptr) nested.outer = &scope_;
     StatusOr<Relation> inner = SelectReader(nested).Read(item.Get("subquery"));
-    if (item.Flag("lateral") && Message(inner.status()).find(kOuterColumn) != std::string::npos) {
+    if (item.Flag("lateral") && HasReason(inner.status(), ErrorReason::kOuterColumn)) {
       return ReferToPsql(
           item,
           "a LATERAL subquery cannot use the tables before it: for the first rows of "

@@ -3,6 +3,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/reason.h"
 #include "query/events/field_survey.h"
 #include "query/events/log_columns.h"
 #include "query/parser/field_names.h"
@@ -174,7 +175,7 @@ StatusOr<Expression> ExpressionReader::ReadName(FieldPath name, int location) {
   }
   const StatusOr<std::optional<std::uint32_t>> table = scope_->TableOf(&name);
   if (table.status().code() == StatusCode::kInvalidArgument) {
-    return Refuse(location, Message(table.status()));
+    return WithReason(Refuse(location, Message(table.status())), FactsOf(table.status()).reason);
   }
   RETURN_IF_ERROR(table.status());
   if (table->has_value()) return ReadNameIn(**table, std::move(name), location);

@@ -55,8 +55,6 @@ inline constexpr int kMaxExpressionDepth = 200;
 // A reserved value for Expression::slot of an Op::kWindow, which otherwise is the index of a window
 // function. Such an expression yields the row's position in the window's sort order.
 inline constexpr std::uint32_t kPositionInWindow = UINT32_MAX;
-// The end of the error message for SQL that ParseSql refuses, but AnswerInStages supports.
-inline constexpr std::string_view kNeedsStages = "is not supported in a view or a filter";
 inline constexpr std::string_view kNestedWindow =
     "a window function cannot stand within an aggregate or another window function";
 

@@ -4,6 +4,8 @@
 
 #include <fmt/ranges.h>
 
+#include "base/reason.h"
+
 namespace carillon::sql {
 namespace {
 
@@ -103,11 +105,12 @@ StatusOr<std::optional<std::uint32_t>> Scope::TableOf(FieldPath* name) const {
   const std::string text = fmt::format("{}", fmt::join(name->parts, "."));
   ASSIGN_OR_RETURN(const bool is_outer, IsOuter(*name));
   if (is_outer) {
-    return InvalidArgument(
-        "{} {}, which only EXISTS and a subquery for one value can "
+    Status refusal = InvalidArgument(
+        "{} is a column of the outer query, which only EXISTS and a subquery for one value can "
         "use, by comparing it with a value of their own (use carillon psql for this){}",
-        text, kOuterColumn,
+        text,
         name->parts.size() > 1 ? "" : "; a field of the subquery needs the name of its table");
+    return WithReason(std::move(refusal), ErrorReason::kOuterColumn);
   }
   if (const std::optional<std::uint32_t> table = TakeQualifier(name)) return table;
   if (tables_.empty()) return InvalidArgument("FROM is missing: SELECT ... FROM events");

@@ -25,10 +25,6 @@ inline constexpr NamedColumn kBuiltInColumns[] = {
     {"type", Column::Source::kType},  {"subtype", Column::Source::kSubtype},
     {"event", Column::Source::kEvent}};
 
-// A part of the error message for a name in a subquery that refers to a column of an enclosing
-// query (Scope::IsOuter).
-inline constexpr std::string_view kOuterColumn = "is a column of the outer query";
-
 // A table in the FROM clause of a SELECT. The expressions in `columns`, `synonyms`, and `order`
 // refer to the input columns (Query::columns) of that SELECT.
 struct Table {

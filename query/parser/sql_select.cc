@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/reason.h"
 #include "query/events/field_survey.h"
 #include "query/functions/functions.h"
 #include "query/parser/field_names.h"
@@ -71,8 +72,9 @@ Status SelectReader::ReferToPsql(const Node& node, std::string_view why) const {
 }
 
 Status SelectReader::NeedStages(const Node& node, std::string_view what) const {
-  return context_.stages != nullptr ? OkStatus()
-                                    : Refuse(node, fmt::format("{} {}", what, kNeedsStages));
+  if (context_.stages != nullptr) return OkStatus();
+  return WithReason(Refuse(node, fmt::format("{} is not supported in a view or a filter", what)),
+                    ErrorReason::kNeedsStages);
 }
 
 SelectContext SelectReader::Nested() const {

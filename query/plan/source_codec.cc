@@ -5,6 +5,7 @@
 
 #include "query/functions/functions.h"
 #include "query/functions/pattern.h"
+#include "query/result/too_large.h"
 #include "query/values/lookup_table.h"
 
 namespace carillon::sql {
@@ -300,7 +301,7 @@ class SourceReader {
 StatusOr<Bytes> EncodeSource(const Query& source) {
   Bytes bytes = SourceWriter().Write(source);
   if (bytes.size() <= kMaxSourceBytes) return bytes;
-  return InvalidArgument(
+  return QueryTooLarge(
       "the subqueries and lookup tables that go to the nodes have more than {} MiB",
       kMaxSourceBytes >> 20);
 }

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "query/result/too_large.h"
 #include "query/values/value_writer.h"
 
 namespace carillon::sql {
@@ -15,8 +16,8 @@ constexpr std::size_t kKeyBytesAtOnce = 64 << 10;
 
 Status CheckGroupKey(std::size_t bytes) {
   if (bytes <= Scratch::kMaxBytes) return OkStatus();
-  return InvalidArgument("the values that identify a group have more than {} MiB",
-                         Scratch::kMaxBytes >> 20);
+  return QueryTooLarge("the values that identify a group have more than {} MiB",
+                       Scratch::kMaxBytes >> 20);
 }
 
 GroupTable::GroupTable(std::span<const Aggregate> aggregates) {

@@ -6,6 +6,7 @@
 #include "query/result/group_reader.h"
 #include "query/result/group_table.h"
 #include "query/result/result_memory.h"
+#include "query/result/too_large.h"
 #include "query/values/json_text.h"
 
 namespace carillon::sql {
@@ -116,7 +117,7 @@ Status Partial::CheckMemory(std::size_t more) {
     Status status =
         memory_ <= limits_.memory
             ? CoverMemory(memory_, &lease_)
-            : InvalidArgument(
+            : QueryTooLarge(
                   "the query needs more than {} MiB of memory ({} {}): narrow it with WHERE{}",
                   limits_.memory >> 20, query_->groups ? groups() : rows(),
                   query_->groups ? "groups" : "rows",
@@ -204,7 +205,7 @@ Status Partial::Keep(std::span<const Value> values, const Place& place) {
   RETURN_IF_ERROR(CheckMemory(rows_.BytesOf(values)));
   rows_.Add(values, place);
   if (rows_.size() <= limits_.rows || query_->wanted_rows() <= limits_.rows) return OkStatus();
-  return InvalidArgument(
+  return QueryTooLarge(
       "the result has more than {} rows: narrow the query with WHERE or LIMIT, or read whole "
       "events with `carillon read`",
       limits_.rows);

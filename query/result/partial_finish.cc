@@ -7,6 +7,7 @@
 #include "query/result/key_check.h"
 #include "query/result/partial.h"
 #include "query/result/result_memory.h"
+#include "query/result/too_large.h"
 
 namespace carillon::sql {
 namespace {
@@ -215,8 +216,8 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
   ASSIGN_OR_RETURN(const auto chosen,
                    ChooseGroups(*query_, *this, limits_, &reader, &result.warnings));
   if (wanted.empty() && chosen.size() > limits_.rows) {
-    return InvalidArgument("the result has {} rows; the limit is {}: add LIMIT or HAVING",
-                           chosen.size(), limits_.rows);
+    return QueryTooLarge("the result has {} rows; the limit is {}: add LIMIT or HAVING",
+                         chosen.size(), limits_.rows);
   }
   ResultMemory memory(limits_);
   result.rows.reserve(chosen.size());

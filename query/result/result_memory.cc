@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "query/result/too_large.h"
+
 namespace carillon::sql {
 
 Status CoverMemory(std::size_t bytes, Lease* lease) {
@@ -13,7 +15,7 @@ Status CoverMemory(std::size_t bytes, Lease* lease) {
 
 Status CheckResultStrings(std::size_t bytes, std::size_t max_bytes) {
   if (bytes <= max_bytes) return OkStatus();
-  return InvalidArgument(
+  return QueryTooLarge(
       "the result has more than {} MiB of strings: narrow the query with WHERE or LIMIT",
       max_bytes >> 20);
 }

@@ -7,6 +7,7 @@
 
 #include "query/functions/decimal_sum.h"
 #include "query/result/result_memory.h"
+#include "query/result/too_large.h"
 
 namespace carillon::sql {
 namespace {
@@ -18,7 +19,7 @@ class RowCopier {
 
   Status Add(std::span<const Value> row) {
     if (result_.rows.size() == limits_.rows) {
-      return InvalidArgument("the result has more than {} rows", limits_.rows);
+      return QueryTooLarge("the result has more than {} rows", limits_.rows);
     }
     RETURN_IF_ERROR(memory_.AddRow(row.size()));
     std::vector<Value>& copy = result_.rows.emplace_back();

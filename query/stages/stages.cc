@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/reason.h"
 #include "query/compute.h"
 #include "query/events/log_columns.h"
 #include "query/result/result_memory.h"
@@ -72,16 +73,10 @@ StatusOr<std::shared_ptr<Result>> Stages::Keep(StatusOr<Result> result) {
     warnings_.Merge(std::exchange(result->warnings, {}));
     return std::make_shared<Result>(*std::move(result));
   }
-  // The limits of memory and rows are met on any node, and come back as messages.
-  const std::string_view why = Message(result.status());
-  const auto has = [&](std::string_view words) {
-    return why.find(words) != std::string_view::npos;
-  };
-  const bool is_too_large = result.status().code() == StatusCode::kInvalidArgument &&
-                            (has(" MiB") || has(" rows")) && !has("carillon psql");
-  if (!is_too_large) return result.status();
+  if (!HasReason(result.status(), ErrorReason::kQueryTooLarge)) return result.status();
   return InvalidArgument(
-      "a stage of the query is too large (use carillon psql for large joins and windows): {}", why);
+      "a stage of the query is too large (use carillon psql for large joins and windows): {}",
+      Message(result.status()));
 }
 
 void Stages::NoteEstimates(const Result& rows) {

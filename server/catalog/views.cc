@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/model/system_buckets.h"
+#include "base/reason.h"
 #include "query/parser/sql.h"
 #include "query/plan/fingerprint.h"
 #include "query/plan/versions.h"
@@ -297,7 +298,7 @@ Status GetView(const CatalogCall& call, const v1::GetViewRequest& request,
   if (!request.status()) return OkStatus();
   v1::View* const view = response->mutable_view();
   Status counted = CountViewRows(call.store(), one->name, view->mutable_kept());
-  if (counted != ListIsPartial()) return counted;
+  if (!HasReason(counted, ErrorReason::kPartialList)) return counted;
   view->add_warnings("the count of the stored rows is too low: too few nodes answer");
   return OkStatus();
 }

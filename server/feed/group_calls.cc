@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/reason.h"
 #include "server/feed/group_sink.h"
 
 namespace carillon {
@@ -52,7 +53,7 @@ StatusOr<Duration> GroupSink::Serve() {
     const Status status = ApplyRequest(&waiting_[i]);
     if (status.ok()) {
       ++i;
-    } else if (status == ListIsPartial()) {
+    } else if (HasReason(status, ErrorReason::kPartialList)) {
       // The step has changed nothing. The member repeats its call, and the others go on.
       waiting_[i].call.done(status);
       waiting_.erase(waiting_.begin() + static_cast<std::ptrdiff_t>(i));

@@ -8,6 +8,7 @@
 #include "base/ingest/body_unpacker.h"
 #include "base/model/partial_warning.h"
 #include "base/model/settled.h"
+#include "base/reason.h"
 #include "base/text/json_writer.h"
 #include "query/result/render.h"
 #include "server/http/accept_header.h"
@@ -128,14 +129,10 @@ StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body) {
   return order;
 }
 
-std::optional<std::size_t> PositionIn(std::string_view sql, std::string_view message) {
-  constexpr std::string_view kBefore = "at character ";
-  const std::size_t at = message.find(kBefore);
-  if (at == std::string_view::npos) return std::nullopt;
-  std::size_t byte = 0;  // from 1
-  const char* const digits = message.data() + at + kBefore.size();
-  std::from_chars(digits, message.data() + message.size(), byte);
-  const std::string_view before = sql.substr(0, byte == 0 ? 0 : byte - 1);
+std::optional<std::size_t> PositionIn(std::string_view sql, const Status& error) {
+  const std::uint64_t byte = FactsOf(error).sql_position;
+  if (byte == 0) return std::nullopt;
+  const std::string_view before = sql.substr(0, byte - 1);
   return static_cast<std::size_t>(std::count_if(before.begin(), before.end(), [](char c) {
     return (static_cast<unsigned char>(c) & 0xc0) != 0x80;  // where a character of UTF-8 begins
   }));
@@ -165,7 +162,7 @@ void HandleQuery(const RouteContext& context, HttpRequest request, Reply reply) 
        accept = std::move(request.accept)](const StatusOr<QueryAnswer>& answer) {
         if (answer.ok()) return reply(ResponseOf(*answer, accept, allows_partial, began));
         const Status& status = answer.status();
-        const auto position = PositionIn(sql, Message(status));
+        const auto position = PositionIn(sql, status);
         reply(Problem(HttpStatusOf(status.code()), status,
                       position ? fmt::format("\"position\":{}", *position) : ""));
       });

@@ -13,7 +13,7 @@ StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body);
 
 // The number of characters in `sql` before the position that an error names ("at character 8",
 // which counts bytes from 1). nullopt: the error names no position.
-std::optional<std::size_t> PositionIn(std::string_view sql, std::string_view message);
+std::optional<std::size_t> PositionIn(std::string_view sql, const Status& error);
 
 // POST /v1/query: answers one SELECT, as JSON, or as NDJSON or CSV when `Accept` says so. An error
 // in SQL has its `position`. The query is cancelled when the client disconnects.

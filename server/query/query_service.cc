@@ -10,6 +10,7 @@
 #include "feed/documents.h"
 #include "query/plan/source_codec.h"
 #include "query/plan/versions.h"
+#include "query/result/too_large.h"
 #include "server/local/node_runtime.h"
 #include "server/query/columns/column_keeper.h"
 #include "server/query/counts/count_keeper.h"
@@ -92,12 +93,13 @@ sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_c
   if (of_node.budget == nullptr) return limits;
   const std::size_t max_bytes = of_node.budget->limit() / 4 * 3;
   limits.budget = std::shared_ptr<Budget>(
-      new Budget({.limit = max_bytes,
-                  .refusal = InvalidArgument("the query needs more than {} MiB of memory on one "
-                                             "node: narrow it with WHERE or LIMIT, or group more "
-                                             "coarsely",
-                                             max_bytes >> 20),
-                  .parent = of_node.budget}),
+      new Budget(
+          {.limit = max_bytes,
+           .refusal = sql::QueryTooLarge("the query needs more than {} MiB of memory on one "
+                                         "node: narrow it with WHERE or LIMIT, or group more "
+                                         "coarsely",
+                                         max_bytes >> 20),
+           .parent = of_node.budget}),
       DeleteQueryBudget);
   return limits;
 }

@@ -44,8 +44,8 @@ class CarillonEngine final : public QueryEngine {
     std::vector<std::string> load = {"--bucket", table, "load", path};
     if (!time_field.empty()) load.insert(load.end(), {"--time-field", time_field});
     const Status status = RunCommand(load);
-    // `load` stores nothing of a file whose events have no type, and names this flag.
-    if (status.ok() || Message(status).find("--type NAME") == std::string::npos) return status;
+    if (status.ok()) return status;
+    // `load` stores nothing of a file whose events have no type. Any other failure recurs.
     load.insert(load.end(), {"--type", "event"});
     return RunCommand(std::move(load));
   }

@@ -13,6 +13,7 @@
 #include <fmt/ranges.h>
 
 #include "base/random.h"
+#include "base/reason.h"
 #include "base/time/backoff.h"
 #include "base/time/clock.h"
 #include "client/admin/catalog.h"
@@ -33,15 +34,6 @@ void WarnOnceOfExpiry(const std::string& certs) {
   static std::atomic<bool> has_looked = false;
   if (certs.empty() || has_looked.exchange(true)) return;
   if (const auto warning = UserCertificateWarning(certs)) PrintWarning(*warning);
-}
-
-// Whether the peer accepted the connection, and closed it before any call. The words are gRPC's.
-bool IsClosedAtOnce(const Status& status) {
-  const auto has = [&](std::string_view words) {
-    return Message(status).find(words) != std::string_view::npos;
-  };
-  return has("failed to connect") &&
-         (has("Connection reset") || has("Socket closed") || has("Broken pipe"));
 }
 
 }  // namespace
@@ -187,7 +179,7 @@ std::string Session::ExplainFailure(const Status& status) const {
       return fmt::format("{}: {}", endpoint, kTlsIsWanted);
     }
     if (!HttpGet(fmt::format("http://{}/livez", endpoint), kLookTimeout).ok()) {
-      if (!IsClosedAtOnce(status)) return Explain(status);
+      if (!HasReason(status, ErrorReason::kClosedAtOnce)) return Explain(status);
       return fmt::format(
           "{} closes new connections: the node may be waiting for the other nodes of its cluster, "
           "or have too many clients; see its log ({})",

@@ -109,6 +109,11 @@ OWN_SCHEDULE = (r"\bstd::(j?thread|async)\b|\bMailboxThread\b|\bsleep_(for|until
                 r"|\bSystem(Clock|Environment)\(\)|_clock::now\b")
 NOT_FOR_CLANG = (r"\bviews::|\branges::(subrange|equal_range|remove|remove_if|unique|rotate|search"
                  r"|partition|stable_partition)\b")
+# Code acts on the facts of an error (base/reason.h). Only one function reads the message instead.
+ERROR_TEXT = r"(?:\bMessage\([^;]*?\)|\.(?:error_)?message\(\)|\bToString\([\w.>-]*status(?:\(\))?\))"
+SEARCHES = (r"(?:{0}\s*\.(?:r?find\w*|starts_with|ends_with|contains|compare)\("
+            r"|{0}\s*[!=]=\s*(?:\"|k[A-Z])|(?:Match|Contains|StartsWith|EndsWith)\(\s*{0})")
+SAME_ERROR = r"[!=]= ListIsPartial\(|\b(?:status|error|refusal)_?(?:\(\))? [!=]= (?!OkStatus)[A-Z]\w+\("
 MAX_FILE_LINES = 600
 MAX_FUNCTION_LINES = 70
 
@@ -186,6 +191,20 @@ def check_habits(path, lines):
             complain(path, number, f"{len(line)} columns, at most 100")
 
 
+def check_error_texts(path: str, lines: list[str]) -> None:
+    if path.startswith("tests/"):
+        return
+    texts = [ERROR_TEXT]  # and the variables of the current function that hold one
+    for number, line in enumerate(lines, 1):
+        code = line.split("//")[0]
+        if code.startswith("}"):
+            del texts[1:]
+        if held := re.search(rf"(\w+)(?: = |\(|\{{){ERROR_TEXT}[)}}]?;", code):
+            texts.append(rf"\b{held[1]}")
+        if re.search(SAME_ERROR, code) or any(re.search(SEARCHES.format(one), code) for one in texts):
+            complain(path, number, "an error is recognized by its text: use HasReason (base/reason.h)")
+
+
 def check_type_names(path: str, lines: list[str]) -> None:
     """The linker takes two types of one name for one, and may call the wrong destructor."""
     if not path.endswith(".h") or path.startswith("tests/"):
@@ -217,6 +236,7 @@ def main():
         check_scheduled(path, lines)
         check_sizes(path, lines)
         check_habits(path, lines)
+        check_error_texts(path, lines)
         check_type_names(path, lines)
     for problem in problems:
         print(problem)

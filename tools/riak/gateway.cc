@@ -12,6 +12,7 @@
 #include "base/hash.h"
 #include "base/model/listings.h"
 #include "base/model/removed_chunk.h"
+#include "base/reason.h"
 #include "base/text/units.h"
 #include "carillon/v1/catalog.pb.h"
 #include "client/admin/admin_calls.h"
@@ -31,7 +32,11 @@ constexpr Duration kPauseAfterSlowGet = std::chrono::seconds(30);
 constexpr std::uint64_t kLiveSeconds = 120;
 
 bool SaysNoSuchChunk(const Status& status) {
-  return status.code() == StatusCode::kNotFound && !Message(status).starts_with("no bucket");
+  return status.code() == StatusCode::kNotFound && !HasReason(status, ErrorReason::kNoBucket);
+}
+
+Status MatchFound() {
+  return WithReason(AlreadyExists("{}", kMatchFound), ErrorReason::kMatchFound);
 }
 
 bool IsUndecided(const Status& status) {
@@ -210,7 +215,8 @@ StatusOr<Response> Gateway::Preflist(const Request& request) {
 StatusOr<std::uint32_t> Gateway::ReplicaCount() {
   ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client_->ListBuckets());
   const auto found = std::ranges::find(buckets, options_.bucket, &NamedBucket::name);
-  if (found == buckets.end()) return NotFound("no bucket '{}'", options_.bucket);
+  if (found == buckets.end())
+    return WithReason(NotFound("no bucket '{}'", options_.bucket), ErrorReason::kNoBucket);
   return found->properties.n_val;
 }
 
@@ -252,7 +258,7 @@ StatusOr<std::optional<Bytes>> Gateway::FindValue(const ChunkKey& key) {
 Status Gateway::PutData(const Request& request) {
   if (request.if_none_match) {
     ASSIGN_OR_RETURN(const std::optional<Bytes> stored, FindValue(request.key));
-    if (stored) return AlreadyExists("{}", kMatchFound);
+    if (stored) return MatchFound();
   }
   Lease memory(sereal_memory_);
   std::unique_lock turn(large_put_mutex_, std::defer_lock);
@@ -277,7 +283,7 @@ Status Gateway::StoreEvents(const Request& request, const Events& events) {
         ToString(key));
   }
   if (conflict == KeyConflict::kOtherBytes) {
-    if (request.if_none_match) return AlreadyExists("{}", kMatchFound);
+    if (request.if_none_match) return MatchFound();
     // Another version of zstd, or a dictionary, makes other bytes of the same events.
     ASSIGN_OR_RETURN(const Bytes stored, client_->GetChunk(options_.bucket, key));
     ASSIGN_OR_RETURN(const Bytes lines, decoder_.Decode(key, stored));
@@ -333,7 +339,7 @@ Status Gateway::PutMetadata(const Request& request) {
   std::vector<ChunkInfo> chunks;
   std::set<ChunkKey> known(page.removed.begin(), page.removed.end());
   for (const Second& listed : page.seconds) {
-    if (request.if_none_match && !listed.chunks.empty()) return AlreadyExists("{}", kMatchFound);
+    if (request.if_none_match && !listed.chunks.empty()) return MatchFound();
     for (const ChunkInfo& chunk : listed.chunks) {
       if (std::ranges::binary_search(keys, chunk.key)) chunks.push_back(chunk);
       known.insert(chunk.key);

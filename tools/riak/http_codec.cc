@@ -9,6 +9,7 @@
 
 #include "base/loopback.h"
 #include "base/model/bucket.h"
+#include "base/reason.h"
 #include "base/text/base64.h"
 #include "base/text/json_writer.h"
 #include "base/text/split.h"
@@ -324,7 +325,7 @@ HttpReply ErrorReply(const Status& status) {
   for (const auto& [code, http_status] : kStatuses) {
     if (code == status.code()) number = http_status;
   }
-  if (Message(status) == kMatchFound) number = 412;
+  if (HasReason(status, ErrorReason::kMatchFound)) number = 412;
   return TextReply(number, fmt::format("{}\n", Message(status)));
 }
 

@@ -10,6 +10,7 @@
 #include "base/model/event_origin.h"
 #include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
+#include "base/reason.h"
 #include "feed/services/copy/difference.h"
 #include "feed/services/copy/divergence.h"
 #include "feed/services/copy/repeat_commits.h"
@@ -17,16 +18,17 @@
 namespace carillon {
 namespace {
 
-constexpr std::string_view kSourceRemoved =
-    "the deletion of its chunks is not copied to the target";
-
 // A second that is about to expire at the target would be refused there.
 constexpr std::uint64_t kExpiryMarginSeconds = 60;
 // One list costs a round trip, so it may include so many equal seconds between two that differ.
 constexpr std::size_t kMaxEqualSecondsInList = 16;
 
 Status SourceRemoved(const std::string& bucket, std::string_view state) {
-  return FailedPrecondition("the source's bucket '{}' {}: {}", bucket, state, kSourceRemoved);
+  return WithReason(
+      FailedPrecondition(
+          "the source's bucket '{}' {}: the deletion of its chunks is not copied to the target",
+          bucket, state),
+      ErrorReason::kSourceRemoved);
 }
 
 EpochRange OnlySecond(Epoch epoch) {
@@ -112,8 +114,7 @@ std::uint64_t BytesOfBatch(const PendingCopy& plan, std::uint64_t max_bytes) {
 }
 
 bool IsSourceRemoved(const Status& status) {
-  return status.code() == StatusCode::kFailedPrecondition &&
-         Message(status).find(kSourceRemoved) != std::string_view::npos;
+  return HasReason(status, ErrorReason::kSourceRemoved);
 }
 
 struct Copier::Batch {

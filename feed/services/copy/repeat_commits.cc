@@ -5,9 +5,9 @@
 #include <string_view>
 #include <utility>
 
-#include "base/model/error_reason.h"
 #include "base/model/event_origin.h"
 #include "base/model/removed_chunk.h"
+#include "base/reason.h"
 #include "feed/services/copy/difference.h"
 
 namespace carillon {
@@ -33,18 +33,12 @@ Commit TakeLines(Commit* commit, const Predicate& is_taken) {
   return taken;
 }
 
-// The code alone does not tell this refusal from those that a repeat can ignore.
-bool IsRivalDeletion(const Status& refusal) {
-  return refusal.code() == StatusCode::kFailedPrecondition &&
-         Message(refusal).find(kRivalDeletionMark) != std::string_view::npos;
-}
-
 // Appends to `again` the smaller commits that replace one which `refusal` has answered.
 Status HandleRepeatRefusal(const Status& refusal, Commit commit, std::vector<Commit>* again) {
   const StatusCode code = refusal.code();
   if (TakeRemovedChunk(refusal, &commit)) {
     again->push_back(std::move(commit));
-  } else if (IsRivalDeletion(refusal)) {
+  } else if (HasReason(refusal, ErrorReason::kRivalDeletion)) {
     // A replica refuses a new successor together with a removal that the replica already has.
     Commit older = TakeLines(&commit, [](const ChunkInfo& line, const ChunkInfo& other) {
       return IsRemoval(other.key) && RemovesPredecessor(line, other);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/reason.h"
 #include "base/time/event_time.h"
 
 namespace carillon {
@@ -120,7 +121,7 @@ Status GraphiteSender::CompareTokens(Epoch now, bool has_gap) {
       !following_.tokens || now.value() >= following_.tokens_at.value() + kTokenSeconds;
   if (!has_gap && !is_due) return OkStatus();
   auto hours = store_.ListTokens(series_.bucket, EpochsFrom(0, kMaxEpoch));
-  if (hours.status() == ListIsPartial())
+  if (HasReason(hours.status(), ErrorReason::kPartialList))
     hours = Unavailable("too few replicas answer to list the hours");
   if (!hours.ok() && !has_gap) return OkStatus();  // the older ones do, or the next step asks again
   RETURN_IF_ERROR(hours.status());

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "base/model/arrived_error.h"
 #include "ring/consensus/register_codec.h"
 #include "server/node/protocol/peer_codec.h"
 
@@ -205,7 +206,7 @@ SharedState FieldReader::State() {
 Status FieldReader::TakeStatus() {
   const std::uint8_t code = Byte(kLastCode);
   const std::string text = Text(kMaxPeerStatusBytes);
-  return MakeStatus(static_cast<StatusCode>(code), text);
+  return ArrivedError(static_cast<StatusCode>(code), text);
 }
 
 Status FieldReader::Finish(std::string_view message) const {

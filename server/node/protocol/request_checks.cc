@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/model/epoch_refusal.h"
-#include "base/model/error_reason.h"
 #include "base/model/expiry.h"
+#include "base/reason.h"
 #include "ring/changes/bucket_change.h"
 
 namespace carillon {
@@ -43,9 +43,10 @@ Status CheckRoute(const ClusterState& state, const Route& route, PartitionId par
         route.version, state.version);
   }
   if (route.partition == partition) return OkStatus();
-  return FailedPrecondition("{}partition {} under cluster state {}, it is {} under {}",
-                            kStaleRouteMark, route.partition, route.version, partition,
-                            state.version);
+  return WithReason(
+      FailedPrecondition("stale route: partition {} under cluster state {}, it is {} under {}",
+                         route.partition, route.version, partition, state.version),
+      ErrorReason::kStaleRing);
 }
 
 StatusOr<EpochRange> ReadableRange(EpochRange range, const BucketProperties& bucket,

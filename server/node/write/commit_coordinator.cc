@@ -4,9 +4,9 @@
 #include <map>
 
 #include "base/invariant.h"
-#include "base/model/error_reason.h"
 #include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
+#include "base/reason.h"
 #include "ring/changes/bucket_change.h"
 #include "server/node/protocol/request_checks.h"
 #include "server/node/write/expiry_span.h"
@@ -116,7 +116,7 @@ Status CommitCoordinator::CheckContested(std::size_t chunk) const {
   const ChunkInfo& info = stats_.chunks()[chunk];
   const auto& others = stats_.Others(chunk);
   if (std::ranges::any_of(others, [](const auto& one) { return one.second.value_bytes == 0; })) {
-    return FailedPrecondition("chunk {}", Message(IsNumberOfRemoved(info.key)));
+    return CommitNamesRemoved(info.key);
   }
   if (stats_.IsFound(chunk) && stats_.MayBeAgreed(chunk)) {
     return Unavailable(
@@ -125,9 +125,11 @@ Status CommitCoordinator::CheckContested(std::size_t chunk) const {
         ToString(info.key));
   }
   const ChunkFound other = others.empty() ? ChunkFound() : others.front().second;
-  return FailedPrecondition("chunk {} is stored with {} bytes and crc {:08x}{}{} and {:08x}",
-                            ToString(info.key), other.value_bytes, other.value_crc, kOtherBytesMark,
-                            info.value_bytes, info.value_crc);
+  return WithReason(
+      FailedPrecondition(
+          "chunk {} is stored with {} bytes and crc {:08x}, the commit says {} and {:08x}",
+          ToString(info.key), other.value_bytes, other.value_crc, info.value_bytes, info.value_crc),
+      ErrorReason::kChunkDiffers);
 }
 
 Status CommitCoordinator::CheckStored() const {
@@ -152,8 +154,9 @@ Status CommitCoordinator::CheckStored() const {
         "{} of {} chunks were not found, the first is {}; not all replicas could be checked: {}",
         missing, chunks.size(), first_missing, Message(stats_.doubt()));
   }
-  return FailedPrecondition("{} of {}{}the first is {}", missing, chunks.size(), kNotStoredMark,
-                            first_missing);
+  return WithReason(FailedPrecondition("{} of {} chunks are not stored, the first is {}", missing,
+                                       chunks.size(), first_missing),
+                    ErrorReason::kChunkNotStored);
 }
 
 // Has a chunk that fewer than w homes have sent to those that are up and lack it: a write that was
@@ -400,7 +403,8 @@ void CommitCoordinator::HandleVerdict(Outbox* out) {
     case ReplicaWrites::Verdict::kLost:
       // Of a chunk that was removed: its writer is to put it again, and hears so.
       if (writes.error().code() == StatusCode::kAlreadyExists) {
-        return Fail(FailedPrecondition("{}", Message(writes.error())), out);
+        return Fail(
+            Restate(writes.error(), StatusCode::kFailedPrecondition, Message(writes.error())), out);
       }
       return Fail(writes.error(), out);
     case ReplicaWrites::Verdict::kMet:

@@ -2,13 +2,15 @@
 
 #include <gtest/gtest.h>
 
+#include "base/model/arrived_error.h"
+
 namespace carillon {
 namespace {
 
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
-TEST(RetryHintTest, ComesBackFromTheMessageAlsoWithMoreContextBeforeIt) {
+TEST(RetryHintTest, IsInTheMessageAndSurvivesMoreContext) {
   const Status status = WithRetryHint(ResourceExhausted("full"), microseconds(1500));
   EXPECT_EQ(Message(status), "full: try again in 2 ms");
   EXPECT_EQ(status.code(), StatusCode::kResourceExhausted);
@@ -25,7 +27,8 @@ TEST(RetryHintTest, NonsenseIsNoHint) {
   for (const char* text : {"", "full", " ms", "try again in  ms", "try again in -1 ms",
                            "try again in 0 ms", "try again in 5x ms", "try again in 60001 ms",
                            "try again in 99999999999999999999 ms", "try again in 5 ms later"}) {
-    EXPECT_EQ(RetryHintOf(ResourceExhausted("{}", text)), std::nullopt) << text;
+    EXPECT_EQ(RetryHintOf(ArrivedError(StatusCode::kResourceExhausted, text)), std::nullopt)
+        << text;
   }
 }
 

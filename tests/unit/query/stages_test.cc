@@ -6,6 +6,7 @@
 
 #include "query/compute.h"
 #include "query/plan/source_codec.h"
+#include "query/result/too_large.h"
 #include "tests/unit/query/answer.h"
 
 namespace carillon::sql {
@@ -130,7 +131,7 @@ TEST(StagesTest, EndsAtEveryPollThatFails) {
 
 TEST(StagesTest, ChargesItsBudgetAndGivesAllBack) {
   const auto budget = std::make_shared<Budget>(
-      Budget::Options{.limit = 1 << 20, .refusal = InvalidArgument("more than 1 MiB")});
+      Budget::Options{.limit = 1 << 20, .refusal = QueryTooLarge("more than 1 MiB")});
   for (const char* sql : {"SELECT * FROM generate_series(1, 100000)",
                           "SELECT a FROM generate_series(1, 300) a, generate_series(1, 300) b",
                           "SELECT string_agg('some text', '') OVER (ORDER BY a) "

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/model/arrived_error.h"
 #include "base/model/removed_chunk.h"
 
 #include "base/model/epoch_refusal.h"
@@ -152,7 +153,8 @@ TEST_F(SendScheduleTest, BuriesWhatIsTooOldByItsOwnClockAsWell) {
 TEST_F(SendScheduleTest, NeverBuriesWhatOneClockCallsTheFutureOrTooOld) {
   std::uint64_t id = 0;
   for (const Status& refusal :
-       {EpochIsAhead(Epoch(kNow), 583, 300), OutOfRange("epoch 1 is 583 s in the future"),
+       {EpochIsAhead(Epoch(kNow), 583, 300),
+        ArrivedError(StatusCode::kOutOfRange, "epoch 1 is 583 s in the future"),
         OutOfRange("epoch 1 is 777600 s old")}) {
     Add(++id);
     EXPECT_THAT(Puts(), ElementsAre(id));
@@ -177,8 +179,9 @@ TEST_F(SendScheduleTest, ACommitThatOneClockCallsTheFutureWaits) {
   SendEffects effects;
   for (int i = 0; i < 20; ++i) {
     const CommitToSend commit = Tick().commits.at(0);
-    schedule_.HandleCommit(commit.id, OutOfRange("epoch 1 is 583 s in the future"), Time(),
-                           &effects);
+    schedule_.HandleCommit(commit.id,
+                           ArrivedError(StatusCode::kOutOfRange, "epoch 1 is 583 s in the future"),
+                           Time(), &effects);
     PassTo(schedule_.Deadline(Time()).value());
   }
   EXPECT_THAT(effects.burials, IsEmpty());

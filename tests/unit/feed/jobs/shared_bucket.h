@@ -11,6 +11,7 @@
 #include "base/checksum.h"
 #include "base/model/event_origin.h"
 #include "base/model/removed_chunk.h"
+#include "base/reason.h"
 #include "feed/bucket_store.h"
 
 namespace carillon {
@@ -130,16 +131,18 @@ class SharedBuckets : public BucketStore, private Clock {
   Status Check(const Commit& commit, const ChunkInfo& added) {
     const StatusOr<SharedBytes> value = Get(commit.bucket, added.key);
     if (SaysRemoved(value.status())) {
-      return FailedPrecondition("chunk {}", Message(IsNumberOfRemoved(added.key)));
+      return CommitNamesRemoved(added.key);
     }
     if (!value.ok() || Crc32c(value->view()) != added.value_crc) {
-      return FailedPrecondition("chunk {} is not stored so", ToString(added.key));
+      return WithReason(FailedPrecondition("chunk {} is not stored so", ToString(added.key)),
+                        ErrorReason::kChunkNotStored);
     }
     const std::map<ChunkKey, ChunkInfo>& lines = lines_[commit.bucket];
     for (const ChunkInfo& old : commit.chunks) {
       if (checks_remainders && IsRemoval(old.key) && lines.contains(old.key) &&
           !lines.contains(added.key) && IsRemainderOf(added.key, RemovedBy(old.key))) {
-        return FailedPrecondition("chunk {} has changed", ToString(RemovedBy(old.key)));
+        return WithReason(FailedPrecondition("chunk {} has changed", ToString(RemovedBy(old.key))),
+                          ErrorReason::kRivalDeletion);
       }
     }
     return OkStatus();

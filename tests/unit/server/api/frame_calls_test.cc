@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "base/checksum.h"
+#include "base/model/arrived_error.h"
 #include "base/model/error_reason.h"
 #include "base/model/removed_chunk.h"
 #include "base/process/flush_scope.h"
@@ -213,7 +214,7 @@ TEST_F(FrameCallsTest, AGetThatFollowsAnotherDoesNotGiveARemovedChunk) {
   commit.chunks = {RemovalLine(key)};
   ASSERT_TRUE(client_->CommitSecond(commit).ok());
   const wire::GetChunksResponse answer = GetAmongOthers(key, std::nullopt);
-  EXPECT_TRUE(SaysRemoved(MakeStatus(static_cast<StatusCode>(answer.code), answer.message)));
+  EXPECT_TRUE(SaysRemoved(ArrivedError(static_cast<StatusCode>(answer.code), answer.message)));
 }
 
 TEST_F(FrameCallsTest, ClientsOnSeveralThreadsGetWhatTheyHavePut) {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "base/chunk/chunk_codec.h"
+#include "base/reason.h"
 #include "server/local/node_runtime.h"
 #include "tests/unit/server/http/http_fixture.h"
 
@@ -12,10 +13,12 @@ namespace {
 using testing::HasSubstr;
 
 TEST(QueryRouteTest, CountsCharactersBeforeAnError) {
-  EXPECT_EQ(PositionIn("SELECT", "no SQL, at character 8: x"), 6u);
-  EXPECT_EQ(PositionIn("SELECT 'ü', x", "no such thing, at character 13: x"), 11u);
-  EXPECT_EQ(PositionIn("SELECT", "at character 99999999999999999999999"), 0u);
-  EXPECT_EQ(PositionIn("SELECT", "no lower time bound"), std::nullopt);
+  const auto at = [](std::uint64_t byte) {
+    return WithFacts(InvalidArgument("no"), {.sql_position = byte});
+  };
+  EXPECT_EQ(PositionIn("SELECT", at(8)), 6u);
+  EXPECT_EQ(PositionIn("SELECT 'ü', x", at(13)), 11u);
+  EXPECT_EQ(PositionIn("SELECT", InvalidArgument("no field 'at character 3'")), std::nullopt);
 }
 
 class QuestionTest : public HttpTest {

@@ -51,7 +51,7 @@ struct ModelBucket {
     EXPECT_TRUE(Validate(commit).ok());
     for (const ChunkInfo& chunk : commit.chunks) {
       if (removed.contains(chunk.key)) {
-        return {.status = FailedPrecondition("chunk {}", Message(IsNumberOfRemoved(chunk.key)))};
+        return {.status = CommitNamesRemoved(chunk.key)};
       }
       EXPECT_EQ(Crc32c(values.at(chunk.key).view()), chunk.value_crc);
     }

@@ -162,7 +162,7 @@ class MemorySide final : public CopySide {
       results.back().Update(check_commit(commit));
       for (const ChunkInfo& line : commit.chunks) {
         if (IsRemoval(line.key) || !lines.contains(RemovalOf(line.key))) continue;
-        results.back().Update(FailedPrecondition("{}", Message(IsNumberOfRemoved(line.key))));
+        results.back().Update(CommitNamesRemoved(line.key));
       }
       if (!results.back().ok()) continue;
       for (const ChunkInfo& line : commit.chunks) lines[line.key] = line;

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "base/model/arrived_error.h"
 #include "base/model/event_origin.h"
 #include "feed/services/copy/copier.h"
 #include "tests/unit/feed/services/copy/memory_side.h"
@@ -43,8 +44,8 @@ TEST_F(RepeatCommitsTest, ASuccessorIsCommittedWithTheRemovalsOfItsPredecessors)
 }
 
 // As a node answers.
-const Status kRival =
-    FailedPrecondition("another deletion has changed chunk A meanwhile: try again");
+const Status kRival = ArrivedError(StatusCode::kFailedPrecondition,
+                                   "another deletion has changed chunk A meanwhile: try again");
 
 TEST_F(RepeatCommitsTest, AReplicaWithOnlyTheFirstDeletionGetsTheSecondByItself) {
   target_.check_commit = [this](const Commit& commit) {
