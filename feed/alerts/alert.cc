@@ -81,13 +81,13 @@ Status Validate(const Alert& alert) {
 
 std::string EncodeAlert(const Alert& alert) {
   JsonWriter json;
-  json.BeginObject().Field("name", alert.name).Field("sql", sql::WithVersion5Mark(alert.sql));
+  json.BeginObject().Field("name", alert.name).Field("sql", sql::SqlToStore(alert.sql));
   if (const std::optional<AnomalySource>& source = alert.anomalies) {
     json.Key("anomalies").BeginObject().Field("bucket", source->bucket);
-    json.Field("where", sql::WithVersion5Mark(source->where));
-    json.Field("by", sql::WithVersion5Mark(source->by));
-    json.Field("errors", sql::WithVersion5Mark(source->errors));
-    json.Field("duration", sql::WithVersion5Mark(source->duration)).EndObject();
+    json.Field("where", sql::SqlToStore(source->where));
+    json.Field("by", sql::SqlToStore(source->by));
+    json.Field("errors", sql::SqlToStore(source->errors));
+    json.Field("duration", sql::SqlToStore(source->duration)).EndObject();
   }
   json.Key("buckets").BeginArray();
   for (const std::string& bucket : alert.buckets) json.Text(bucket);

@@ -74,7 +74,7 @@ std::string EncodeJob(const Job& job) {
   if (request.filter.cell) json.Field("cell", *request.filter.cell);
   if (request.filter.type) json.Field("type", *request.filter.type);
   if (request.filter.subtype) json.Field("subtype", *request.filter.subtype);
-  if (request.where) json.Field("where", sql::WithVersion5Mark(*request.where));
+  if (request.where) json.Field("where", sql::SqlToStore(*request.where));
   json.Field("state_version", job.state_version).Field("state", ToString(job.state));
   json.Field("position", job.position.value()).Field("seconds", job.deleted.seconds);
   json.Field("chunks", job.deleted.chunks).Field("events", job.deleted.events);

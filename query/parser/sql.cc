@@ -2,20 +2,18 @@
 
 #include <algorithm>
 
-#include <pg_query.h>
 #include <re2/re2.h>
 
 #include "base/reason.h"
 #include "query/parser/field_names.h"
 #include "query/parser/long_names.h"
+#include "query/parser/parse_tree.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/versions.h"
 #include "query/values/letters.h"
 
 namespace carillon::sql {
 namespace {
-
-constexpr std::size_t kMaxSqlBytes = 256 << 10;
 
 // EXPLAIN, EXPLAIN ANALYZE, EXPLAIN (ANALYZE, VERBOSE).
 Explain ExplainOf(const Node& statement) {
@@ -51,16 +49,8 @@ std::string HintAtReservedWord(std::string_view sql, std::size_t at) {
   return fmt::format(" (a field with a reserved name needs quotes: \"{}\")", word);
 }
 
-struct ParseTree {
-  explicit ParseTree(const std::string& sql) : result(pg_query_parse(sql.c_str())) {}
-  ~ParseTree() { pg_query_free_parse_result(result); }
-  ParseTree(const ParseTree&) = delete;
-  ParseTree& operator=(const ParseTree&) = delete;
-  PgQueryParseResult result;
-};
-
 StatusOr<Relation> ReadStatement(std::string_view sql, SqlOptions options, Stages* stages) {
-  sql = WithoutVersion5Mark(sql);
+  sql = WithoutVersionMark(sql);
   if (sql.size() > kMaxSqlBytes)
     return InvalidArgument("the SQL has more than {} bytes", kMaxSqlBytes);
   if (sql.find('\0') != std::string_view::npos)

@@ -230,7 +230,6 @@ StatusOr<Expression> ExpressionReader::ReadAnyElement(const Node& call) {
   ASSIGN_OR_RETURN(Expression condition, ReadCondition(arguments[1]));
   if (array.is_constant() || !BindElement(array, &condition))
     return Refuse(call.location(), kUsage);
-  query_->needs_version_4 = true;
   return Expression::Of(Op::kAnyElement, Kind::kBool, {std::move(array), std::move(condition)});
 }
 
@@ -258,7 +257,7 @@ StatusOr<Expression> ExpressionReader::ReadOverElements(Expression array, NamedE
                                 {std::move(array), Expression::Constant(Value::Json("[]"))});
   BindOuterValues(slot, &*test, &arguments);
   arguments[1] = *std::move(test);
-  query_->needs_version_5 = true;
+  query_->Require(5);
   return Expression::Of(Op::kIsTrue, Kind::kBool,
                         {Expression::Of(Op::kAnyElement, Kind::kBool, std::move(arguments))});
 }
@@ -316,7 +315,6 @@ StatusOr<Expression> ExpressionReader::MakeConcatenation(Expression left, Expres
 StatusOr<Expression> ExpressionReader::MakeJsonCall(std::string_view name,
                                                     std::vector<Expression> arguments,
                                                     int location) {
-  query_->needs_version_4 = true;
   Expression list = Expression::Of(Op::kArray, Kind::kJson, std::move(arguments));
   std::vector<Expression>& items = list.arguments;
   if (name.starts_with("extract_path")) {

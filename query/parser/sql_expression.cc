@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/reason.h"
 #include "base/text/ascii.h"
 #include "base/time/event_time.h"
 #include "query/functions/functions.h"
@@ -98,14 +97,6 @@ ExpressionReader::ExpressionReader(const SelectContext& context, Query* query, S
       scope_(scope),
       select_(select),
       depth_(context.depth) {}
-
-Status RefuseAt(std::string_view sql, int location, std::string_view why) {
-  if (location < 0) return InvalidArgument("{}", why);
-  const std::size_t at = std::min(static_cast<std::size_t>(location), sql.size());
-  return WithFacts(
-      InvalidArgument("{}, at character {}: {}", why, at + 1, WholeText(sql.substr(at, 30))),
-      {.sql_position = at + 1, .subject = std::string(why)});
-}
 
 std::string WithPsqlHint(std::string_view why) {
   return fmt::format("{} (use carillon psql for this)", why);
@@ -403,7 +394,6 @@ StatusOr<Expression> ExpressionReader::CompareRows(std::string_view sign, const 
 }
 
 StatusOr<Expression> ExpressionReader::ReadRowOperator(const Node& node, std::string_view sign) {
-  query_->needs_version_4 = true;
   if (node.Text("kind") == "AEXPR_OP" && OrderingsOf(sign) != 0) {
     return CompareRows(sign, node.Get("lexpr"), node.Get("rexpr"));
   }

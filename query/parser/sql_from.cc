@@ -140,8 +140,7 @@ Status SelectReader::PullUp(const Query& inner) {
   input.times = inner.times;
   input.filters = std::move(copy.conditions);
   query_.warnings.insert(query_.warnings.end(), inner.warnings.begin(), inner.warnings.end());
-  if (inner.needs_version_4) query_.needs_version_4 = true;
-  if (inner.needs_version_5) query_.needs_version_5 = true;
+  query_.Require(inner.needs_version);
   if (!inner.corrected.empty()) query_.corrected = inner.corrected;
   return OkStatus();
 }

@@ -203,8 +203,7 @@ StatusOr<Expression> ExpressionReader::Call(std::string_view name,
     return Refuse(location, fmt::format("{} does not take {} arguments", name, arguments.size()));
   }
   RETURN_IF_ERROR(CoerceArguments(*function, &arguments));
-  if (IsNewInVersion4(name, arguments.size())) query_->needs_version_4 = true;
-  if (IsNewInVersion5(name)) query_->needs_version_5 = true;
+  query_->Require(VersionOfFunction(name));
   if (name == "to_char" && arguments[0].time_type == TimeType::kLocal &&
       AsciiLowered(arguments[1].constant.text).find("tz") != std::string::npos) {
     query_->warnings.emplace_back("to_char prints the zone UTC for a local time, which has none");
@@ -292,17 +291,16 @@ bool IsArrow(const Node& node) {
   return !names.empty() && (names.back() == "->" || names.back() == "#>");
 }
 
-// Whether an expression has the type jsonb in PostgreSQL, whatever the types of the fields are.
-bool IsWrittenAsJson(const Node& node) {
-  const std::vector<std::string> type = NamesOf(node.Part("typeName"), "names");
-  return IsArrow(node) || (!type.empty() && IsJsonType(type.back()));
-}
-
 constexpr std::string_view kTextOfJson =
     "a cast from JSON to text returns a string without its quotes, unlike in PostgreSQL; write ->> "
     "or #>>";
 
 }  // namespace
+
+bool IsWrittenAsJson(const Node& node) {
+  const std::vector<std::string> type = NamesOf(node.Part("typeName"), "names");
+  return IsArrow(node) || (!type.empty() && IsJsonType(type.back()));
+}
 
 // `value` is what `argument` yields. A string that came out of JSON is not read as JSON again.
 StatusOr<Expression> ExpressionReader::CastToJson(const Node& argument, Expression value,
@@ -386,6 +384,7 @@ StatusOr<Expression> ExpressionReader::Cast(const Node& node, const std::string&
 StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   const std::string name = NamesOf(node, "funcname").back();
   const int location = node.location();
+  query_->Require(VersionOfFunction(name));
   if (IsAggregate(name)) return ReadAggregate(name, node);
   if (node.Has("over") || IsWindowFunction(name)) return ReadWindowFunction(name, node);
   if (name == "any_element") return ReadAnyElement(node);

@@ -68,6 +68,7 @@ Kind KindOfSource(Column::Source source) {
 }  // namespace
 
 Expression ExpressionReader::ColumnOf(Column column) {
+  query_->Require(VersionOfColumn(column));
   std::vector<Column>& columns = query_->columns;
   const auto found = std::find(columns.begin(), columns.end(), column);
   Expression slot = Expression::Slot(static_cast<std::uint32_t>(found - columns.begin()),
@@ -204,6 +205,7 @@ StatusOr<Expression> ExpressionReader::ReadNameIn(std::uint32_t number, FieldPat
   }
   if (!HasRulesOfVersion4(sql_) && (!table.bucket.empty() || table.events() != nullptr)) {
     name = ResolveLogColumn(std::move(name));
+    query_->Require(VersionOfColumn(Column{.path = name}));  // above a subquery, it gets no Column
   }
   if (table.is_bucket) {
     for (const NamedColumn& column : kBuiltInColumns) {

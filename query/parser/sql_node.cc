@@ -1,7 +1,10 @@
 // Nodes of the parse tree.
+#include <algorithm>
+
 #include <re2/re2.h>
 
 #include "base/hash.h"
+#include "base/reason.h"
 #include "query/parser/sql_reader.h"
 
 namespace carillon::sql {
@@ -94,6 +97,14 @@ std::vector<Node> NodesWithin(const Node& node, std::string_view type) {
   std::vector<Node> nodes;
   if (node.body.error() == simdjson::SUCCESS) NoteNodes(node.body.value_unsafe(), type, &nodes);
   return nodes;
+}
+
+Status RefuseAt(std::string_view sql, int location, std::string_view why) {
+  if (location < 0) return InvalidArgument("{}", why);
+  const std::size_t at = std::min(static_cast<std::size_t>(location), sql.size());
+  return WithFacts(
+      InvalidArgument("{}, at character {}: {}", why, at + 1, WholeText(sql.substr(at, 30))),
+      {.sql_position = at + 1, .subject = std::string(why)});
 }
 
 std::vector<std::string> NamesOf(const Node& node, const char* member) {

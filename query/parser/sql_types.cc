@@ -247,7 +247,7 @@ Status ExpressionReader::Coerce(Expression* text, Kind kind, TimeType time_type)
   Scratch scratch;
   switch (kind) {
     case Kind::kTime: {
-      if (!ZoneNameOf(said).empty()) query_->needs_version_5 = true;
+      if (!ZoneNameOf(said).empty()) query_->Require(5);
       const bool ignores_zone = text->kind == Kind::kText && time_type != TimeType::kInstant;
       const StatusOr<Value> time =
           TimeOfConstant(ignores_zone ? Value::Text(WithoutZone(said)) : text->constant);

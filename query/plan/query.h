@@ -64,6 +64,11 @@ struct TimeRange {
 // kNo: run the query. kPlan: EXPLAIN. kAnalyze: EXPLAIN ANALYZE.
 enum class Explain : std::uint8_t { kNo, kPlan, kAnalyze };
 
+// The N of release 0.N, which is also its ring level. See query/plan/versions.h.
+using SqlVersion = std::uint8_t;
+inline constexpr SqlVersion kOldestSqlVersion = 4;  // what older nodes lack is not tracked
+inline constexpr SqlVersion kNewestSqlVersion = 6;
+
 struct Query {
   static constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
 
@@ -88,8 +93,12 @@ struct Query {
   std::vector<std::string> warnings;  // about the SQL itself
   // A feature in the query that version 0.3 computed wrongly, such as "lower"; empty: none.
   std::string_view corrected;
-  bool needs_version_4 = false;  // version 0.3 refuses its SQL
-  bool needs_version_5 = false;  // version 0.4 refuses its SQL, or reads it in another way
+  // Earlier releases refuse the SQL of this SELECT, or read it in another way.
+  SqlVersion needs_version = kOldestSqlVersion;
+
+  void Require(SqlVersion version) {
+    if (version > needs_version) needs_version = version;
+  }
 
   // The number of sorted rows that LIMIT and OFFSET need together.
   std::uint64_t wanted_rows() const {

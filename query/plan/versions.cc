@@ -2,12 +2,16 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 
 #include <re2/re2.h>
 
 #include "base/time/event_time.h"
+#include "query/events/log_columns.h"
 #include "query/functions/functions.h"
-#include "query/parser/long_names.h"
+#include "query/parser/sql.h"
+#include "query/parser/sql_scope.h"
+#include "query/parser/sql_tokens.h"
 #include "query/plan/query_edits.h"
 
 namespace carillon::sql {
@@ -15,16 +19,49 @@ namespace {
 
 constexpr std::string_view kVersion3Comment = "\n-- carillon 0.3";
 constexpr std::string_view kVersion4Comment = "\n-- carillon 0.4";
-// The error of version 0.4 quotes a comment without an end.
-constexpr std::string_view kVersion5Suffix = "\n/* needs Carillon 0.5.0";
 
-// Whether SQL seems to cast something other than a literal to JSON, or to name the zone of a time.
-// It looks at the text, since a query with stages cannot be planned without its events.
-bool DependsOnVersion(std::string_view sql) {
-  static const auto* const changed =
+struct NewName {
+  std::string_view name;
+  SqlVersion version;
+};
+
+// By their names in SQL, or in the table of functions.
+constexpr auto kNewFunctions = std::to_array<NewName>({
+    {"::jsonb", 5},
+    {"regexp_matches of a string", 5},
+    {kCastToStoredText, 5},
+});
+
+// Earlier versions take these names for ordinary fields.
+constexpr auto kNewColumns = std::to_array<NewName>({
+    {"_level", 6},
+    {"_message", 6},
+    {"_duration_ms", 6},
+    {"_trace_id", 6},
+    {"_http_status", 6},
+});
+
+SqlVersion VersionOfName(std::span<const NewName> names, std::string_view name) {
+  const auto found = std::ranges::find(names, name, &NewName::name);
+  return found == names.end() ? kOldestSqlVersion : found->version;
+}
+
+// The error of an earlier version quotes a comment without an end.
+std::string MarkOfVersion(SqlVersion version) {
+  return version > kOldestSqlVersion ? fmt::format("\n/* needs Carillon 0.{}.0", version) : "";
+}
+
+// Part of the stored format: release 0.5.0 marked the SQL that matches, and ran all other SQL by
+// its own rules. So only SQL that matches can have the rules of 0.4.
+bool WasMarkedByVersion5(std::string_view sql) {
+  static const auto* const marked =
       new re2::RE2(R"((?i)([^'\s]\s*::|\bas\s)[\s"]*(pg_catalog\.)?jsonb?\b|)"
                    R"('\d{4}-\d\d-\d\d[^']* [a-z]+/[^']*')");
-  return !HasRulesOfVersion4(sql) && re2::RE2::PartialMatch({sql.data(), sql.size()}, *changed);
+  return re2::RE2::PartialMatch({sql.data(), sql.size()}, *marked);
+}
+
+bool IsMisreadByVersion4(std::string_view sql) {
+  return !HasRulesOfVersion4(sql) && VersionNeededBy(sql) > 4;
 }
 
 // Whether `text` has an escape such as that of U+00E9, or its beginning. Compact JSON has these
@@ -87,11 +124,34 @@ std::string_view CorrectionOfPart(const Query& source, const Expression& part) {
 
 }  // namespace
 
-bool IsNewInVersion4(std::string_view function, std::size_t arguments) {
-  constexpr auto kNew =
-      std::to_array<std::string_view>({"&", "|", "#", "- of a key", "::clock", "age", "md5", "sign",
-                                       "to_date", "to_timestamp of a string"});
-  return std::ranges::count(kNew, function) > 0 || (function == "log" && arguments == 2);
+SqlVersion VersionOfFunction(std::string_view name) {
+  return VersionOfName(kNewFunctions, name);
+}
+
+SqlVersion VersionOfColumn(std::string_view name) {
+  return VersionOfName(kNewColumns, name);
+}
+
+SqlVersion VersionOfColumn(const Column& column) {
+  for (const NamedColumn& named : kBuiltInColumns) {
+    if (named.source == column.source) return VersionOfColumn(named.name);
+  }
+  if (!LogColumnAt(column.path.parts)) return kOldestSqlVersion;
+  return VersionOfColumn(OwnFieldOf(column.path).parts[0]);
+}
+
+// A serialized query has no `needs_version`, so its columns and expressions are examined too.
+SqlVersion VersionNeededBy(const Query& query) {
+  if (query.inner != nullptr) return std::max(query.needs_version, VersionNeededBy(*query.inner));
+  SqlVersion version = query.needs_version;
+  for (const Column& column : query.columns) version = std::max(version, VersionOfColumn(column));
+  ForEachPartOfSource(query, [&](const Expression& part) {
+    if (part.function != nullptr)
+      version = std::max(version, VersionOfFunction(part.function->name));
+    if (part.op == Op::kAnyElement && part.arguments.size() > 2)
+      version = std::max<SqlVersion>(version, 5);
+  });
+  return version;
 }
 
 std::string_view CorrectedInVersion4(const Query& source) {
@@ -107,25 +167,6 @@ std::string_view CorrectedInVersion4(const Query& source) {
   return corrected;
 }
 
-// Fields with simple names may be selected, grouped, aggregated, and compared with plain constants.
-bool IsSameInVersion3(const Query& source) {
-  bool is_same = std::ranges::all_of(source.columns, [](const Column& column) {
-    const std::vector<std::string>& parts = column.path.parts;
-    return parts.empty() || (parts.size() == 1 && parts[0].size() <= LongNames::kMaxParsedBytes &&
-                             parts[0].find_first_of("._") == std::string::npos);
-  });
-  const auto is_plain = [](const Expression& one) {
-    return one.is_constant() && !one.as_time && one.constant.text.find_first_of("{[") != 0;
-  };
-  ForEachPartOfSource(source, [&](const Expression& part) {
-    if (std::ranges::none_of(part.arguments, IsUntyped)) return;
-    is_same = is_same && part.kind == Kind::kBool && part.op != Op::kMatches &&
-              part.op != Op::kLookup && part.op != Op::kAnyElement &&
-              std::ranges::count_if(part.arguments, is_plain) + 1 == std::ssize(part.arguments);
-  });
-  return is_same && CorrectedInVersion4(source).empty();
-}
-
 std::string WithRulesOfVersion3(std::string_view sql) {
   return std::string(sql).append(kVersion3Comment);
 }
@@ -136,7 +177,7 @@ bool HasRulesOfVersion3(std::string_view sql) {
 
 std::string SqlToRun(const View& view) {
   return view.is_of_version_4 ? SqlOfStored(view.sql)
-                              : WithRulesOfVersion3(WithoutVersion5Mark(view.sql));
+                              : WithRulesOfVersion3(WithoutVersionMark(view.sql));
 }
 
 bool SearchesStoredText(std::string_view function, const std::vector<Expression>& arguments) {
@@ -173,39 +214,37 @@ void CastToCompactText(Expression* expression) {
   }
 }
 
-bool IsNewInVersion5(std::string_view function) {
-  return function == kCastToStoredText || function == "::jsonb" ||
-         function == "regexp_matches of a string";
-}
-
-bool DiffersInVersion4(const Query& query) {
-  if (query.needs_version_5) return true;
-  if (query.inner != nullptr) return DiffersInVersion4(*query.inner);
-  bool differs = false;
-  ForEachPartOfSource(query, [&](const Expression& part) {
-    differs |= part.function != nullptr && IsNewInVersion5(part.function->name);
-    differs |= part.op == Op::kAnyElement && part.arguments.size() > 2;
-  });
-  return differs;
-}
-
 bool HasRulesOfVersion4(std::string_view sql) {
-  return sql.find(kVersion4Comment) != std::string_view::npos || HasRulesOfVersion3(sql);
+  if (HasRulesOfVersion3(sql)) return true;
+  if (sql.find(kVersion4Comment) == std::string_view::npos) return false;
+  return std::ranges::any_of(TokensOf(std::string(sql)), [&](const SqlToken& token) {
+    return token.begin > 0 && sql.substr(token.begin - 1).starts_with(kVersion4Comment);
+  });
 }
 
-std::string WithVersion5Mark(std::string_view sql) {
-  sql = WithoutVersion5Mark(sql);
-  return std::string(sql).append(DependsOnVersion(sql) ? kVersion5Suffix : "");
+std::string WithVersionMark(std::string_view sql) {
+  sql = WithoutVersionMark(sql);
+  return std::string(sql) + MarkOfVersion(VersionNeededBy(sql));
 }
 
-std::string_view WithoutVersion5Mark(std::string_view sql) {
-  if (sql.ends_with(kVersion5Suffix)) sql.remove_suffix(kVersion5Suffix.size());
+std::string_view WithoutVersionMark(std::string_view sql) {
+  for (SqlVersion version = kOldestSqlVersion + 1; version <= kNewestSqlVersion; ++version) {
+    const std::string mark = MarkOfVersion(version);
+    if (sql.ends_with(mark)) return sql.substr(0, sql.size() - mark.size());
+  }
   return sql;
 }
 
+std::string SqlToStore(std::string_view sql) {
+  sql = WithoutVersionMark(sql);
+  return std::string(sql) + (IsMisreadByVersion4(sql) ? MarkOfVersion(5) : "");
+}
+
 std::string SqlOfStored(std::string_view stored) {
-  if (stored.ends_with(kVersion5Suffix)) return std::string(WithoutVersion5Mark(stored));
-  return std::string(stored).append(DependsOnVersion(stored) ? kVersion4Comment : "");
+  const std::string_view sql = WithoutVersionMark(stored);
+  const bool is_of_version_4 =
+      sql == stored && WasMarkedByVersion5(sql) && IsMisreadByVersion4(sql);
+  return std::string(sql).append(is_of_version_4 ? kVersion4Comment : "");
 }
 
 }  // namespace carillon::sql

@@ -12,15 +12,17 @@
 // stored, and for clusters whose nodes run different versions. Pure.
 namespace carillon::sql {
 
-// Whether version 0.3 refuses a call of this function.
-bool IsNewInVersion4(std::string_view function, std::size_t arguments);
+// The first version that has a function, or that computes a column of this name itself.
+SqlVersion VersionOfFunction(std::string_view name);
+SqlVersion VersionOfColumn(std::string_view name);
+SqlVersion VersionOfColumn(const Column& column);
+// The oldest version whose nodes compute the same partial result for `query` as this one. `query`
+// may come from ParseSql or from ReadSharedSource. For the text of SQL, see query/parser/sql.h.
+SqlVersion VersionNeededBy(const Query& query);
 
 // Names a feature of `source`, a query over a bucket, that version 0.3 computed wrongly and version
 // 0.4 fixed, such as "quoted names with dots". Empty: it has no such feature that is known.
 std::string_view CorrectedInVersion4(const Query& source);
-
-// Whether version 0.3 computes the same partial result from any events. False if in doubt.
-bool IsSameInVersion3(const Query& source);
 
 // Append and detect "-- carillon 0.3" as the last line of the SQL. This comment selects two rules
 // of that version: a quoted name with a dot is one JSON key, and an object or array is cast to its
@@ -42,22 +44,22 @@ bool SearchesStoredText(std::string_view function, const std::vector<Expression>
 void CastToStoredText(const Query& query, Expression* expression);
 void CastToCompactText(Expression* expression);
 
-// Whether version 0.4 lacks this function.
-bool IsNewInVersion5(std::string_view function);
-// Whether a node of version 0.4 would refuse to compute a partial result for `query`, or would
-// compute a different one.
-bool DiffersInVersion4(const Query& query);
-
-// Whether a line of `sql`, other than the first, begins with "-- carillon 0.4". This comment
+// Whether a line of `sql`, other than the first, begins with the comment "-- carillon 0.4". It
 // selects the rules of that version: a cast to jsonb leaves a string as it is, and a time cannot
 // name a time zone. Also true for SQL with the rules of 0.3, which include these.
 bool HasRulesOfVersion4(std::string_view sql);
-// Prepares a query or an expression to be stored or sent. If version 0.4 may read the SQL
-// differently, appends a mark that is a syntax error for that version. ParseSql ignores the mark.
-std::string WithVersion5Mark(std::string_view sql);
-std::string_view WithoutVersion5Mark(std::string_view sql);
-// Returns the SQL to run for stored SQL, without the mark that WithVersion5Mark appends. SQL that
-// needs that mark but lacks it was stored by an older version, and gets the rules of version 0.4.
+
+// Prepares a query or an expression to be sent. If it needs a newer version than the oldest,
+// appends a mark that names that version, and is a syntax error for all earlier ones. ParseSql
+// ignores the marks of the versions that it knows.
+std::string WithVersionMark(std::string_view sql);
+std::string_view WithoutVersionMark(std::string_view sql);
+
+// Prepares a query or an expression to be stored. Only SQL that version 0.4 reads in another way
+// gets a mark, that of 0.5: the SQL of later versions is stored only after their upgrade.
+std::string SqlToStore(std::string_view sql);
+// Returns the SQL to run for stored SQL, without its mark. SQL that needs the mark but lacks it was
+// stored by an older version, and gets the rules of version 0.4.
 std::string SqlOfStored(std::string_view stored);
 
 }  // namespace carillon::sql

@@ -249,6 +249,15 @@ Status CheckAllNodesKnow(const CatalogCall& call, std::string_view setting) {
   return FailedPrecondition("{} needs a finished upgrade: carillon ring upgrade --finish", setting);
 }
 
+Status CheckAllNodesRun(const CatalogCall& call, const Alert& alert) {
+  if (!alert.anomalies) return CheckAllNodesRead(call, alert.sql);
+  const AnomalySource& source = *alert.anomalies;
+  for (const std::string& part : {source.where, source.by, source.errors, source.duration}) {
+    RETURN_IF_ERROR(CheckAllNodesRead(call, part));
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 const DefinitionKind kAlertKind = {.type = kAlertType,
@@ -289,6 +298,7 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
     alert.muted_until = old ? old->muted_until : 0;
     const bool is_same = old && old->sql == alert.sql && old->anomalies == alert.anomalies;
     alert.version = is_same ? old->version : new_version;
+    if (!is_same) RETURN_IF_ERROR(CheckAllNodesRun(call, alert));
     RETURN_IF_ERROR(Validate(alert));  // it has grown
     RETURN_IF_ERROR(PrepareAlertBuckets(call.host));
     return EncodeAlert(alert);

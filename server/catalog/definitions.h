@@ -86,6 +86,9 @@ Status RequireAdminOf(const CatalogCall& call, const DefinitionKind& kind,
 // Whether the cluster supports definitions of this kind. FAILED_PRECONDITION: they need an upgrade
 // of the cluster (to `kind.level`) that is not finished.
 Status CheckCanDefine(const CatalogCall& call, const DefinitionKind& kind);
+// Whether the cluster may store `text`, a query or an expression, for any node to run.
+// FAILED_PRECONDITION: it needs a version whose upgrade is not finished.
+Status CheckAllNodesRead(const CatalogCall& call, std::string_view text);
 // Checks a Unix time from the request field named `field`. INVALID_ARGUMENT, with that name in the
 // message: `second` is too large to be the time of an event.
 Status CheckSecond(std::string_view field, std::uint64_t second);

@@ -70,7 +70,7 @@ StatusOr<DeletionRequest> DeletionOf(const v1::StartDeletionRequest& request,
   if (request.has_cell()) deletion.filter.cell = request.cell();
   if (request.has_type()) deletion.filter.type = NamesOf(request.type());
   if (request.has_subtype()) deletion.filter.subtype = NamesOf(request.subtype());
-  if (request.has_where()) deletion.where = sql::WithoutVersion5Mark(request.where());
+  if (request.has_where()) deletion.where = sql::WithoutVersionMark(request.where());
   RETURN_IF_ERROR(CheckDeletion(deletion));
   return deletion;
 }
@@ -177,6 +177,7 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
   RETURN_IF_ERROR(call.require(Right::kAdmin, request.name()));
   ASSIGN_OR_RETURN(DeletionRequest deletion, DeletionOf(request, store->NowSeconds()));
   RETURN_IF_ERROR(CheckCanRemove(call, "delete events"));
+  RETURN_IF_ERROR(CheckAllNodesRead(call, deletion.where.value_or("")));
   RETURN_IF_ERROR(CheckBucketOpen(call, deletion.bucket));
   RETURN_IF_ERROR(CheckNoSystemData(store, deletion));
   RETURN_IF_ERROR(CheckNotReplicated(call.host, deletion.bucket, request.dc(), deletion.range));

@@ -38,7 +38,7 @@ StatusOr<std::string> CheckViewSql(const std::string& text, bool is_upgraded) {
   }
   ASSIGN_OR_RETURN(const auto query, sql::ParseSql(text, {}));
   RETURN_IF_ERROR(sql::CheckView(*query));
-  if ((query->needs_version_4 || query->needs_version_5) && !is_upgraded) {
+  if (query->needs_version == 5 && !is_upgraded) {  // the view would get the rules of 0.3
     return FailedPrecondition(
         "the view uses SQL that version 0.3 lacks: run carillon ring upgrade --finish first");
   }
@@ -72,7 +72,7 @@ void AddViewWarnings(const BucketStore& store, v1::View* view) {
 Status DescribeView(const BucketStore& store, std::string_view line, v1::View* view) {
   ASSIGN_OR_RETURN(const auto decoded, sql::DecodeView(line));
   view->set_name(decoded.first);
-  view->set_sql(std::string(sql::WithoutVersion5Mark(decoded.second.sql)));
+  view->set_sql(std::string(sql::WithoutVersionMark(decoded.second.sql)));
   view->set_since(decoded.second.since);
   const std::optional<BucketProperties> own = store.FindBucket(view->name());
   view->set_partly_removed(!own || IsClosed(*own));
@@ -163,7 +163,8 @@ StatusOr<ViewReplacement> PlanReplacement(const CatalogCall& call, const Definit
   RETURN_IF_ERROR(CheckBucketOpen(call, old.name));
   RETURN_IF_ERROR(CheckMayRemoveRows(call, old.name));
   ASSIGN_OR_RETURN(const auto decoded, sql::DecodeView(old.line));
-  if (sql::WithoutVersion5Mark(decoded.second.sql) == sql) return ViewReplacement{.line = old.line};
+  if (sql::WithoutVersionMark(decoded.second.sql) == sql) return ViewReplacement{.line = old.line};
+  RETURN_IF_ERROR(CheckAllNodesRead(call, sql));
   ASSIGN_OR_RETURN(
       std::vector<ChunkKey> rows,
       ListRecomputableRows(call.store(),
@@ -190,6 +191,7 @@ StatusOr<std::string> StoreView(const CatalogCall& call, const v1::CreateViewReq
       ASSIGN_OR_RETURN(replacement, PlanReplacement(call, old->second, request.sql(), line));
       return replacement->line == old->second.line ? std::nullopt : std::optional(line);
     }
+    RETURN_IF_ERROR(CheckAllNodesRead(call, request.sql()));
     if (has_bucket || !call.store()->FindBucket(name)) return line;
     return AlreadyExists("bucket {} exists: a view needs a name that no bucket has", name);
   };
@@ -263,7 +265,7 @@ Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
   }
   RETURN_IF_ERROR(CheckCanDefine(call, kViewKind));
   RETURN_IF_ERROR(CheckBucketOpen(call, source));
-  const std::string line = sql::EncodeView(name, {.sql = sql::WithVersion5Mark(request.sql()),
+  const std::string line = sql::EncodeView(name, {.sql = sql::SqlToStore(request.sql()),
                                                   .since = request.since(),
                                                   .is_of_version_4 = is_upgraded});
   ASSIGN_OR_RETURN(const std::string stored, StoreViewBesideOthers(call, request, source, line));

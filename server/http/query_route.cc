@@ -1,7 +1,6 @@
 #include "server/http/query_route.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/ranges.h>
 

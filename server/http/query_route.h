@@ -11,8 +11,7 @@ inline constexpr std::size_t kMaxQueryBodyBytes = std::size_t{1} << 20;
 // INVALID_ARGUMENT names the JSON field that is wrong.
 StatusOr<QueryRequest> ParseQueryRequest(ByteSpan body);
 
-// The number of characters in `sql` before the position that an error names ("at character 8",
-// which counts bytes from 1). nullopt: the error names no position.
+// The number of characters in `sql` before the position of `error`. nullopt: it has none.
 std::optional<std::size_t> PositionIn(std::string_view sql, const Status& error);
 
 // POST /v1/query: answers one SELECT, as JSON, or as NDJSON or CSV when `Accept` says so. An error

@@ -213,12 +213,12 @@ void QueryService::Compute(const SharedBytes& request, std::function<bool()> kee
                            std::function<void(StatusOr<Rope>)> done) {
   const StatusOr<ComputeRequest> decoded = DecodeComputeRequest(request.view());
   if (!decoded.ok()) return done(decoded.status());
-  const std::string_view text = decoded->sql;
-  const bool is_of_version_5 = text.starts_with(kVersion5Mark);
-  const bool is_marked = is_of_version_5 || text.starts_with(kVersion4Mark);
+  std::string_view text = decoded->sql;
+  const sql::SqlVersion version = TakeVersionBytes(&text);
+  if (version > sql::kNewestSqlVersion)
+    return done(FailedPrecondition("the query needs version 0.{}", version));
   auto query = sql::ReadSharedSource(
-      text.substr(is_marked ? kVersion4Mark.size() : 0),
-      {.now_us = decoded->now_us, .parameters = decoded->parameters, .was_accepted = true});
+      text, {.now_us = decoded->now_us, .parameters = decoded->parameters, .was_accepted = true});
   if (!query.ok()) return done(query.status());
   // Version 0.4 sends the SQL of a query on a type, without the filter that the name stands for.
   if (sql::SourceOf(**query).bucket != decoded->bucket) {
@@ -226,13 +226,9 @@ void QueryService::Compute(const SharedBytes& request, std::function<bool()> kee
         FailedPrecondition("the SQL that the coordinating node sent selects FROM an event type "
                            "instead of its bucket"));
   }
-  if (!is_of_version_5 && sql::DiffersInVersion4(**query)) {
-    return done(FailedPrecondition("version 0.4 computes this query differently"));
-  }
-  if (const SharedState state = parts_.node->state();
-      !is_marked && state && state->level < kLevel4 &&
-      !sql::IsSameInVersion3(sql::SourceOf(**query))) {
-    return done(FailedPrecondition("version 0.3 may compute this query differently"));
+  if (sql::VersionNeededBy(**query) > version) {
+    return done(
+        FailedPrecondition("the coordinating node computes this query by an older version"));
   }
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   std::unique_lock lock(mutex_);

@@ -123,4 +123,17 @@ StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes) {
   return reply;
 }
 
+std::string WithVersionBytes(sql::SqlVersion version, std::string_view text) {
+  return std::string{'\0', static_cast<char>(version)}.append(text);
+}
+
+sql::SqlVersion TakeVersionBytes(std::string_view* text) {
+  // A serialized source begins with a zero byte too, and a smaller number.
+  const bool has_zero = text->size() >= 2 && text->front() == '\0';
+  const auto version = static_cast<sql::SqlVersion>(has_zero ? (*text)[1] : 0);
+  if (version < sql::kOldestSqlVersion) return sql::kOldestSqlVersion;
+  text->remove_prefix(2);
+  return version;
+}
+
 }  // namespace carillon

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/model/chunk_info.h"
 #include "base/status.h"
+#include "query/plan/query.h"
 #include "query/values/value.h"
 #include "server/node/protocol/input.h"
 #include "server/query/columns/column_stamp.h"
@@ -16,16 +17,6 @@
 // The request that asks a node to compute its part of a query, and the reply. They are the bodies
 // of a call between nodes (CallMethod::kComputeChunks; docs/FORMATS.md, "Node to node"). Pure.
 namespace carillon {
-
-// Until the cluster's upgrade to version 0.4 is finished (kLevel4), these bytes precede the SQL of
-// a query that version 0.3 may compute differently. Version 0.3 refuses a request with this mark,
-// and this version refuses such a query without it. The coordinator then reads the chunks itself,
-// so one version computes the whole result.
-inline constexpr std::string_view kVersion4Mark("\0\4", 2);
-// This mark precedes the SQL of a query that version 0.4 refuses or computes differently
-// (sql::DiffersInVersion4), so that an older node refuses the request. It is sent at every upgrade
-// level of the cluster, instead of kVersion4Mark.
-inline constexpr std::string_view kVersion5Mark("\0\5", 2);
 
 // Asks a node to compute its part of a query. It has the original SQL and the value of now(), from
 // which the sender and the receiver derive the same plan.
@@ -41,6 +32,14 @@ struct ComputeRequest {
   std::vector<AskedHour> hours = {};
   std::uint64_t share = 0;  // of the member that is asked, as of ChunkOwners::Shares
 };
+
+// A request's `sql` begins with a zero byte and the version that the query needs by its sender's
+// rules (sql::VersionNeededBy). A node refuses the request if it lacks that version, or if the
+// query needs a later one by its own rules. The coordinator then reads the chunks itself, so one
+// version computes the whole result.
+std::string WithVersionBytes(sql::SqlVersion version, std::string_view text);
+// Removes those bytes from `text`, and returns the version. Without them, it is the oldest.
+sql::SqlVersion TakeVersionBytes(std::string_view* text);
 
 struct ComputeCounts {
   std::uint64_t chunks = 0;

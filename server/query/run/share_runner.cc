@@ -165,15 +165,9 @@ void ShareRunner::Start(Share* share, Round* round) {
   const Member& member = owners_.MemberOf(share->member);
   if (state_->request->waits) state_->request->waits(member.name, share->began, std::nullopt);
   if (owners_.IsSelf(share->member)) return StartHere(share, round);
-  share->may_be_older = node_->node->state()->level < kLevel4;
-  std::string_view mark;
-  if (sql::DiffersInVersion4(*work_.query)) {
-    share->may_be_older = true;
-    mark = kVersion5Mark;
-  } else if (share->may_be_older && !sql::IsSameInVersion3(*state_->source)) {
-    mark = kVersion4Mark;
-  }
-  const Bytes request = Encode(ComputeRequest{.sql = std::string(mark) + work_.sql,
+  const sql::SqlVersion version = sql::VersionNeededBy(*work_.query);
+  share->may_be_older = node_->node->state()->level < version;
+  const Bytes request = Encode(ComputeRequest{.sql = WithVersionBytes(version, work_.sql),
                                               .now_us = work_.now_us,
                                               .parameters = state_->request->parameters,
                                               .bucket = state_->source->bucket,

@@ -75,7 +75,7 @@ class UpgradeTest(cluster.ClusterTest):
         new, old, _ = self.make_cluster(3)
         first = int(time.time()) - 2 * 3600
         events = (json.dumps({"type": "T", "timestamp": first + 60 * number, "ok": True,
-                              "line": '{"n":1}'}) for number in range(EVENTS))
+                              "line": '{"n":1}', "level": "error"}) for number in range(EVENTS))
         self.assert_done(old.cli("load", "-", stdin="\n".join(events).encode()))
 
         def count(member, condition):
@@ -84,12 +84,12 @@ class UpgradeTest(cluster.ClusterTest):
 
         with_space = """strpos(event::text, '"ok": t') > 0"""  # only the stored text has it
         in_string = "line::jsonb ? 'n'"
-        before = {condition: count(old, condition)
-                  for condition in ("ok = 't'", with_space, in_string)}
+        changed = ("ok = 't'", with_space, in_string, "_level = 'error'")
+        before = {condition: count(old, condition) for condition in changed}
         self.restart_as(new, support.DAEMON)
         for condition, wanted in before.items():  # another text, so that no cache answers
             self.assertEqual(count(old, f"epoch > 0 AND {condition}"), wanted, condition)
-        for condition in ("ok", "ok = 't'", "ok AND sign(epoch) = 1", with_space, in_string):
+        for condition in ("ok", "ok AND sign(epoch) = 1", *changed):
             self.assertEqual(count(new, condition), EVENTS, condition)
         # The old node refuses a deletion that it would misread.
         old.cli("delete", "--from", "-3h", "--to", "now", "--where", f"NOT ({in_string})", "--yes")
@@ -186,6 +186,42 @@ class UpgradeTest(cluster.ClusterTest):
 
     def test_a_new_collector_before_a_released_node(self):
         self.send_and_read(self.released["carillond"], collector.COLLECTOR, support.CLI)
+
+
+class SqlMarkTest(support.NodeTest):
+    """Only SQL that an older node would misread is kept from it."""
+
+    WORDS = "message LIKE '%body as JSON%'"
+
+    def start_released(self, commit):
+        return self.start(program=os.path.join(releases.programs(commit), "carillond"))
+
+    def load(self, node):
+        lines = (json.dumps({"type": "LOG", "message": message})
+                 for message in ("cannot parse the body as JSON", "ok"))
+        self.assert_done(node.cli("load", "-", "--time", "now", stdin="\n".join(lines).encode()))
+
+    def delete(self, node, condition):
+        return node.cli("delete", "--from", "-1h", "--to", "now+1m", "--where", condition, "--yes")
+
+    def test_an_older_node_deletes_by_words_but_not_by_a_newer_column(self):
+        node = self.start_released("534753bf")
+        self.load(node)
+        self.assertIn(b"needs Carillon 0.6.0", self.delete(node, "_level IS NULL").stderr)
+        self.assert_done(self.delete(node, self.WORDS))
+        self.assertEqual(node.output("read", "--from", "-1h", "--to", "now+1m").count(b"\n"), 1)
+
+    def test_an_alert_on_words_fires_after_going_back(self):
+        node = self.start_released("534753bf")
+        self.stop(node)
+        node = self.start()
+        node.output("alert", "create", "bodies", "--every", "2s", "--delay", "0",
+                    f"SELECT count(*) AS n FROM events WHERE time > '-1h' AND {self.WORDS} "
+                    "HAVING count(*) > 0")
+        self.stop(node)
+        node = self.start_released("534753bf")
+        self.load(node)
+        self.wait_until(lambda: b"firing" in node.output("alert", "list"), "the alert fires")
 
 
 class RepeatedPostTest(support.NodeTest):

@@ -12,19 +12,6 @@
 namespace carillon::sql {
 namespace {
 
-TEST(VersionsTest, OnlyPlainQueriesAreTheSameInVersion3) {
-  const auto is_same = [](const std::string& condition) {
-    return IsSameInVersion3(
-        **ParseSql("SELECT page, avg(ms) FROM a WHERE " + condition + " GROUP BY 1", {}));
-  };
-  EXPECT_TRUE(is_same("time > '2024-03-07 06:00' AND status >= 500 AND page IN ('a', 'b')"));
-  for (const char* condition :
-       {"ok = 't'", "x = y", "x.y = 1", "event LIKE '%x%'", "coalesce(paid, time) > now()",
-        "time::date = '2024-03-07 06:00'"}) {
-    EXPECT_FALSE(is_same(condition)) << condition;
-  }
-}
-
 TEST(VersionsTest, AStoredViewKeepsItsKeysAndAggregates) {
   const Views views = {{"v", {.sql = R"(SELECT epoch, to_char(ms, '999') AS a,
       count(to_char(x, '99')), count(to_char(y, '99')), count(to_char(x, '99')),
@@ -98,7 +85,7 @@ TEST(VersionsTest, AViewKeepsTheRulesOfItsVersion) {
 TEST(VersionsTest, StoredSqlKeepsTheRulesOfItsVersionForJsonInStrings) {
   const std::string sql = "SELECT jsonb_typeof(m::jsonb) FROM events -- of each line";
   constexpr std::string_view kEvent = R"({"m":"[1]"})";
-  const std::string marked = WithVersion5Mark(sql);
+  const std::string marked = SqlToStore(sql);
   EXPECT_EQ(SqlOfStored(marked), sql);
   EXPECT_EQ(Answer(marked, kEvent), "array");
   EXPECT_THAT(Answer(marked + " ", kEvent), testing::HasSubstr("needs Carillon 0.5.0"));
@@ -107,26 +94,71 @@ TEST(VersionsTest, StoredSqlKeepsTheRulesOfItsVersionForJsonInStrings) {
   EXPECT_EQ(Answer(SqlToRun({.sql = sql, .is_of_version_4 = false}), kEvent), "string");
   const std::string earlier = SqlOfStored(sql);
   EXPECT_EQ(Answer(earlier, kEvent), "string");
-  EXPECT_EQ(SqlOfStored(WithVersion5Mark(earlier)), earlier);
+  EXPECT_EQ(SqlOfStored(SqlToStore(earlier)), earlier);
 }
 
-TEST(VersionsTest, OnlySqlThatVersion4ReadsDifferentlyIsMarked) {
-  const auto expect = [](const std::string& condition, bool differs) {
-    EXPECT_EQ(WithVersion5Mark(condition) != condition, differs) << condition;
-    for (const char* from : {"events", "(SELECT * FROM events LIMIT 5) e"}) {
-      const auto query = ParseSql(fmt::format("SELECT 1 FROM {} WHERE {}", from, condition), {});
-      ASSERT_TRUE(query.ok()) << query.status();
-      EXPECT_EQ(DiffersInVersion4(**query), differs) << condition;
-    }
-  };
+// Checks a condition alone, in a query, above a subquery, and in a query with stages.
+void ExpectVersion(const std::string& condition, int version) {
+  SCOPED_TRACE(condition);
+  const std::string mark = version == 4 ? "" : fmt::format("\n/* needs Carillon 0.{}.0", version);
+  EXPECT_EQ(WithVersionMark(condition), condition + mark);
+  EXPECT_EQ(WithoutVersionMark(condition + mark), condition);
+  EXPECT_EQ(SqlToStore(condition) != condition, version > 4);
+  EXPECT_EQ(SqlOfStored(SqlToStore(condition)), condition);
+  for (const char* from : {"events", "(SELECT * FROM events LIMIT 5) e"}) {
+    const std::string sql = fmt::format("SELECT 1 FROM {} WHERE {}", from, condition);
+    const auto query = ParseSql(sql, {});
+    ASSERT_TRUE(query.ok()) << query.status();
+    EXPECT_EQ(VersionNeededBy(**query), version);
+    EXPECT_EQ(VersionNeededBy(sql), version);
+  }
+  const std::string staged = "SELECT 1 UNION SELECT 2 FROM events WHERE " + condition;
+  ASSERT_TRUE(NeedsStages(ParseSql(staged, {}).status()));
+  EXPECT_EQ(VersionNeededBy(staged), version);
+}
+
+TEST(VersionsTest, TheParserFindsWhatNeedsANewerVersion) {
   for (const char* condition :
        {"m::jsonb ? 'a'", "(event->>'m') :: JSON IS NULL", "CAST(m->>'k' AS jsonb) ? 'a'",
-        "paid > '2024-03-29 00:00 Europe/Berlin'", "time > '2024-03-29 Europe/Berlin'"}) {
-    expect(condition, true);
+        "m::/* a line */jsonb ? 'a'", "paid > '2024-03-29 00:00 Europe/Berlin'",
+        "paid > $$2024-03-29 00:00 Europe/Berlin$$", "time > '2024-03-29 Europe/Berlin'"}) {
+    ExpectVersion(condition, 5);
   }
-  for (const char* condition : {"m = '[1]'::jsonb", "json = 'application/json'"}) {
-    expect(condition, false);
+  for (const char* condition : {"_level = 'error'", "_message = 'a'", "_trace_id = 'a'",
+                                "_http_status = 500", "_duration_ms > 5 AND m::jsonb ? 'a'"}) {
+    ExpectVersion(condition, 6);
   }
+}
+
+TEST(VersionsTest, WordsInStringsCommentsAndNamesNeedNoNewerVersion) {
+  for (const char* condition :
+       {"message LIKE '%body as JSON%'", "message = 'x::jsonb'", "ok -- not m::jsonb",
+        "/* CAST(m AS json) */ ok", R"("sent as json" = 1)", "m = '[1]'::jsonb",
+        "(m->'k')::jsonb ? 'a'", "json = 'application/json'", "message = '_level'",
+        "event->>'_level' = 'error'", "message LIKE '2024-03-29 10:00 GET/index%'"}) {
+    ExpectVersion(condition, 4);
+  }
+  EXPECT_EQ(VersionNeededBy("SELECT page AS json, 1 AS _level FROM events"), 4);
+  EXPECT_EQ(VersionNeededBy("line = '2024-03-29 10:00 nginx/1.24'"), 4);
+}
+
+TEST(VersionsTest, SqlThatRelease5HasStoredKeepsItsMeaning) {
+  const std::string words = "message LIKE '%as JSON%'";
+  EXPECT_EQ(SqlOfStored(words + "\n/* needs Carillon 0.5.0"), words);
+  // That release missed this cast when it marked SQL, and ran it by its own rules.
+  const std::string missed = "SELECT jsonb_typeof(m::/**/jsonb) FROM events";
+  EXPECT_EQ(Answer(SqlOfStored(missed), R"({"m":"[1]"})"), "array");
+}
+
+TEST(VersionsTest, OnlyACommentSelectsTheRulesOfVersion4) {
+  const std::string sql = "SELECT jsonb_typeof(m::jsonb) FROM events WHERE m <> ";
+  EXPECT_EQ(Answer(sql + "'\n-- carillon 0.4'", R"({"m":"[1]"})"), "array");
+  EXPECT_EQ(Answer(sql + "''\n-- carillon 0.4\nLIMIT 1", R"({"m":"[1]"})"), "string");
+}
+
+TEST(VersionsTest, TheMarkOfALaterVersionIsRefused) {
+  EXPECT_THAT(Answer("SELECT 1\n/* needs Carillon 0.9.0", "{}"),
+              testing::HasSubstr("needs Carillon 0.9.0"));
 }
 
 }  // namespace

@@ -163,7 +163,7 @@ v1::StartDeletionRequest MessageOfDeletion(const DeletionRequest& request, bool 
   if (request.filter.cell) message.set_cell(*request.filter.cell);
   if (request.filter.type) message.set_type(*request.filter.type);
   if (request.filter.subtype) message.set_subtype(*request.filter.subtype);
-  if (request.where) message.set_where(sql::WithVersion5Mark(*request.where));
+  if (request.where) message.set_where(sql::WithVersionMark(*request.where));
   message.set_now(WallSeconds(request.now));
   message.set_dry_run(dry_run);
   return message;

@@ -257,6 +257,12 @@ TEST(AlertTest, KeepsItsRulesForJsonInStrings) {
   EXPECT_EQ(DecodeAlert(EncodeAlert(earlier)).value(), earlier);
 }
 
+TEST(AlertTest, WordsInAStringGetNoMarkOfAVersion) {
+  const Alert alert{.name = "a", .sql = "SELECT count(*) FROM events WHERE m LIKE '%as JSON%'"};
+  EXPECT_THAT(EncodeAlert(alert), HasSubstr(R"('%as JSON%'",)"));
+  EXPECT_EQ(DecodeAlert(EncodeAlert(alert)).value(), alert);
+}
+
 TEST(AlertTest, OfVersion03KeepsItsTiming) {
   const Alert alert =
       DecodeAlert(R"({"name":"a","sql":"SELECT 1","buckets":[],"every_seconds":30,"for_seconds":0,)"
