@@ -56,7 +56,7 @@ class Tail {
   // Requires: Next said kList.
   EpochRange NextRange() const;
 
-  // Takes the result of ListChanges; nullopt: the node has no change log (UNIMPLEMENTED). `second`:
+  // Takes the result of ListChanges; nullopt: there is no change log. `second`:
   // the current second of the wall clock.
   void HandleChanges(const std::optional<BucketChanges>& changes, Instant now, Epoch second);
 

@@ -3,52 +3,20 @@
 #include <utility>
 
 #include <google/protobuf/stubs/common.h>
-#include <google/protobuf/util/json_util.h>
 #if GOOGLE_PROTOBUF_VERSION < 4022000
 #include <google/protobuf/stubs/logging.h>
 #endif
 
-#include "base/chunk/chunk_codec.h"
-#include "base/model/epoch_set.h"
 #include "carillon/v1/accounts.pb.h"
 
 namespace carillon {
-namespace {
-
-bool IsOlderNode(const Status& status) {
-  return status.code() == StatusCode::kUnimplemented;
-}
-
-// The definition `name` as 0.2.0 stores it: the fields of its JSON are those of the message.
-// Returns `refusal` if there is not exactly one, because only the node may choose among several.
-template <typename Message>
-StatusOr<Message> ReadStoredDefinition(const ClientOptions& options, const std::string& type,
-                                       const std::string& name, const Status& refusal) {
-  const std::string bucket = type + "s";
-  ASSIGN_OR_RETURN(const std::unique_ptr<Client> client, Client::Connect(options));
-  const StatusOr<SecondsPage> page =
-      client->ListSeconds({.bucket = bucket,
-                           .range = EpochsFrom(0, 1),
-                           .filter = {.dc = "1", .type = type, .subtype = name}});
-  if (!page.ok() || page->seconds.size() != 1 || page->seconds[0].chunks.size() != 1) {
-    return refusal;
-  }
-  ASSIGN_OR_RETURN(const Bytes value, client->GetChunk(bucket, page->seconds[0].chunks[0].key));
-  ASSIGN_OR_RETURN(const Bytes line, DecodeChunkValue(value));
-  Message message;
-  if (!google::protobuf::util::JsonStringToMessage(line, &message).ok()) return refusal;
-  return message;
-}
-
-}  // namespace
 
 StatusOr<std::unique_ptr<Catalog>> Catalog::Connect(ClientOptions options) {
   ASSIGN_OR_RETURN(auto calls, AdminCalls::Open(options, /*any_member=*/true));
-  return std::make_unique<Catalog>(std::move(options), std::move(calls));
+  return std::make_unique<Catalog>(std::move(calls));
 }
 
-Catalog::Catalog(ClientOptions options, std::unique_ptr<AdminCalls> calls)
-    : options_(std::move(options)), calls_(std::move(calls)) {}
+Catalog::Catalog(std::unique_ptr<AdminCalls> calls) : calls_(std::move(calls)) {}
 
 Catalog::~Catalog() = default;
 
@@ -61,22 +29,14 @@ Status Catalog::CheckUtf8(const google::protobuf::MessageLite& request) {
   return InvalidArgument("the request contains a string that is not valid UTF-8");
 }
 
-Status Catalog::OlderNode() {
-  return Unimplemented(
-      "the node is older than 0.3.0 and cannot manage views, hooks, groups, or exports: upgrade "
-      "the node, or use the carillon command of its version");
-}
-
 StatusOr<v1::View> Catalog::CreateView(const v1::CreateViewRequest& request) {
   ASSIGN_OR_RETURN(const auto response, Call(request));
   return response.view();
 }
 
 StatusOr<v1::View> Catalog::FindView(const std::string& name) {
-  const auto response = Call(RequestFor<v1::GetViewRequest>(name));
-  if (response.ok()) return response->view();
-  if (!IsOlderNode(response.status())) return response.status();
-  return ReadStoredDefinition<v1::View>(options_, "view", name, response.status());
+  ASSIGN_OR_RETURN(const auto response, Call(RequestFor<v1::GetViewRequest>(name)));
+  return response.view();
 }
 
 StatusOr<v1::Group> Catalog::CreateGroup(const v1::CreateGroupRequest& request) {
@@ -92,10 +52,8 @@ StatusOr<std::vector<v1::Group>> Catalog::ListGroups() {
 }
 
 StatusOr<v1::Group> Catalog::FindGroup(const std::string& name) {
-  const auto response = Call(RequestFor<v1::GetGroupRequest>(name));
-  if (response.ok()) return response->group();
-  if (!IsOlderNode(response.status())) return response.status();
-  return ReadStoredDefinition<v1::Group>(options_, "group", name, response.status());
+  ASSIGN_OR_RETURN(const auto response, Call(RequestFor<v1::GetGroupRequest>(name)));
+  return response.group();
 }
 
 Status Catalog::RemoveGroup(const std::string& name) {
@@ -110,14 +68,7 @@ StatusOr<v1::OpenExportResponse> Catalog::OpenExport(const v1::Group& group,
     request.mutable_range()->set_from(range->first.value());
     request.mutable_range()->set_to(range->limit.value());
   }
-  auto response = Call(request);
-  if (!IsOlderNode(response.status()) || range) return response;
-  v1::OpenExportResponse stored;
-  ASSIGN_OR_RETURN(
-      *stored.mutable_group(),
-      ReadStoredDefinition<v1::Group>(options_, "group", group.name(), response.status()));
-  if (stored.group().since() > kMaxEpoch) return response;  // it gets only ranges
-  return stored;
+  return Call(request);
 }
 
 StatusOr<v1::ReplaceDictionariesResponse> Catalog::ReplaceDictionaries(

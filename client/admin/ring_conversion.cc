@@ -189,9 +189,6 @@ StatusOr<ClusterView> FromMessage(const v1::GetClusterViewResponse& message) {
   for (const v1::MemberHealth& health : message.health()) {
     ASSIGN_OR_RETURN(const MemberHealth one, FromMessage(health));
     view.health.push_back(one);
-    // A node of version 0.1 says no levels: only its own is known.
-    const bool is_old = message.level() == kLevelUnknown && one.node == view.viewer;
-    if (is_old) view.health.back().level = kLevel1;
   }
   if (view.health.size() != state.members.size()) {
     return Internal(

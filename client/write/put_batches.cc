@@ -78,10 +78,6 @@ class PutBatches::Lane final : public Flushable, public std::enable_shared_from_
 
   void Take(const Target& target, SmallPut put) {
     std::unique_lock lock(mutex_);
-    if (refuses_until_ && SystemClock().Now() < *refuses_until_) {
-      lock.unlock();
-      return put.done(Unimplemented("node {} does not support batched commits", endpoint_));
-    }
     if (waiting_.empty() || !waiting_.back().HasRoomFor(target, put)) {
       waiting_.push_back({.bucket = put.bucket, .version = target.version});
     }
@@ -162,13 +158,6 @@ class PutBatches::Lane final : public Flushable, public std::enable_shared_from_
     const bool has_commits = batch.puts.front().commit != nullptr;
     const auto& outcomes = has_commits ? response.commits() : response.chunks();
     const auto answers = static_cast<std::size_t>(outcomes.size());
-    if (has_commits && answers == 0) {
-      {
-        const std::lock_guard lock(mutex_);
-        refuses_until_ = SystemClock().Now() + NodeFrames::kNoFramesFor;
-      }
-      return Fail(batch.puts, Unimplemented("node {} does not support batched commits", endpoint_));
-    }
     if (answers != batch.puts.size()) {
       return Fail(batch.puts, answers == 1 ? ReplyOf(outcomes.Get(0)).status()
                                            : Internal("{} answers", answers));
@@ -188,7 +177,6 @@ class PutBatches::Lane final : public Flushable, public std::enable_shared_from_
   std::size_t under_way_ = 0;
   std::size_t chunks_under_way_ = 0;
   bool is_flush_due_ = false;
-  std::optional<Instant> refuses_until_;  // the node is of a release before 0.4
 };
 
 PutBatches::~PutBatches() {

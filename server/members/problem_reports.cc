@@ -34,18 +34,14 @@ ClusterProblem ProblemFrom(const simdjson::dom::element& object) {
   return problem;
 }
 
-StatusOr<ClusterProblems> ProblemsInReport(const std::string& name,
-                                           const StatusOr<std::string>& report) {
+StatusOr<ClusterProblems> ProblemsInReport(const StatusOr<std::string>& report) {
   RETURN_IF_ERROR(report.status());
   simdjson::dom::parser parser;
   simdjson::dom::element json;
-  if (parser.parse(simdjson::padded_string(*report)).get(json) != simdjson::SUCCESS) {
-    return DataLoss("its report is malformed");
-  }
   simdjson::dom::array list;
-  if (json["problems"].get(list) != simdjson::SUCCESS) {
-    return ProblemsOfDisks(
-        name, {.is_full = FlagIn(json, "disk_full"), .has_failed = FlagIn(json, "disk_failed")});
+  if (parser.parse(simdjson::padded_string(*report)).get(json) != simdjson::SUCCESS ||
+      json["problems"].get(list) != simdjson::SUCCESS) {
+    return DataLoss("its report is malformed");
   }
   ClusterProblems problems;
   for (const simdjson::dom::element one : list) problems.push_back(ProblemFrom(one));
@@ -60,7 +56,7 @@ ClusterProblems ProblemsInReports(const ClusterView& view,
   for (const std::size_t i : ByName(*view.state)) {
     const Member& member = view.state->members[i];
     if (member.node == view.viewer) continue;
-    const StatusOr<ClusterProblems> own = ProblemsInReport(member.name, reports[i]);
+    const StatusOr<ClusterProblems> own = ProblemsInReport(reports[i]);
     if (own.ok()) {
       problems.insert(problems.end(), own->begin(), own->end());
     } else if (IsWell(view.HealthOf(i)) && view.HealthOf(i).level > kLevel1) {

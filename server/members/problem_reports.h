@@ -10,9 +10,8 @@
 namespace carillon {
 
 // The problems in the status reports (MemberReports::kNode) of all nodes except `view.viewer`, the
-// node that took `view`. `reports` is in the order of `view.state->members`. For a node of version
-// 0.2, the problems are derived from its disk fields. A live node that has not responded is a
-// problem too, because its health is unknown. Pure.
+// node that took `view`. `reports` is in the order of `view.state->members`. A live node that has
+// not responded is a problem too, because its health is unknown. Pure.
 ClusterProblems ProblemsInReports(const ClusterView& view,
                                   const std::vector<StatusOr<std::string>>& reports);
 

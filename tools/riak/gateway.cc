@@ -85,7 +85,6 @@ Status CheckMayDelete(AdminCalls* admin, const std::string& bucket, const ChunkK
   v1::ListCopiesRequest request;
   request.set_bucket(bucket);
   const auto listed = admin->Call(request);
-  if (listed.status().code() == StatusCode::kUnimplemented) return OkStatus();  // an older node
   RETURN_IF_ERROR(listed.status());
   const std::vector<v1::Copy> copies(listed->copies().begin(), listed->copies().end());
   return CheckNotReplicated(copies, bucket, key.dc, {key.epoch, Epoch(key.epoch.value() + 1)},

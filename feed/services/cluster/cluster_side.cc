@@ -41,9 +41,6 @@ StatusOr<SidePage> ClusterSide::ListSeconds(const EpochRange& range, const CopyF
                         .filter = {.dc = filter.dc, .type = filter.type},
                         .omit_chunks = detail == Detail::kDigests};
   ASSIGN_OR_RETURN(SecondsPage listed, Labelled(store_.List(query)));
-  if (query.omit_chunks && std::ranges::count(listed.digests, 0) != 0) {
-    return Labelled(Unimplemented("a node is older than 0.3.0, and cannot be copied"));
-  }
   SidePage page{.next_from = listed.next_from,
                 .watermarks = {listed.watermarks.begin(), listed.watermarks.end()},
                 .idle_dcs = std::move(listed.idle_dcs)};

@@ -22,10 +22,6 @@ bool IsDenied(const Status& status) {
   return status.code() == StatusCode::kPermissionDenied;
 }
 
-bool IsOldNode(const Status& status) {
-  return status.code() == StatusCode::kUnimplemented;
-}
-
 SqlValue ParameterOf(Epoch epoch) {
   return {.kind = SqlValue::Kind::kInteger, .integer = static_cast<std::int64_t>(epoch.value())};
 }
@@ -85,7 +81,7 @@ Status GraphiteSender::Step(Epoch recent, Epoch now) {
 Status GraphiteSender::FollowEvents(Epoch now) {
   const StatusOr<BucketChanges> changes = client_->ListChanges(series_.bucket, following_.cursor);
   following_.is_denied = IsDenied(changes.status());
-  if (!following_.is_denied && !IsOldNode(changes.status())) RETURN_IF_ERROR(changes.status());
+  if (!following_.is_denied) RETURN_IF_ERROR(changes.status());
   if (now.value() >= following_.period_began.value() + kLatelySeconds) {
     following_.earlier = std::exchange(following_.lately, {});
     following_.period_began = now;
@@ -95,7 +91,7 @@ Status GraphiteSender::FollowEvents(Epoch now) {
         fmt::format("without the right to read the bucket '{}', changes older than --last are "
                     "sent only when their hour is over, and emptied groups keep their values",
                     series_.bucket));
-  } else if (!changes.ok() || changes->is_local) {
+  } else if (changes->is_local) {
     WarnOnce("changes older than --last may be missed until the cluster's upgrade is finished");
   } else {
     const bool has_gap = changes->has_gap && following_.has_begun;
@@ -149,7 +145,7 @@ Status GraphiteSender::CompareTokens(Epoch now, bool has_gap) {
 Status GraphiteSender::FollowView() {
   const StatusOr<BucketChanges> changes =
       client_->ListChanges(options_.view, following_.view_cursor);
-  if (IsOldNode(changes.status()) || IsDenied(changes.status())) return OkStatus();
+  if (IsDenied(changes.status())) return OkStatus();
   RETURN_IF_ERROR(changes.status());
   EpochSet lately = following_.lately;
   lately.Add(following_.earlier);
@@ -301,13 +297,9 @@ void GraphiteSender::WarnOnce(const std::string& text) {
   if (warned_.insert(text).second) options_.warn(text);
 }
 
-// Nodes before 0.3.0 name no removed keys, but they list a second whose chunks are all deleted.
 StatusOr<bool> GraphiteSender::HasDeletions(const EpochRange& range) {
-  const auto is_empty = [](const Second& second) { return second.chunks.empty(); };
   return AnyPage(&store_, series_.bucket, range, {.takes_partial = true},
-                 [&](const SecondsAnswer& page) {
-                   return !page.removed.empty() || std::ranges::any_of(page.seconds, is_empty);
-                 });
+                 [](const SecondsAnswer& page) { return !page.removed.empty(); });
 }
 
 }  // namespace carillon

@@ -39,10 +39,6 @@ ReplicationLink::ReplicationLink(Environment* environment, LinkOptions options, 
 
 StatusOr<std::optional<v1::Copy>> ReplicationLink::FindReplication(const End& end) const {
   const StatusOr<std::vector<v1::Copy>> all = end.catalog->ListCopies(options_.bucket);
-  if (all.status().code() == StatusCode::kUnimplemented) {
-    return Annotate(Unimplemented("the node is older than 0.3.0 and cannot replicate: upgrade it"),
-                    end.label);
-  }
   RETURN_IF_ERROR(Annotate(all.status(), end.label));
   const auto found =
       std::ranges::find(*all, ReplicationName(options_.bucket, options_.dc), &v1::Copy::name);

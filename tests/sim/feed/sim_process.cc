@@ -67,7 +67,7 @@ SimClient::SimClient(SimCluster* cluster, std::function<Status()> reach, std::st
       reach_(std::move(reach)),
       mutation_(std::move(mutation)),
       own_id_(cluster->world.shared()->random.Next()),
-      catalog_({}, std::make_unique<Calls>(this)) {}
+      catalog_(std::make_unique<Calls>(this)) {}
 
 std::function<StatusOr<ClusterState>()> SimClient::StateReader() {
   return [this]() -> StatusOr<ClusterState> {

@@ -7,15 +7,6 @@
 #include "tools/carillon/output/table.h"
 
 namespace carillon {
-namespace {
-
-// A node of version 0.1 tells nothing of the others' versions.
-bool IsOfFirstVersion(const ClusterView& view) {
-  const auto viewer = view.state->IndexOf(view.viewer);
-  return viewer && view.HealthOf(*viewer).level == kLevel1;
-}
-
-}  // namespace
 
 std::string UpgradeText(const ClusterView& view) {
   const ClusterState& state = *view.state;
@@ -33,12 +24,6 @@ std::string UpgradeText(const ClusterView& view) {
   }
   text += fmt::format("the cluster works as version {}: every node can be downgraded to it\n",
                       works_as);
-  if (IsOfFirstVersion(view)) {
-    return text +
-           fmt::format(
-               "{} does not know the versions of the other nodes: connect to an upgraded node\n",
-               NameOf(state, view.viewer));
-  }
   const std::vector<std::string> missing = MissingForLevel(view, kNewestLevel);
   for (const std::string& one : missing) text += fmt::format("missing: {}\n", one);
   if (missing.empty()) {

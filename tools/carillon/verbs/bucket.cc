@@ -155,9 +155,6 @@ Outcome PrintOne(Session* session, const NamedBucket& bucket) {
 StatusOr<Sizes> AskSizes(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   const auto response = catalog->Call(v1::ListBucketSizesRequest());
-  if (response.status().code() == StatusCode::kUnimplemented) {
-    return Unimplemented("the node is older than 0.4.0, and does not report sizes");
-  }
   RETURN_IF_ERROR(response.status());
   if (response->partial()) {
     PrintError("the bucket sizes are too low: not all chunks could be counted");

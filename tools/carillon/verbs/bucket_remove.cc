@@ -4,7 +4,6 @@
 #include "base/text/units.h"
 #include "client/admin/jobs.h"
 #include "client/read/client_bucket_store.h"
-#include "tools/carillon/older_node.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 
 namespace carillon {
@@ -40,13 +39,9 @@ Outcome RunBucketRemove(Session* session, const std::string& name, bool yes) {
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
   auto dry_run = RequestFor<v1::StartBucketRemovalRequest>(name);
   dry_run.set_dry_run(true);
-  const auto checked = jobs->Call(dry_run);
-  const bool is_older = checked.status().code() == StatusCode::kUnimplemented;
-  RETURN_IF_ERROR(is_older ? CheckUnusedOnOlderNode(session, name) : checked.status());
+  ASSIGN_OR_RETURN(const auto checked, jobs->Call(dry_run));
   ASSIGN_OR_RETURN(const std::uint64_t events, CountStoredEvents(client, name));
-  if (checked.ok()) {
-    for (const std::string& warning : checked->warnings()) PrintError(warning);
-  }
+  for (const std::string& warning : checked.warnings()) PrintError(warning);
   const std::string what = fmt::format("bucket {} with {}", name, Counted(events, "event"));
   if (!yes) {
     if (!IsTerminal(0)) {
@@ -56,8 +51,7 @@ Outcome RunBucketRemove(Session* session, const std::string& name, bool yes) {
       return Cancelled("nothing was removed");
     }
   }
-  RETURN_IF_ERROR(is_older ? RemoveBucketThroughOlderNode(session, name)
-                           : RemoveBucketByJob(jobs, name));
+  RETURN_IF_ERROR(RemoveBucketByJob(jobs, name));
   if (session->json()) {
     return session->out().Write(
         fmt::format("{{\"removed\":\"{}\",\"events\":{}}}\n", name, events));

@@ -8,6 +8,7 @@
 #include "base/text/units.h"
 #include "base/time/backoff.h"
 #include "client/admin/jobs.h"
+#include "client/range_removal.h"
 #include "feed/jobs/deletion_check.h"
 #include "feed/jobs/deletion_leftovers.h"
 #include "feed/jobs/hidden_events.h"
@@ -15,7 +16,6 @@
 #include "query/functions/warnings.h"
 #include "query/plan/versions.h"
 #include "tools/carillon/event_question.h"
-#include "tools/carillon/older_node.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -97,7 +97,7 @@ StatusOr<DeletionPreview> LookAtEvents(Client* client, const RangeQuery& range,
   return preview;
 }
 
-// The node searches too, but only for a short time, and not if it is of version 0.3.0.
+// The node searches too, but only for a short time.
 void WarnOfLeftovers(Client* client, const DeletionRequest& request) {
   const auto search = [client](const std::string& select) -> StatusOr<std::vector<EventsOfDc>> {
     ASSIGN_OR_RETURN(const SqlAnswer answer, client->Query({.sql = select}));
@@ -149,7 +149,6 @@ StatusOr<DeletionRequest> DeletionOfOptions(const std::string& bucket,
                           WallTime(std::chrono::seconds(now.value()))};
   if (request.filter.type) request.filter.type = NamesOf(*request.filter.type);
   if (request.filter.subtype) request.filter.subtype = NamesOf(*request.filter.subtype);
-  // The node checks it too, unless it is of version 0.2.0.
   RETURN_IF_ERROR(CheckDeletion(request));
   return request;
 }
@@ -226,30 +225,22 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
                   DeletionOfOptions(session->options.bucket, options));
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
   const auto checked = jobs->Call(MessageOfDeletion(request, /*dry_run=*/true));
-  const bool is_older = checked.status().code() == StatusCode::kUnimplemented;
-  if (!is_older && !checked.ok()) return OutcomeOfRequest(checked.status());
+  if (!checked.ok()) return OutcomeOfRequest(checked.status());
   const std::string range_text = fmt::format("from {} to {}", FormatTime(request.range.first),
                                              FormatTime(request.range.limit));
-  const bool has_hidden =
-      checked.ok() && std::ranges::any_of(checked->warnings(), [](const std::string& warning) {
-        return warning.starts_with(kDeletesHiddenWarning);
-      });
+  const bool has_hidden = std::ranges::any_of(checked->warnings(), [](const std::string& warning) {
+    return warning.starts_with(kDeletesHiddenWarning);
+  });
   ASSIGN_OR_RETURN(const std::optional<std::string> events,
                    ShowDeletion(session, request, range_text, has_hidden));
-  if (checked.ok()) {
-    for (const std::string& warning : checked->warnings()) {
-      const bool is_in_preview =
-          warning.starts_with(sql::kUnknownField) || warning.starts_with(kLeftoverWarning);
-      if (!is_in_preview) PrintError(warning);
-    }
-  } else {
-    PrintError(
-        "the node is older than 0.3.0 and cannot name the copies, such as backups and exports, "
-        "that keep the events after a deletion");
+  for (const std::string& warning : checked->warnings()) {
+    const bool is_in_preview =
+        warning.starts_with(sql::kUnknownField) || warning.starts_with(kLeftoverWarning);
+    if (!is_in_preview) PrintError(warning);
   }
   // A replica may have matches that have expired here, and learns of the deletion from its job.
-  const bool starts = events || (options.yes && !is_older);
-  if (!starts && !is_older) {
+  const bool starts = events || options.yes;
+  if (!starts) {
     PrintError(
         "no event matches here, but a cluster that replicates this one may have matches: "
         "replications learn of this deletion only with --yes");
@@ -266,8 +257,7 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
     const auto report = [&](const RemovedSoFar& so_far) {
       if (draws) fmt::print(stderr, "\r{} deleted", FormatCount(so_far.events));
     };
-    ASSIGN_OR_RETURN(removed, is_older ? DeleteThroughOlderNode(session, request, report)
-                                       : DeleteByJob(jobs, request, report));
+    ASSIGN_OR_RETURN(removed, DeleteByJob(jobs, request, report));
     if (draws) fmt::print(stderr, "\r");
   }
   if (session->json()) return session->out().Write(JsonOf(removed));

@@ -50,15 +50,10 @@ std::string StateOfJob(const v1::Job& job) {
   return job.state() == "running" && !job.error().empty() ? "delayed" : job.state();
 }
 
-Status ExplainOlderNode(const Status& status) {
-  if (status.code() != StatusCode::kUnimplemented) return status;
-  return Unimplemented("the node is older than 0.3.0 and has no jobs");
-}
-
 Outcome RunJobList(Session* session) {
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
   const auto all = jobs->Call(v1::ListJobsRequest());
-  RETURN_IF_ERROR(ExplainOlderNode(all.status()));
+  RETURN_IF_ERROR(all.status());
   if (session->json()) {
     for (const v1::Job& job : all->jobs()) RETURN_IF_ERROR(session->out().Write(JobJson(job)));
     return ExitCode::kDone;
@@ -77,7 +72,7 @@ Outcome RunJobShow(Session* session, const std::string& name) {
   if (!CheckName("job", name).ok()) return NotFound("no job '{}'", name);
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
   const StatusOr<v1::Job> found = jobs->Find(name);
-  RETURN_IF_ERROR(ExplainOlderNode(found.status()));
+  RETURN_IF_ERROR(found.status());
   const v1::Job& job = *found;
   if (session->json()) return session->out().Write(JobJson(job));
   std::string text;

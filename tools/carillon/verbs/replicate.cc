@@ -190,9 +190,6 @@ std::string ReplicationTable(const std::vector<v1::Copy>& copies) {
 StatusOr<std::vector<v1::Copy>> ListReplications(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   StatusOr<std::vector<v1::Copy>> copies = catalog->ListCopies();
-  if (copies.status().code() == StatusCode::kUnimplemented) {
-    return Unimplemented("the node is older than 0.3.0 and has no replications");
-  }
   if (copies.ok()) std::erase_if(*copies, [](const auto& one) { return !one.has_replication(); });
   return copies;
 }

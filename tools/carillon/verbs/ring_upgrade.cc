@@ -11,11 +11,7 @@ Outcome RunUpgrade(Session* session, bool finish) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   ASSIGN_OR_RETURN(ClusterView view, admin->View());
   if (finish && view.state->level < kNewestLevel) {
-    const auto made = admin->FinishUpgrade();
-    if (made.status().code() == StatusCode::kUnimplemented) {
-      return FailedPrecondition("the contacted node runs version 0.1: upgrade it first");
-    }
-    RETURN_IF_ERROR(made.status());
+    RETURN_IF_ERROR(admin->FinishUpgrade().status());
     ASSIGN_OR_RETURN(view, admin->View());
   }
   RETURN_IF_ERROR(session->out().Write(session->json() ? UpgradeJson(view) : UpgradeText(view)));

@@ -294,10 +294,6 @@ Outcome RunSql(Session* session, const SqlOptions& options) {
   if (shows_progress && as == "table") {
     std::fprintf(stderr, "%s\n", Summary(*answer, result, elapsed()).c_str());
   }
-  if (answer->read.unreadable > 0 && answer->warnings.empty()) {  // a node of 0.2.0 has none
-    PrintError(
-        fmt::format("skipped {}: not a JSON object", Counted(answer->read.unreadable, "line")));
-  }
   for (const std::string& warning : answer->warnings) PrintWarning(warning);
   if (!answer->partial) return ExitCode::kDone;
   PrintError(kPartialWarning);

@@ -93,14 +93,10 @@ class TailPrinter {
     if (!chunks_.empty()) return PrintChunks();
     const std::string& bucket = session_->options.bucket;
     if (tail_.Next(now) == Tail::Step::kPoll) {
-      StatusOr<BucketChanges> changes = client_->ListChanges(bucket, tail_.cursor());
-      if (!changes.ok() && changes.status().code() != StatusCode::kUnimplemented) {
-        return changes.status();
-      }
+      ASSIGN_OR_RETURN(const BucketChanges changes, client_->ListChanges(bucket, tail_.cursor()));
       const Epoch second = Now();
       RETURN_IF_ERROR(CheckTtl(second));
-      tail_.HandleChanges(changes.ok() ? std::optional(*std::move(changes)) : std::nullopt,
-                          SystemClock().Now(), second);
+      tail_.HandleChanges(changes, SystemClock().Now(), second);
       return OkStatus();
     }
     const EpochRange range = tail_.NextRange();

@@ -40,12 +40,6 @@ TEST(ProblemReportsTest, AProblemArrivesAsItWasReported) {
   EXPECT_EQ(ProblemsOfSecond(json.EndObject().Take()), problems);
 }
 
-TEST(ProblemReportsTest, TheDisksOfAnOlderMemberAreJudgedByItsFields) {
-  EXPECT_THAT(ProblemsOfSecond(std::string(R"({"disk_full":true})")), IsOneOfKind("disk_full"));
-  EXPECT_THAT(ProblemsOfSecond(std::string(R"({"disk_failed":true})")), IsOneOfKind("disk_failed"));
-  EXPECT_THAT(ProblemsOfSecond(std::string(R"({"disk_full":false})")), testing::IsEmpty());
-}
-
 TEST(ProblemReportsTest, ALiveMemberWithoutAReportIsNotTakenForWell) {
   EXPECT_THAT(ProblemsOfSecond(DeadlineExceeded("no answer")), IsOneOfKind("unreported"));
   EXPECT_THAT(ProblemsOfSecond(std::string("{")), IsOneOfKind("unreported"));

@@ -40,11 +40,5 @@ TEST(UpgradeReportTest, SaysWhatIsNext) {
   EXPECT_THAT(UpgradeHint(view), IsEmpty());
 }
 
-TEST(UpgradeReportTest, AnOldViewerKnowsOnlyItself) {
-  const ClusterView view = ViewOfLevels({kLevel1, kLevelUnknown, kLevelUnknown});
-  EXPECT_THAT(UpgradeText(view), HasSubstr("n1 does not know the versions of the other nodes"));
-  EXPECT_THAT(UpgradeHint(view), IsEmpty());
-}
-
 }  // namespace
 }  // namespace carillon

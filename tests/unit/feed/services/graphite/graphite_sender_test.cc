@@ -191,15 +191,12 @@ TEST_F(GraphiteSenderTest, SendsWhatChangedWhileCarbonWasDown) {
   EXPECT_THAT(Step(), ElementsAre("v.a.n 2 60", "v.a.n 1 2592000"));
 }
 
-TEST_F(GraphiteSenderTest, PollsTheRecentBinsWithoutALog) {
-  double count = 0;
-  for (const StatusCode code : {StatusCode::kUnimplemented, StatusCode::kPermissionDenied}) {
-    log_error_ = MakeStatus(code, "no");
-    Step();
-    Set(kNow - 60, "a", ++count);
-    EXPECT_THAT(Step(), ElementsAre(fmt::format("v.a.n {} 60", count)));
-  }
-  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("upgrade"), HasSubstr("right to read")));
+TEST_F(GraphiteSenderTest, PollsTheRecentBinsIfItMayNotReadTheLog) {
+  log_error_ = MakeStatus(StatusCode::kPermissionDenied, "no");
+  Step();
+  Set(kNow - 60, "a", 1);
+  EXPECT_THAT(Step(), ElementsAre("v.a.n 1 60"));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("right to read")));
 }
 
 }  // namespace
