@@ -70,7 +70,8 @@ Status BackupPasses::ReadCluster() {
   SeenState seen{.cluster = state.cluster,
                  .version = {state.generation, state.version.value()},
                  .buckets = state.buckets,
-                 .accounts = std::nullopt};
+                 .accounts = std::nullopt,
+                 .saves_later_properties = state.level >= kLevel6};
   if (seen_ && seen.version <= seen_->version) return OkStatus();
   std::erase_if(seen.buckets, [](const auto& bucket) { return IsClosed(bucket.second); });
   if (options_.saves_accounts) {

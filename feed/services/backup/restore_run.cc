@@ -27,7 +27,7 @@ Status NoSavedBucket(const SavedState& newest, const std::string& name) {
 // Whether the bucket is as a new cluster has it.
 StatusOr<bool> IsUntouchedBucket(const NamedBucket& bucket, CopySide* side) {
   const bool is_default = bucket.name == kDefaultBucket || bucket.name == kRollupsBucket;
-  if (!is_default || SavedPropertiesOf(bucket.properties) != BucketProperties()) return false;
+  if (!is_default || WithLaterProperties(bucket.properties, {}) != BucketProperties()) return false;
   ASSIGN_OR_RETURN(const SideHours hours, side->ListHours(kEveryEpoch));
   return hours.tokens.empty();
 }
@@ -132,8 +132,9 @@ Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>&
   const bool is_system = bucket->saved.is_system();
   bucket->properties = bucket->saved.properties;
   if (!is_system && choice_.ttl_seconds) bucket->properties.ttl_seconds = *choice_.ttl_seconds;
-  if (there != present.end()) {
-    bucket->properties = SavedPropertiesOf(bucket->properties, there->properties);
+  // The admin may have chosen them for this cluster's racks and queries.
+  if (there != present.end() && there->properties != WithLaterProperties(there->properties)) {
+    bucket->properties = WithLaterProperties(bucket->properties, there->properties);
   }
   const std::uint64_t wanted_ttl = bucket->properties.ttl_seconds;
   if (there == present.end()) {
@@ -198,9 +199,7 @@ Status RestoreRun::Prepare() {
 
 Status RestoreRun::ChangeBucket(const Bucket& bucket) {
   if (bucket.change == Bucket::Change::kNone) return OkStatus();
-  const BucketProperties& to = bucket.properties;
-  const BucketChange change{
-      to.n_val, to.w, to.ttl_seconds, to.sync, to.max_chunk_bytes, to.quota_bytes_per_second};
+  const BucketChange change = ChangeOfNewBucket(bucket.properties);
   const Status status = bucket.change == Bucket::Change::kCreate
                             ? client_->CreateBucket(bucket.name, change).status()
                             : client_->SetBucket(bucket.name, change).status();

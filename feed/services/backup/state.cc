@@ -13,9 +13,10 @@ namespace carillon::backup {
 namespace {
 
 constexpr std::string_view kStateMagic = "CRLNBST1";
+constexpr std::string_view kStateMagicWithLater = "CRLNBST2";  // has the later properties
 constexpr std::string_view kIdentityMagic = "CRLNBAK1";
 
-void PutSavedBucket(Bytes* out, const SavedBucket& bucket) {
+void PutSavedBucket(Bytes* out, const SavedBucket& bucket, bool with_later) {
   const BucketProperties& properties = bucket.properties;
   PutString(out, bucket.life.name);
   for (const std::uint64_t number : std::initializer_list<std::uint64_t>{
@@ -24,17 +25,21 @@ void PutSavedBucket(Bytes* out, const SavedBucket& bucket) {
            properties.quota_bytes_per_second, bucket.has_events ? 1U : 0U, bucket.removed_at}) {
     PutVarint(out, number);
   }
+  if (!with_later) return;
+  PutVarint(out, properties.rack_quorum ? 1 : 0);
+  PutVarint(out, properties.columns ? 1 : 0);
+  PutString(out, properties.pinned_fields);
 }
 
 // nullopt: a field is out of its range.
-std::optional<SavedBucket> TakeSavedBucket(Decoder* decoder) {
+std::optional<SavedBucket> TakeSavedBucket(Decoder* decoder, bool with_later) {
   bool is_valid = true;
   const auto take = [&](std::uint64_t max) {
     const std::uint64_t number = decoder->Varint();
     is_valid = is_valid && number <= max;
     return static_cast<std::uint32_t>(std::min(number, max));
   };
-  const SavedBucket bucket{
+  SavedBucket bucket{
       .life = {.name = std::string(decoder->String()), .number = decoder->Varint()},
       .properties = {.n_val = take(kMaxReplicas),
                      .w = take(kMaxReplicas),
@@ -44,6 +49,12 @@ std::optional<SavedBucket> TakeSavedBucket(Decoder* decoder) {
                      .quota_bytes_per_second = decoder->Varint()},
       .has_events = take(1) == 1,
       .removed_at = decoder->Varint()};
+  bucket.properties = WithLaterProperties(bucket.properties);
+  if (with_later) {
+    bucket.properties.rack_quorum = take(1) == 1;
+    bucket.properties.columns = take(1) == 1;
+    bucket.properties.pinned_fields = decoder->String();
+  }
   is_valid = is_valid && bucket.removed_at <= kMaxEpoch &&
              CheckName("bucket", bucket.life.name).ok() && Validate(bucket.properties).ok();
   return is_valid ? std::optional(bucket) : std::nullopt;
@@ -87,11 +98,23 @@ bool IsWorthSaving(const std::string& name, const BucketProperties& properties) 
          name == kSavedItemsBucket;
 }
 
-BucketProperties SavedPropertiesOf(BucketProperties bucket, const BucketProperties& rest) {
-  bucket.rack_quorum = rest.rack_quorum;
-  bucket.columns = rest.columns;
-  bucket.pinned_fields = rest.pinned_fields;
-  return bucket;
+BucketProperties WithLaterProperties(const BucketProperties& bucket, BucketProperties other) {
+  other.n_val = bucket.n_val;
+  other.w = bucket.w;
+  other.ttl_seconds = bucket.ttl_seconds;
+  other.sync = bucket.sync;
+  other.max_chunk_bytes = bucket.max_chunk_bytes;
+  other.quota_bytes_per_second = bucket.quota_bytes_per_second;
+  return other;
+}
+
+BucketChange ChangeOfNewBucket(const BucketProperties& to) {
+  BucketChange change{
+      to.n_val, to.w, to.ttl_seconds, to.sync, to.max_chunk_bytes, to.quota_bytes_per_second};
+  if (!to.rack_quorum) change.rack_quorum = false;
+  if (!to.columns) change.columns = false;
+  if (!to.pinned_fields.empty()) change.pinned_fields = to.pinned_fields;
+  return change;
 }
 
 std::optional<SavedState> NextState(const SavedState& last, const SeenState& seen,
@@ -111,7 +134,8 @@ std::optional<SavedState> NextState(const SavedState& last, const SeenState& see
   for (SavedBucket& bucket : next.buckets) {
     if (bucket.removed_at != 0) continue;
     const std::string& name = bucket.life.name;
-    bucket.properties = SavedPropertiesOf(seen.buckets.at(name));
+    bucket.properties = seen.buckets.at(name);
+    if (!seen.saves_later_properties) bucket.properties = WithLaterProperties(bucket.properties);
     bucket.has_events = bucket.has_events || (IsWorthSaving(name, bucket.properties) &&
                                               only_bucket.value_or(name) == name);
   }
@@ -122,26 +146,32 @@ std::optional<SavedState> NextState(const SavedState& last, const SeenState& see
 }
 
 Bytes EncodeState(const SavedState& state) {
+  // Earlier releases can read the backup as long as no bucket needs format 2.
+  const bool with_later = std::ranges::any_of(state.buckets, [](const SavedBucket& bucket) {
+    return bucket.properties != WithLaterProperties(bucket.properties);
+  });
   Bytes out;
   PutVarint(&out, state.version.generation);
   PutVarint(&out, state.version.version);
   PutVarint(&out, state.buckets.size());
-  for (const SavedBucket& bucket : state.buckets) PutSavedBucket(&out, bucket);
+  for (const SavedBucket& bucket : state.buckets) PutSavedBucket(&out, bucket, with_later);
   PutVarint(&out, state.accounts ? 1 : 0);
   if (state.accounts) {
     PutString(&out, state.accounts->users);
     PutString(&out, state.accounts->tenants);
   }
-  return Wrap(kStateMagic, out);
+  return Wrap(with_later ? kStateMagicWithLater : kStateMagic, out);
 }
 
 StatusOr<SavedState> DecodeState(ByteSpan file) {
-  ASSIGN_OR_RETURN(const ByteSpan content, Unwrap(kStateMagic, file));
+  const bool with_later = !file.starts_with(kStateMagic);
+  ASSIGN_OR_RETURN(const ByteSpan content,
+                   Unwrap(with_later ? kStateMagicWithLater : kStateMagic, file));
   Decoder decoder(content);
   SavedState state;
   state.version = {.generation = decoder.Varint(), .version = decoder.Varint()};
   for (std::uint64_t left = decoder.Varint(); left > 0; --left) {
-    const std::optional<SavedBucket> bucket = TakeSavedBucket(&decoder);
+    const std::optional<SavedBucket> bucket = TakeSavedBucket(&decoder, with_later);
     if (!bucket || (!state.buckets.empty() && state.buckets.back().life >= bucket->life)) {
       return DataLoss("the backup's state file is malformed at bucket {}",
                       state.buckets.size() + 1);

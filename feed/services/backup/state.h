@@ -65,6 +65,7 @@ struct SeenState {
   ClusterVersion version;
   std::map<std::string, BucketProperties> buckets;  // all that are not being removed
   std::optional<SavedAccounts> accounts;
+  bool saves_later_properties = false;  // from kLevel6 on, as earlier releases cannot read them
 };
 
 // Whether a backup saves the chunks of a bucket. It skips these system buckets: `jobs`, whose
@@ -72,9 +73,14 @@ struct SeenState {
 // and alerts, which are short-lived; and dictionaries, which a backup stores with each hour.
 bool IsWorthSaving(const std::string& name, const BucketProperties& properties);
 
-// Returns `bucket` with rack_quorum, columns, and pinned_fields taken from `rest`. Backups do not
-// store these properties, because they suit only the racks and the queries of one cluster.
-BucketProperties SavedPropertiesOf(BucketProperties bucket, const BucketProperties& rest = {});
+// The *later* properties of a bucket are those that format 1 of a state lacks: rack_quorum and all
+// that follow it. Returns `bucket` with the later properties of `other`. Without `other`, they are
+// those of a new bucket, which is also how format 1 is read.
+BucketProperties WithLaterProperties(const BucketProperties& bucket,
+                                     BucketProperties other = {.rack_quorum = true});
+// Returns the change that gives a new bucket the properties `to`. It names a later property only if
+// a new bucket differs in it, because a cluster may refuse that property before its upgrade.
+BucketChange ChangeOfNewBucket(const BucketProperties& to);
 
 // Returns the state that a backup saves at `now`, given the state that it saved `last` and the one
 // that it has just `seen` in the cluster. nullopt: nothing has changed, or `last` is the newer one.

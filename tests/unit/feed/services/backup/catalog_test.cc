@@ -164,14 +164,20 @@ TEST(CatalogTest, ReadsTheGoldenFiles) {
       DecodeCatalog(GoldenFile("backup_catalog_v1", EncodeCatalog(catalog)));
   EXPECT_TRUE(read.ok() && *read == catalog) << read.status();
 
-  const SavedState state{
+  SavedState state{
       .version = {.generation = 1, .version = 9},
       .buckets = {{{"shop", 1}, {.w = 3, .sync = SyncMode::kOs}, true, 1'798'000'000},
                   {{"shop", 2}, {.ttl_seconds = 0, .quota_bytes_per_second = 5}, false, 0}},
       .accounts = SavedAccounts{.users = "users", .tenants = "tenants"}};
-  const Bytes file = GoldenFile("backup_state_v1", EncodeState(state));
-  EXPECT_EQ(file, EncodeState(state));
-  EXPECT_TRUE(DecodeState(file).value() == state);
+  for (SavedBucket& bucket : state.buckets) bucket.properties.rack_quorum = true;
+  for (const char* name : {"backup_state_v1", "backup_state_v2"}) {
+    const Bytes file = GoldenFile(name, EncodeState(state));
+    EXPECT_EQ(file, EncodeState(state));
+    EXPECT_TRUE(DecodeState(file).value() == state);
+    state.buckets[0].properties.rack_quorum = false;
+    state.buckets[1].properties.columns = false;
+    state.buckets[1].properties.pinned_fields = "url,user.name";
+  }
 }
 
 }  // namespace

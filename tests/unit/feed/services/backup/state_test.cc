@@ -43,6 +43,15 @@ TEST(SavedStateTest, SavesOnlyTheEventsThatARestoreMayBringBack) {
   EXPECT_FALSE(NextState(state, seen, "a", 100));
 }
 
+TEST(SavedStateTest, StaysReadableForEarlierReleasesUntilTheUpgradeIsFinished) {
+  SeenState seen = Seeing(1, {{"shop", {.pinned_fields = "url"}}});
+  const SavedState before = *NextState({}, seen, {}, 100);
+  EXPECT_TRUE(EncodeState(before).starts_with("CRLNBST1"));
+  seen.saves_later_properties = true;
+  const SavedState after = *DecodeState(EncodeState(*NextState(before, seen, {}, 200)));
+  EXPECT_EQ(after.FindBucket("shop")->properties, seen.buckets.at("shop"));
+}
+
 TEST(SavedStateTest, ReturnsOnlyValidBucketsWhateverIsUnderARightCrc) {
   const Bytes file = EncodeState(*NextState({}, Seeing(1, {{"a", {}}, {"shop", {}}}), {}, 100));
   for (std::uint64_t seed = 0; seed < 5000; ++seed) {
