@@ -5,6 +5,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/process/log.h"
+
 namespace carillon {
 namespace {
 
@@ -149,8 +151,9 @@ StatusOr<std::optional<CollectorCommand>> ParseCommandLine(int argc, char** argv
     command.kind = CollectorCommand::Kind::kCreateKey;
     return std::optional(command);
   }
-  if (app.count("--config") > 0 && command.file.empty())
-    return InvalidArgument("--config is empty");
+  if (app.count("--config") > 0 && command.file.empty()) {
+    LogWarning("--config is empty, so no configuration file is read");
+  }
   if (!command.file.empty()) RETURN_IF_ERROR(LoadConfig(command.file, &command.config));
   overlay.Apply(&command.config);
   if (check->parsed()) command.kind = CollectorCommand::Kind::kCheckConfig;

@@ -51,9 +51,11 @@ Status CheckTargetsAreNamed(const CommandParser& parser,
     const bool is_joined = flag.ends_with('=');
     if (is_joined) flag.remove_suffix(1);
     const bool is_empty = is_joined || (i + 1 < arguments.size() && arguments[i + 1].empty());
-    const bool is_target =
-        std::ranges::count(kTargets, flag) > 0 || (flag == "--http" && parser.IsChosen("psql"));
-    if (is_empty && is_target) return InvalidArgument("{} is empty", flag);
+    if (!is_empty) continue;
+    if (std::ranges::count(kTargets, flag) > 0) return InvalidArgument("{} is empty", flag);
+    if (flag == "--http" && parser.IsChosen("psql")) {
+      PrintWarning("--http is empty, so the HTTP address follows from the endpoint");
+    }
   }
   return OkStatus();
 }

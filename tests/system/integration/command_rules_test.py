@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from harness import process, support
+from harness import collector, process, support
 
 USAGE = 2
 
@@ -26,11 +26,22 @@ class EmptyOptionTest(support.NodeTest):
         remove = ("bucket", "remove", "orders", "--yes")
         for arguments in (("--context", "", *remove), (*remove[:3], "--context=", "--yes"),
                           ("--endpoint", "", *remove), ("read", "--bucket", ""),
-                          ("psql", "--http", ""), ("certs", "node", "a", "--dir", ""),
-                          ("init", "--data", "")):
+                          ("certs", "node", "a", "--dir", ""), ("init", "--data", "")):
             refused = self.assert_done(node.cli(*arguments, cwd=self.root), USAGE)
             self.assertIn(b"is empty", refused.stderr)
         self.assertIn(b"orders", node.output("names", "buckets"))
+
+    def test_an_empty_http_address_or_configuration_gets_a_warning(self) -> None:
+        # The directory cannot be created, so no server starts.
+        done = support.run_cli("psql", "--http", "", "--data", "/dev/null/psql",
+                               endpoint="127.0.0.1:1")
+        self.assertIn(b"warning: --http is empty", done.stderr)
+        self.assertNotEqual(done.returncode, USAGE, done.stderr)
+        plain, empty = (subprocess.run([collector.COLLECTOR, *flags, "--print-config"],
+                                       capture_output=True, check=True)
+                        for flags in ((), ("--config", "")))
+        self.assertEqual(empty.stdout, plain.stdout)
+        self.assertIn(b"--config is empty", empty.stderr)
 
     def test_an_empty_variable_gets_a_warning_unless_the_cluster_is_named(self) -> None:
         empty = {"CARILLON_CONTEXT": "", "CARILLON_PROFILE": os.path.join(self.root, "profile")}

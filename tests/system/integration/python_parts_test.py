@@ -129,10 +129,11 @@ class WithoutNodesTest(unittest.TestCase):
             channel.wait()
             call.responses()
 
-    def test_empty_endpoints_do_not_select_the_default_cluster(self):
+    def test_empty_endpoints_select_the_default_cluster_with_a_warning(self):
+        self.enterContext(unittest.mock.patch.dict(os.environ, CARILLON_ENDPOINT="127.0.0.1:1"))
         for endpoints in ("", []):
-            with self.assertRaisesRegex(ValueError, "endpoints is empty"):
-                carillon.Client(endpoints)
+            with self.assertWarnsRegex(UserWarning, "empty, so the cluster is 127.0.0.1:1"):
+                carillon.Client(endpoints).close()
 
     def test_times(self):
         noon = datetime(2026, 1, 2, 12, tzinfo=timezone.utc)
