@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "feed/alerts/samples.h"
 #include "feed/alerts/worsening.h"
 #include "feed/json_fields.h"
 
@@ -18,6 +19,13 @@ constexpr std::string_view kPhaseNames[] = {"pending", "firing", "resolved", "ca
 
 bool IsDone(const AlertChange& change) {
   return change.is_stored && change.is_sent;
+}
+
+// A sample may be of an event that was deleted since. It is written only while a result has it, and
+// until its change is stored and sent.
+void DropSamples(const Alert& alert, AlertRow* row) {
+  if (alert.version < 5) return;
+  std::erase_if(row->values, [](const auto& value) { return IsSampleColumn(value.first); });
 }
 
 void EnterPhase(const Alert& alert, AlertPhase phase, std::uint64_t now, AlertInstance* instance,
@@ -44,6 +52,7 @@ void EnterPhase(const Alert& alert, AlertPhase phase, std::uint64_t now, AlertIn
 void EndInstance(const Alert& alert, std::uint64_t now, AlertInstance* instance,
                  AlertState* state) {
   const bool is_pending = instance->phase == AlertPhase::kPending;
+  DropSamples(alert, &instance->row);
   EnterPhase(alert, is_pending ? AlertPhase::kCancelled : AlertPhase::kResolved, now, instance,
              state);
 }
@@ -155,6 +164,9 @@ std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::
                     AlertState* state) {
   if (evaluation.trouble.empty()) state->read_until = RangeEndOf(alert, *state, now).value_or(0);
   const std::size_t old_changes = state->changes.size();
+  for (AlertChange& change : state->changes) {
+    if (IsDone(change)) DropSamples(alert, &change.instance.row);
+  }
   // The clock of another node may be behind, but no instance ends before it has begun.
   for (const AlertInstance& one : state->instances) now = std::max(now, one.changed_at());
   const bool has_gap = now > state->evaluated_at + LifetimeOfRound(alert);
@@ -180,7 +192,9 @@ std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::
       EndInstance(alert, now, &instance, state);
       continue;
     }
-    if (row != rows.end()) {
+    if (row == rows.end()) {
+      DropSamples(alert, &instance.row);
+    } else {
       instance.row = std::move(*row);
       rows.erase(row);
       // The failure of a node can disturb queries for some seconds.

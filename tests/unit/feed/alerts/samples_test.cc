@@ -47,6 +47,18 @@ TEST_F(SamplesTest, ARowFiresWhileItsSampleChanges) {
               HasSubstr("a firing `service=cart` `sample=order 3`"));
 }
 
+TEST_F(SamplesTest, ASampleIsNotWrittenAgainOnceItsEventIsGone) {
+  for (const std::uint64_t resolve_after : {0U, 300U}) {
+    Define("last(message)", "sample");
+    alert_.resolve_after_seconds = resolve_after;
+    for (int round = 0; round < 3; ++round) Play("a person's line");
+    for (AlertChange& change : state_.changes) change.is_stored = change.is_sent = true;
+    Play("");
+    EXPECT_EQ(state_.instances.empty(), resolve_after == 0);
+    EXPECT_THAT(EncodeAlertState(state_), testing::Not(HasSubstr("person")));
+  }
+}
+
 TEST_F(SamplesTest, ALongSampleKeepsItsLastLine) {
   Define("last(message)", "sample_trace");
   std::string trace = "Traceback";
