@@ -17,6 +17,23 @@ StatusOr<std::vector<ChunkInfo>> ListChunks(BucketStore* store, const std::strin
   return chunks;
 }
 
+StatusOr<Epoch> FindFirstStored(BucketStore* store, const std::string& bucket) {
+  const BucketEdges edges = store->Edges(bucket);
+  for (Epoch from = edges.stored; from < edges.shown;) {
+    ASSIGN_OR_RETURN(const SecondsAnswer page,
+                     store->ListSeconds(bucket, {.first = from, .limit = edges.shown},
+                                        {.max_chunks = 1, .with_hidden = true}));
+    if (!page.seconds.empty()) return page.seconds.front().epoch;
+    from = page.next_from.value_or(edges.shown);
+  }
+  return edges.shown;
+}
+
+BucketEdges BucketStore::Edges(const std::string& name) const {
+  const std::optional<BucketProperties> bucket = FindBucket(name);
+  return EdgesOf({.ttl_seconds = bucket ? bucket->ttl_seconds : 0}, NowSeconds());
+}
+
 StatusOr<HoursAnswer> BucketStore::ListTokens(const std::string& bucket, const EpochRange& range,
                                               bool takes_partial) {
   HoursAnswer all;

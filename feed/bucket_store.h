@@ -7,6 +7,7 @@
 
 #include "base/chunk/basic_bucket_store.h"
 #include "base/model/bucket.h"
+#include "base/model/bucket_edges.h"
 #include "base/model/listings.h"
 #include "base/status.h"
 #include "base/time/clock.h"
@@ -23,6 +24,9 @@ class BucketStore : public BasicBucketStore {
   virtual const Clock& clock() const = 0;
   // nullopt: no such bucket.
   virtual std::optional<BucketProperties> FindBucket(const std::string& name) const = 0;
+  // The bucket's first shown, stored, and whole seconds, now. All are 0 if there is no such bucket.
+  // The default is for a store whose ttls never change.
+  virtual BucketEdges Edges(const std::string& name) const;
   // Whether the cluster has reached ring level 3 (`carillon ring upgrade --finish`), so that the
   // node may store the formats of that level, such as jobs and the marks of retired dictionaries.
   virtual bool IsUpgraded() const = 0;
@@ -54,6 +58,10 @@ class BucketStore : public BasicBucketStore {
 // All chunks of `range`, by time. Memory: 200 bytes a chunk.
 StatusOr<std::vector<ChunkInfo>> ListChunks(BucketStore* store, const std::string& bucket,
                                             const EpochRange& range, const ListFilter& filter);
+// The oldest second that a shortened ttl hides and that has a manifest; if there is none, the first
+// shown second. It is never before BucketEdges::stored. Cost: a short list, if the two edges
+// differ.
+StatusOr<Epoch> FindFirstStored(BucketStore* store, const std::string& bucket);
 // Deletes the chunks `keys`. Consecutive keys with the same second and dc share one commit, or
 // several if they exceed a commit's size limit.
 Status RemoveChunks(BucketStore* store, const std::string& bucket,

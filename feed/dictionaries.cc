@@ -43,8 +43,9 @@ std::optional<std::uint64_t> RemovalTime(BucketStore* store, const std::string& 
                                          std::uint64_t retired_at) {
   const std::optional<BucketProperties> properties = store->FindBucket(bucket);
   if (!properties) return retired_at + kWriterGraceSeconds;
-  if (properties->ttl_seconds == 0) return std::nullopt;
-  return retired_at + std::max(properties->ttl_seconds, kSpoolGraceSeconds);
+  const std::uint64_t hidden_at = store->Edges(bucket).HiddenAt(Epoch(retired_at));
+  if (hidden_at == 0) return std::nullopt;
+  return std::max(hidden_at, retired_at + kSpoolGraceSeconds);
 }
 
 DictionaryStatus StatusOfStored(BucketStore* store, const StoredDictionary& stored) {
@@ -92,18 +93,6 @@ StatusOr<bool> HasLiveWriterFor(BucketStore* store, const ChunkKey& dictionary) 
                              [&](const auto& mark) { return mark.first == dictionary.dc; });
 }
 
-// A shortened ttl hides chunks from lists, and a longer ttl shows them again.
-StatusOr<bool> MayHideChunksOf(BucketStore* store, const StoredDictionary& dictionary,
-                               std::uint64_t ttl) {
-  const std::uint64_t now = store->NowSeconds();
-  if (ttl == 0 || ttl >= now) return false;
-  const std::uint64_t limit = std::min(now - ttl, *dictionary.retired_at + kWriterGraceSeconds);
-  ASSIGN_OR_RETURN(const HoursAnswer hours,
-                   store->ListTokens(dictionary.chunk.key.subtype, {Epoch(0), Epoch(limit)}));
-  // The last hour may have only visible chunks, or only the traces of a deletion.
-  return !hours.tokens.empty() && hours.tokens.begin()->first < (now - ttl) / 3600;
-}
-
 // Decides whether retired dictionaries are needed, and removes the others.
 class DictionaryRemover {
  public:
@@ -139,10 +128,9 @@ class DictionaryRemover {
       if (is_written) return "running writers";
     }
     ASSIGN_OR_RETURN(const bool is_needed, IsNeeded(key));
-    if (is_needed) return "stored chunks";
-    if (bucket->max_chunk_bytes == 0) return "";  // it is being removed
-    ASSIGN_OR_RETURN(const bool hides, MayHideChunksOf(store_, dictionary, bucket->ttl_seconds));
-    return hides ? "chunks past the ttl" : "";
+    if (!is_needed) return "";
+    const bool is_hidden = needed_by_->at(key).key.epoch < store_->Edges(key.subtype).shown;
+    return is_hidden ? "chunks past the ttl" : "stored chunks";
   }
 
   StatusOr<bool> IsNeeded(const ChunkKey& dictionary) {
@@ -152,8 +140,8 @@ class DictionaryRemover {
       needed_by_->erase(known);
     }
     const Status status =
-        ForEachPage(store_, bucket, {Epoch(0), Epoch(kMaxEpoch)},
-                    {.dc = dictionary.dc, .type = dictionary.type},
+        ForEachPage(store_, bucket, {store_->Edges(bucket).stored, Epoch(kMaxEpoch)},
+                    {.dc = dictionary.dc, .type = dictionary.type, .with_hidden = true},
                     [&](const SecondsAnswer& page) { return SearchPage(dictionary, page); });
     if (needed_by_->contains(dictionary)) return true;
     RETURN_IF_ERROR(status);
@@ -180,21 +168,12 @@ class DictionaryRemover {
       const StatusOr<SharedBytes> value = values->Next();
       if (is_stopping_()) return Cancelled("the node is stopping");
       // A chunk that has expired or was removed is not listed again. Any other may come back.
-      if (!value.ok() && !HasGone(dictionary.subtype, small[i].key, value.status())) {
-        return value.status();
-      }
+      if (!value.ok() && !SaysRemoved(value.status())) return value.status();
       if (!value.ok() || DictionaryIdOf(value->view()) != dictionary.number) continue;
       needed_by_->insert_or_assign(dictionary, small[i]);
       return Cancelled("found");
     }
     return is_stopping_() ? Cancelled("the node is stopping") : OkStatus();
-  }
-
-  bool HasGone(const std::string& bucket, const ChunkKey& key, const Status& status) const {
-    if (SaysRemoved(status)) return true;
-    const std::uint64_t ttl = store_->FindBucket(bucket).value_or(BucketProperties{}).ttl_seconds;
-    return status.code() == StatusCode::kNotFound && ttl != 0 &&
-           key.epoch.value() + ttl <= store_->NowSeconds();
   }
 
   BucketStore* const store_;

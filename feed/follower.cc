@@ -4,8 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "base/model/expiry.h"
-
 namespace carillon {
 
 StatusOr<std::uint64_t> ReadFloor(BucketStore* store, const std::string& system_bucket,
@@ -23,9 +21,8 @@ StatusOr<std::uint64_t> ReadFloor(BucketStore* store, const std::string& system_
   Checkpoint checkpoint;
   RETURN_IF_ERROR(checkpoint.AddDay(day.lines));
   const std::uint64_t floor = checkpoint.floor.value_or(0);
-  const std::optional<BucketProperties> events = store->FindBucket(bucket);
   const bool has_expired =
-      !events || (events->ttl_seconds != 0 && floor + events->ttl_seconds <= store->NowSeconds());
+      !store->FindBucket(bucket) || Epoch(floor) < store->Edges(bucket).ShownFor(1);
   return has_expired ? 0 : floor;
 }
 
@@ -169,9 +166,7 @@ Status Follower::Record(const std::map<std::uint64_t, std::uint64_t>& notes,
   const bool sees_all = feed_->SeesAll(spec_.bucket);
   const Subscription::Inbox inbox = peek();
   if (hours.partial || !sees_all || inbox.has_gap || inbox.was_lost) return OkStatus();
-  const Epoch first_kept =
-      FirstKept(store_->FindBucket(spec_.bucket).value_or(BucketProperties()).ttl_seconds,
-                store_->NowSeconds());
+  const Epoch shown = store_->Edges(spec_.bucket).shown;
   std::set<std::uint64_t> days;
   EpochSet recorded;
   for (const auto& [hour, note] : notes) {
@@ -181,7 +176,7 @@ Status Follower::Record(const std::map<std::uint64_t, std::uint64_t>& notes,
     if (token == hours.tokens.end()) continue;
     // The token also covers hidden seconds, which the sink has not seen. Without it, the hour is
     // compared again when a longer ttl shows them.
-    const bool is_whole = EpochsOfHour(hour).first >= first_kept;
+    const bool is_whole = EpochsOfHour(hour).first >= shown;
     state_->checkpoint.hours[hour] = {.token = is_whole ? token->second.low : 0, .note = note};
     days.insert(hour * kHourSeconds / kDaySeconds);
   }

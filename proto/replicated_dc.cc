@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/model/bucket_edges.h"
 #include "carillon/v1/catalog.pb.h"
 
 namespace carillon {
@@ -13,9 +14,14 @@ Status CheckNotReplicated(std::span<const v1::Copy> copies, const std::string& b
     if (copy.kind() != "replication" || copy.bucket() != bucket) continue;
     if (!dc.empty() && dc != copy.dc()) continue;
     const v1::Replication& link = copy.replication();
-    const std::uint64_t ttl = link.source_ttl_seconds();
-    const std::uint64_t first_kept = ttl == 0 ? 0 : now_seconds - std::min(now_seconds, ttl);
-    if (range.limit.value() <= std::max(link.since(), first_kept)) continue;
+    Epoch first_followed =
+        std::max(Epoch(link.since()),
+                 EdgesOf({.ttl_seconds = link.source_ttl_seconds()}, now_seconds).shown);
+    // After a change of a ttl, the replication also misses later seconds, and reports that.
+    for (const v1::Deletion& missed : link.deletions_to_repeat()) {
+      first_followed = std::max(first_followed, Epoch(missed.to()));
+    }
+    if (range.limit <= first_followed) continue;
     return FailedPrecondition(
         "dc {} of bucket {} is replicated from {}: change it there, and this cluster follows{}. If "
         "that replication has ended, run carillon replicate remove {}",

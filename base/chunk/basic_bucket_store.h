@@ -59,11 +59,10 @@ class BasicBucketStore {
   virtual std::unique_ptr<ValueStream> GetChunks(const std::string& bucket,
                                                  const std::vector<ChunkInfo>& chunks) = 0;
   virtual Status PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) = 0;
-  // Puts a chunk that is to replace `predecessor`. Unlike PutChunk, a node's store accepts it even
+  // Puts a chunk that is to replace another. Unlike PutChunk, a node's store accepts it even
   // if a shortened ttl hides its second from readers while the data is still on disk
   // (BucketStore::ReplacesHiddenChunks).
-  virtual Status PutSuccessor(const std::string& bucket, const ChunkKey& /*predecessor*/,
-                              const ChunkKey& key, Bytes value) {
+  virtual Status PutSuccessor(const std::string& bucket, const ChunkKey& key, Bytes value) {
     return PutChunk(bucket, key, std::move(value));
   }
   virtual Status CommitSecond(Commit commit) = 0;

@@ -266,8 +266,7 @@ Status ChunkRewrite::Read(Item* item) {
 // `targets`: keys that other items use. Version 0.2 split large remainders, so chains can overlap.
 Status ChunkRewrite::Store(Item* item, std::set<ChunkKey>* targets) {
   while (!targets->insert(item->next.key).second) item->next.key = SuccessorKey(item->next.key);
-  const Status status =
-      opener_->store()->PutSuccessor(bucket_, item->chunk.key, item->next.key, item->value);
+  const Status status = opener_->store()->PutSuccessor(bucket_, item->next.key, item->value);
   switch (KeyConflictOf(status)) {
     case KeyConflict::kNone:
       RETURN_IF_ERROR(status);

@@ -11,8 +11,8 @@
 #include "base/reason.h"
 #include "base/status.h"
 
-// Whether stored events are kept, hidden, or gone. Times are seconds since 1970. A ttl or a time of
-// expiry of 0 means forever. Pure. Design: docs/design/0028-changing-a-ttl.md.
+// When stored records expire. Times are seconds since 1970. A ttl or a time of expiry of 0 means
+// forever. Pure. Design: docs/design/0028-changing-a-ttl.md.
 namespace carillon {
 
 // The time of expiry that a record gets when it is written. A longer ttl extends it later
@@ -29,36 +29,13 @@ inline std::uint64_t LaterExpiry(std::uint64_t a, std::uint64_t b) {
   return a == 0 || b == 0 ? 0 : std::max(a, b);
 }
 
-// The first second that a bucket with this ttl shows, and accepts events for.
+inline std::uint64_t EarlierExpiry(std::uint64_t a, std::uint64_t b) {
+  return LaterExpiry(a, b) == a ? b : a;
+}
+
+// The first second that this ttl keeps. Code outside this directory uses EdgesOf (bucket_edges.h).
 inline Epoch FirstKept(std::uint64_t ttl_seconds, std::uint64_t now_seconds) {
   return Epoch(ttl_seconds == 0 ? 0 : now_seconds - std::min(now_seconds, ttl_seconds));
-}
-
-enum class Retention : std::uint8_t {
-  kKept,
-  kHidden,  // by a ttl that was shortened: it uses disk space, and a longer ttl shows it again
-  kGone,
-};
-
-struct RecordTimes {
-  Epoch epoch;
-  std::uint64_t expire_at = 0;
-};
-
-// Whether a stored record is visible, hidden by a shortened ttl, or expired. `ttl_seconds` is the
-// bucket's present ttl.
-inline Retention RetentionOf(const RecordTimes& record, std::uint64_t ttl_seconds,
-                             std::uint64_t now_seconds) {
-  if (IsExpired(record.expire_at, now_seconds)) return Retention::kGone;
-  return record.epoch < FirstKept(ttl_seconds, now_seconds) ? Retention::kHidden : Retention::kKept;
-}
-
-// The part of `range` that is older than the ttl, so that readers see no events in it. The result
-// may be empty.
-inline EpochRange PastTtl(const EpochRange& range, std::uint64_t ttl_seconds,
-                          std::uint64_t now_seconds) {
-  const Epoch limit = std::min(range.limit, FirstKept(ttl_seconds, now_seconds));
-  return {.first = range.first, .limit = std::max(range.first, limit)};
 }
 
 inline bool IsLongerTtl(std::uint64_t ttl_seconds, std::uint64_t before_seconds) {

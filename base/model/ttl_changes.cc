@@ -9,12 +9,27 @@ namespace carillon {
 void AddTtlChange(const std::string& bucket, std::uint64_t before_seconds, TtlChange change,
                   TtlChanges* changes) {
   if (change.ttl_seconds == before_seconds) return;
-  if (!IsLongerTtl(change.ttl_seconds, before_seconds) && !changes->contains(bucket)) return;
+  const bool is_longer = IsLongerTtl(change.ttl_seconds, before_seconds);
+  if (change.is_revocable && !is_longer && !changes->contains(bucket)) return;
   std::vector<TtlChange>& list = (*changes)[bucket];
+  if (list.empty() && !change.is_revocable) list.push_back({.ttl_seconds = before_seconds});
   // The nodes that propose changes have different clocks.
   if (!list.empty()) change.at = std::max(change.at, list.back().at);
   if (list.size() == kMaxTtlChanges) list.erase(list.begin());
   list.push_back(change);
+}
+
+std::uint64_t EndOfExtension(std::span<const TtlChange> changes, std::size_t i) {
+  constexpr std::uint64_t kUndoSeconds = 86'400;
+  return changes[i].is_revocable && i + 1 < changes.size() ? changes[i + 1].at + kUndoSeconds : 0;
+}
+
+void MakeExtensionsPermanent(std::uint64_t now_seconds, TtlChanges* changes) {
+  for (auto& [bucket, list] : *changes) {
+    for (std::size_t i = 0; i < list.size(); ++i) {
+      list[i].is_revocable = IsExpired(EndOfExtension(list, i), now_seconds);
+    }
+  }
 }
 
 std::uint64_t ExtendedExpiry(const TtlChanges& changes, std::string_view bucket, Epoch epoch,
@@ -23,14 +38,10 @@ std::uint64_t ExtendedExpiry(const TtlChanges& changes, std::string_view bucket,
   if (found == changes.end()) return expire_at;
   const std::vector<TtlChange>& list = found->second;
   for (std::size_t i = 0; i < list.size() && !IsExpired(expire_at, list[i].at); ++i) {
-    std::uint64_t extended = ExpireAt(epoch, list[i].ttl_seconds);
-    if (i + 1 < list.size()) {
-      const std::uint64_t replaced_at = list[i + 1].at;
-      if (epoch.value() > replaced_at) continue;
-      const std::uint64_t limit = replaced_at + kTtlUndoSeconds;
-      extended = extended == 0 ? limit : std::min(extended, limit);
-    }
-    expire_at = LaterExpiry(expire_at, extended);
+    const bool was_replaced = i + 1 < list.size() && epoch.value() > list[i + 1].at;
+    if (list[i].at == 0 || was_replaced) continue;
+    expire_at = LaterExpiry(
+        expire_at, EarlierExpiry(ExpireAt(epoch, list[i].ttl_seconds), EndOfExtension(list, i)));
   }
   return expire_at;
 }

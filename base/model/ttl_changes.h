@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,26 +17,31 @@
 namespace carillon {
 
 struct TtlChange {
-  std::uint64_t at = 0;
+  std::uint64_t at = 0;           // 0: this is the bucket's first ttl, which extends nothing
   std::uint64_t ttl_seconds = 0;  // from then on
+  // The rule of level 5, which nodes of version 0.5 apply: see EndOfExtension.
+  bool is_revocable = false;
   friend bool operator==(const TtlChange&, const TtlChange&) = default;
 };
 
-// The ttl history of each bucket, oldest first: the first increase of its ttl, and every change
-// since. A bucket whose ttl was never increased has no entry.
+// The ttl history of each bucket, oldest first. A bucket whose ttl never changed has no entry. A
+// history that began at level 5 begins with the first increase.
 using TtlChanges = std::map<std::string, std::vector<TtlChange>, std::less<>>;
 
 // The most ttl changes that TtlChanges keeps for one bucket. A further change drops the oldest.
 inline constexpr std::size_t kMaxTtlChanges = 64;
-// After a bucket's ttl is changed, its previous ttl, if that is in TtlChanges, still keeps stored
-// records from expiring for up to this long. So an admin who shortens the ttl by mistake has a day
-// to restore it without losing events.
-inline constexpr std::uint64_t kTtlUndoSeconds = 86'400;
 
 // Appends `change` to the history of `bucket`, whose ttl was `before_seconds`. Does nothing if the
-// ttl is unchanged, or if it is shortened and the bucket has no history.
+// ttl is unchanged. A revocable change begins a history only if it is an increase.
 void AddTtlChange(const std::string& bucket, std::uint64_t before_seconds, TtlChange change,
                   TtlChanges* changes);
+
+// The time at which `changes[i]` stops keeping records: a day after the next change if it is
+// revocable, and otherwise never (0).
+std::uint64_t EndOfExtension(std::span<const TtlChange> changes, std::size_t i);
+// Makes every extension permanent that has not ended. The others stay ended, because some replicas
+// have dropped their records and removals.
+void MakeExtensionsPermanent(std::uint64_t now_seconds, TtlChanges* changes);
 
 // Returns the expiry time of a record of `epoch` that was written with the expiry `expire_at`,
 // after the bucket's ttl changes are applied. The result is never earlier than `expire_at`. A

@@ -226,6 +226,10 @@ StatusOr<std::vector<ClaimVerdict>> FromMessage(const v1::ClaimResponse& message
 
 NamedBucket FromMessage(const v1::Bucket& message) {
   const v1::BucketProperties& from = message.properties();
+  const BucketEdges edges{.shown = Epoch(message.edges().first_shown()),
+                          .stored = Epoch(message.edges().first_stored()),
+                          .whole = Epoch(message.edges().first_whole()),
+                          .ttl_seconds = from.ttl_seconds()};
   return {.name = message.name(),
           .properties = {.n_val = from.n_val(),
                          .w = from.w(),
@@ -235,7 +239,8 @@ NamedBucket FromMessage(const v1::Bucket& message) {
                          .quota_bytes_per_second = from.quota_bytes_per_second(),
                          .rack_quorum = from.rack_quorum(),
                          .columns = !from.has_columns() || from.columns(),
-                         .pinned_fields = from.pinned_fields()}};
+                         .pinned_fields = from.pinned_fields()},
+          .edges = message.has_edges() ? std::optional(edges) : std::nullopt};
 }
 
 PutReply FromMessage(const v1::PutChunkResponse& message) {

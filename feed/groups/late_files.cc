@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/model/bucket_edges.h"
+
 namespace carillon {
 namespace {
 
@@ -11,7 +13,8 @@ std::uint64_t PauseSecondsAfter(const LateFiles::Change& change, std::uint64_t s
   const std::uint64_t first = change.seconds.first.value();
   std::uint64_t longest = change.seconds.limit.value() - first;
   if (change.ttl_seconds > 0) {
-    const std::uint64_t expiry = first + change.ttl_seconds;
+    const std::uint64_t expiry =
+        EdgesOf({.ttl_seconds = change.ttl_seconds}, second).HiddenAt(change.seconds.first);
     longest = std::min(longest, (expiry - std::min(expiry, second)) / 2);
   }
   std::uint64_t pause = 1;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/contains.h"
 #include "base/model/expiry.h"
 #include "feed/dictionaries.h"
 #include "query/events/event_filter.h"
@@ -23,16 +22,6 @@ void AppendPieces(Second second, std::deque<Second>* pieces) {
     bytes += chunk.value_bytes;
     pieces->back().chunks.push_back(std::move(chunk));
   }
-}
-
-// Whether a new list still has every chunk of `piece`.
-StatusOr<bool> IsStillListed(BucketStore* store, DeletionRequest request, const Second& piece) {
-  request.range = EpochsFrom(piece.epoch.value(), piece.epoch.value() + 1);
-  ASSIGN_OR_RETURN(const SecondsAnswer page, ListForDeletion(store, request, piece.epoch));
-  const auto second = std::ranges::find(page.seconds, piece.dc, &Second::dc);
-  if (second == page.seconds.end()) return false;
-  return std::ranges::all_of(
-      piece.chunks, [&](const ChunkInfo& chunk) { return Contains(second->chunks, chunk); });
 }
 
 std::string RemainingConditionOf(const DeletionRequest& request) {
@@ -155,19 +144,11 @@ Status Deletion::Advance() {
 
 StatusOr<bool> Deletion::Step() {
   const Status status = Advance();
-  const auto list_again = [this] {
+  // The second has expired since the list. A new list leaves it out.
+  if (status.code() == StatusCode::kOutOfRange && !pieces_.empty()) {
     next_page_ = pieces_.front().epoch;
     pieces_.clear();
     rewrite_.reset();
-  };
-  // The second has expired since the list. A new list leaves it out.
-  if (status.code() == StatusCode::kOutOfRange && !pieces_.empty()) list_again();
-  if (status.code() == StatusCode::kDataLoss && !pieces_.empty()) {
-    // After a raise of the ttl, no node can tell that a chunk of an old list has expired.
-    ASSIGN_OR_RETURN(const bool is_lost, IsStillListed(store_, request_, pieces_.front()));
-    if (is_lost) return status;
-    list_again();
-    return false;
   }
   RETURN_IF_ERROR(status);
   return pieces_.empty() && !next_page_;

@@ -1,18 +1,18 @@
 #include "feed/jobs/hidden_events.h"
 
+#include <algorithm>
 #include <cstdint>
 
-#include "base/model/expiry.h"
 #include "base/text/units.h"
 
 namespace carillon {
 
 std::string WarningOfHiddenEvents(BucketStore* store, const DeletionRequest& request,
                                   Duration patience) {
-  const std::uint64_t ttl =
-      store->FindBucket(request.bucket).value_or(BucketProperties()).ttl_seconds;
-  const EpochRange range = PastTtl(request.range, ttl, store->NowSeconds());
-  if (range.first == range.limit) return "";
+  const BucketEdges edges = store->Edges(request.bucket);
+  const EpochRange range{.first = std::max(request.range.first, edges.stored),
+                         .limit = std::min(request.range.limit, edges.shown)};
+  if (range.first >= range.limit) return "";
   const Instant deadline = store->clock().Now() + patience;
   std::uint64_t events = 0;
   std::uint64_t bytes = 0;
@@ -39,7 +39,7 @@ std::string WarningOfHiddenEvents(BucketStore* store, const DeletionRequest& req
   if (bytes == 0) return "";
   const std::string hidden = fmt::format(
       "{}{} ({}) that the ttl of {} hides", listed.ok() && !is_partial ? "" : "at least ",
-      Counted(events, "event"), FormatBytes(bytes), FormatTtl(ttl));
+      Counted(events, "event"), FormatBytes(bytes), FormatTtl(edges.ttl_seconds));
   if (ReachesHiddenEvents(*store, request)) {
     return fmt::format("{}{}{}", kDeletesHiddenWarning, request.where ? "the matches among " : "",
                        hidden);

@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/model/bucket.h"
+#include "base/model/bucket_edges.h"
 
 namespace carillon {
 
@@ -19,9 +20,10 @@ inline std::string ExpiredRangeWarning(std::string_view name, const BucketProper
                                        const EpochRange& range, std::uint64_t now_seconds) {
   // The margin avoids a warning for a client that asks for exactly the ttl: its clock may differ
   // from ours, and it may round the start down.
-  const std::uint64_t margin = 2 + bucket.ttl_seconds / 1000;
-  if (bucket.ttl_seconds == 0 || range.first.value() <= 1 || range.first >= range.limit ||
-      range.first.value() + bucket.ttl_seconds + margin >= now_seconds) {
+  const std::uint64_t margin = (bucket.ttl_seconds / 1000) + 2;
+  const Epoch shown = EdgesOf({.ttl_seconds = bucket.ttl_seconds}, now_seconds).shown;
+  if (range.first.value() <= 1 || range.first >= range.limit ||
+      range.first.value() + margin >= shown.value()) {
     return "";
   }
   return fmt::format("{}{}, which keeps only the last {}", kExpiredRange, name,

@@ -71,8 +71,10 @@ StatusOr<ClusterState> WithBucketChanged(const ClusterState& state, const std::s
   ClusterState next = NextVersionOf(state, fmt::format("bucket {} changed", name));
   next.buckets[name] = wanted;
   if (state.level >= kLevel5) {
-    AddTtlChange(name, before->ttl_seconds, {.at = now_seconds, .ttl_seconds = wanted.ttl_seconds},
-                 &next.ttl_changes);
+    const TtlChange ttl{.at = now_seconds,
+                        .ttl_seconds = wanted.ttl_seconds,
+                        .is_revocable = state.level < kLevel6};
+    AddTtlChange(name, before->ttl_seconds, ttl, &next.ttl_changes);
   }
   if (RuleOf(*before) != RuleOf(wanted)) BeginToSettle(name, RuleOf(*before), &next);
   return next;

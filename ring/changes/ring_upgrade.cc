@@ -48,7 +48,8 @@ std::vector<std::string> MissingForLevel(const ClusterView& view, RingLevel leve
   return missing;
 }
 
-StatusOr<ClusterState> WithLevel(const ClusterState& state, RingLevel level) {
+StatusOr<ClusterState> WithLevel(const ClusterState& state, RingLevel level,
+                                 std::uint64_t now_seconds) {
   if (level > kNewestLevel) {
     return InvalidArgument("unknown level {}: this node supports levels up to {}", level,
                            kNewestLevel);
@@ -60,6 +61,10 @@ StatusOr<ClusterState> WithLevel(const ClusterState& state, RingLevel level) {
   ClusterState next =
       NextVersionOf(state, fmt::format("upgraded to version {}", VersionOfLevel(level)));
   next.level = level;
+  if (state.level < kLevel6 && level >= kLevel6) {
+    next.ttls_known_since = now_seconds;
+    MakeExtensionsPermanent(now_seconds, &next.ttl_changes);
+  }
   return next;
 }
 

@@ -160,6 +160,8 @@ struct ClusterState {
   // buckets that were added from kLevel4 on; see GenerationOfBucket.
   std::map<std::string, StateVersion> bucket_generations = {};
   TtlChanges ttl_changes = {};  // empty before kLevel5
+  // When the cluster reached kLevel6, from which on `ttl_changes` has every change. 0: it began so.
+  std::uint64_t ttls_known_since = 0;
   std::vector<StagedChange> staged;
   std::optional<SavedPlan> plan;
   bool paused = false;  // moves go on no further

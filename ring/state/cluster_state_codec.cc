@@ -188,7 +188,7 @@ RackSpread TakeRacks(Reader* reader) {
   return racks;
 }
 
-void PutTtlChanges(Bytes* out, const TtlChanges& changes) {
+void PutTtlChanges(Bytes* out, const TtlChanges& changes, RingLevel level) {
   PutVarint(out, changes.size());
   for (const auto& [bucket, list] : changes) {
     PutString(out, bucket);
@@ -196,11 +196,12 @@ void PutTtlChanges(Bytes* out, const TtlChanges& changes) {
     for (const TtlChange& change : list) {
       PutVarint(out, change.at);
       PutVarint(out, change.ttl_seconds);
+      if (level >= kLevel6) PutVarint(out, change.is_revocable ? 1 : 0);
     }
   }
 }
 
-TtlChanges TakeTtlChanges(Reader* reader) {
+TtlChanges TakeTtlChanges(Reader* reader, RingLevel level) {
   TtlChanges changes;
   const std::uint64_t buckets = reader->Number(kMaxBuckets);
   for (std::uint64_t i = 0; i < buckets && !reader->failed(); ++i) {
@@ -209,6 +210,7 @@ TtlChanges TakeTtlChanges(Reader* reader) {
     for (TtlChange& change : list) {
       change.at = reader->Number(kMaxEpoch);
       change.ttl_seconds = reader->Number(kMaxTtlSeconds);
+      change.is_revocable = level < kLevel6 || reader->Number(1) == 1;
     }
   }
   return changes;
@@ -241,7 +243,8 @@ void PutTail(Bytes* out, const ClusterState& state, std::uint16_t format) {
   if (format >= kWithLevel) PutVarint(out, state.settling ? 1 : 0);
   if (state.settling) PutSettling(out, *state.settling, state.level);
   if (state.level >= kLevel4) PutRacks(out, state.racks);
-  if (state.level >= kLevel5) PutTtlChanges(out, state.ttl_changes);
+  if (state.level >= kLevel5) PutTtlChanges(out, state.ttl_changes, state.level);
+  if (state.level >= kLevel6) PutVarint(out, state.ttls_known_since);
   if (format == kWithUsers) PutString(out, EncodeUserSection(state.users));
 }
 
@@ -255,7 +258,8 @@ Status TakeTail(Reader* reader, std::uint16_t format, ClusterState* state) {
   const bool settles = format == kWithSettling || (format >= kWithLevel && reader->Number(1) == 1);
   if (settles) state->settling = TakeSettling(reader, state->level);
   if (state->level >= kLevel4) state->racks = TakeRacks(reader);
-  if (state->level >= kLevel5) state->ttl_changes = TakeTtlChanges(reader);
+  if (state->level >= kLevel5) state->ttl_changes = TakeTtlChanges(reader, state->level);
+  if (state->level >= kLevel6) state->ttls_known_since = reader->Number(kMaxEpoch);
   if (format == kWithUsers) {
     ASSIGN_OR_RETURN(state->users, DecodeUserSection(reader->Text()));
     if (state->users.changed.value() == 0)

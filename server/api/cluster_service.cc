@@ -1,6 +1,7 @@
 // The calls about buckets, and about what the cluster has agreed on and does.
 #include <algorithm>
 
+#include "ring/state/bucket_ttl.h"
 #include "server/api/admin_call.h"
 #include "server/api/codec.h"
 #include "server/api/ring_codec.h"
@@ -44,9 +45,15 @@ void GetClusterState(const AdminCall& call, const v1::GetClusterStateRequest& re
 void ListBuckets(const AdminCall& call, const v1::ListBucketsRequest& /*request*/,
                  v1::ListBucketsResponse* response) {
   const SharedState state = call.state();
+  const std::uint64_t now = WallSeconds(call.admin.clock->WallNow());
   for (const auto& [name, properties] : state->buckets) {
     if (!call.core->gate()->MaySee(call.rpc.caller(), name)) continue;
-    ToProto(name, properties, response->add_buckets());
+    v1::Bucket* const bucket = response->add_buckets();
+    ToProto(name, properties, bucket);
+    const BucketEdges edges = EdgesOf(*state, name, now);
+    bucket->mutable_edges()->set_first_shown(edges.shown.value());
+    bucket->mutable_edges()->set_first_stored(edges.stored.value());
+    bucket->mutable_edges()->set_first_whole(edges.whole.value());
   }
   response->set_state_version(state->version.value());
   call.Finish(OkStatus());

@@ -9,11 +9,16 @@
 
 #include "base/hash.h"
 #include "base/model/system_buckets.h"
+#include "feed/groups/group.h"
 #include "feed/jobs/job.h"
 #include "proto/replicated_dc.h"
 #include "query/parser/sql.h"
 #include "query/plan/fingerprint.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/catalog/copy_reports.h"
+#include "server/catalog/definitions.h"
+#include "server/catalog/groups.h"
+#include "server/catalog/hooks.h"
 
 namespace carillon {
 namespace {
@@ -66,6 +71,10 @@ Status PrepareCopyStatusBucket(CatalogHost* host) {
 const v1::Copy* FindCopy(const std::vector<v1::Copy>& copies, const std::string& name) {
   const auto found = std::ranges::find(copies, name, &v1::Copy::name);
   return found == copies.end() ? nullptr : &*found;
+}
+
+bool IsBackupOf(const v1::Copy& copy, const std::string& bucket) {
+  return copy.kind() == kBackupKind && (copy.bucket().empty() || copy.bucket() == bucket);
 }
 
 // The spelling of a condition does not count, but the value of now() does.
@@ -167,6 +176,10 @@ Status GetBucketRemoval(const CatalogCall& call, const v1::GetBucketRemovalReque
     deletion->set_failed(job.state == Job::State::kFailed);
     AddFilterHashes(job.request, deletion);
   }
+  if (!request.with_first_hidden()) return OkStatus();
+  const Epoch shown = call.store()->Edges(request.name()).shown;
+  ASSIGN_OR_RETURN(const Epoch stored, FindFirstStored(call.store(), request.name()));
+  if (stored < shown) response->set_first_hidden(stored.value());
   return OkStatus();
 }
 
@@ -180,9 +193,41 @@ StatusOr<std::vector<std::string>> WarningsOfBackups(CatalogHost* host, const st
   ASSIGN_OR_RETURN(const std::vector<v1::Copy> all, host->copies()->Read());
   std::vector<std::string> warnings;
   for (const v1::Copy& copy : all) {
-    if (copy.kind() != kBackupKind || (!copy.bucket().empty() && copy.bucket() != bucket)) continue;
+    if (!IsBackupOf(copy, bucket)) continue;
     // The caller may not be allowed to see the destination.
     warnings.push_back(copy.name() + " keeps the events until carillon backup prune erases them");
+  }
+  return warnings;
+}
+
+StatusOr<std::vector<std::string>> WarningsOfMissedDeletion(CatalogHost* host,
+                                                            const std::string& bucket,
+                                                            Epoch first) {
+  BucketStore* const store = host->store();
+  const auto state = host->state();
+  const BucketEdges edges = EdgesOf(RecordedTtlPast(*state, bucket), store->NowSeconds());
+  std::vector<std::string> warnings;
+  const auto check = [&](const std::string& copy, std::uint64_t lag_seconds, bool has_files) {
+    if (first >= std::max(edges.whole, edges.ShownFor(lag_seconds))) return;
+    warnings.push_back(fmt::format(
+        "{} does not get the deletion of events that are hidden or expired when it looks{}", copy,
+        has_files ? ": run carillon erase on its files" : ""));
+  };
+  for (const DefinitionKind* const kind : {&kHookKind, &kGroupKind}) {
+    ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(store, *kind));
+    for (const auto& [name, one] : all.by_name) {
+      if (one.bucket != bucket) continue;
+      const StatusOr<Group> group = DecodeGroup(one.line);
+      const bool is_export = group.ok() && group->files;
+      // The export of a range looks only when somebody repeats its command.
+      const bool follows = !is_export || group->since != Group::kNever;
+      check(one.label, follows ? kHourSeconds : kMaxTtlSeconds, is_export);
+    }
+  }
+  ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, host->copies()->Read());
+  for (const v1::Copy& copy : copies) {
+    if (!IsBackupOf(copy, bucket)) continue;
+    check(copy.name(), std::max(kHourSeconds, copy.max_lag_seconds()), /*has_files=*/true);
   }
   return warnings;
 }

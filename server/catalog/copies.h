@@ -29,4 +29,9 @@ StatusOr<std::vector<std::string>> WarningsOfBackups(CatalogHost* host, const st
 // FAILED_PRECONDITION: a replication writes to `bucket`, so the bucket must stay.
 Status CheckNoReplication(CatalogHost* host, const std::string& bucket);
 
+// One warning for each export, backup, hook, and group that may never learn of a deletion in
+// `bucket` that begins at `first`: its events are hidden or expired, or expire before it looks.
+StatusOr<std::vector<std::string>> WarningsOfMissedDeletion(CatalogHost* host,
+                                                            const std::string& bucket, Epoch first);
+
 }  // namespace carillon

@@ -14,6 +14,7 @@
 #include "feed/jobs/hidden_events.h"
 #include "query/plan/versions.h"
 #include "ring/changes/bucket_change.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/catalog/alerts.h"
 #include "server/catalog/bucket_rules.h"
 #include "server/catalog/copies.h"
@@ -92,14 +93,15 @@ Status CheckNoSystemData(BucketStore* store, const DeletionRequest& request) {
 }
 
 // Whoever erases a person's data must know where some of it stays.
-StatusOr<std::vector<std::string>> WarningsOfDeletion(BucketStore* store,
+StatusOr<std::vector<std::string>> WarningsOfDeletion(CatalogHost* host,
                                                       const DeletionRequest& request,
                                                       const Definitions& views) {
+  BucketStore* const store = host->store();
   std::vector<std::string> warnings;
-  const std::uint64_t ttl =
-      store->FindBucket(request.bucket).value_or(BucketProperties()).ttl_seconds;
+  const auto state = host->state();
+  const Epoch whole = EdgesOf(RecordedTtlPast(*state, request.bucket), store->NowSeconds()).whole;
   const bool has_expired =
-      ttl != 0 && request.range.first.value() + ttl < store->NowSeconds() + kHourSeconds;
+      whole != Epoch() && request.range.first.value() < whole.value() + kHourSeconds;
   for (const auto& [name, view] : views.by_name) {
     if (view.bucket != request.bucket || !has_expired) continue;
     warnings.push_back(view.label + " keeps its rows for hours whose events have expired");
@@ -187,10 +189,13 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
         "{} is a view: its rows are computed from events and cannot be deleted directly",
         deletion.bucket);
   }
-  ASSIGN_OR_RETURN(const auto warnings, WarningsOfDeletion(store, deletion, views));
+  ASSIGN_OR_RETURN(const auto warnings, WarningsOfDeletion(call.host, deletion, views));
   for (const std::string& warning : warnings) response->add_warnings(warning);
   ASSIGN_OR_RETURN(const auto backups, WarningsOfBackups(call.host, deletion.bucket));
   for (const std::string& warning : backups) response->add_warnings(warning);
+  ASSIGN_OR_RETURN(const auto missed,
+                   WarningsOfMissedDeletion(call.host, deletion.bucket, deletion.range.first));
+  for (const std::string& warning : missed) response->add_warnings(warning);
   if (deletion.where) {
     const std::string select = fmt::format(
         "SELECT count(*) FROM \"{}\" events WHERE epoch >= {} AND epoch < {} AND ({}\n)",

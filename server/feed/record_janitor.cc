@@ -12,12 +12,14 @@ namespace {
 constexpr auto kFirstSweepAfter = std::chrono::seconds(5);
 constexpr auto kSweepEvery = std::chrono::hours(24);
 
-// A record is needed as long as there can be events of it, or it would be delivered again. And for
-// some days more: the ttl may be raised, and an export would then write a late event over the file
-// of those that have expired.
-std::uint64_t OldestNeeded(const std::optional<BucketProperties>& bucket, std::uint64_t now) {
-  if (!bucket || bucket->ttl_seconds == 0) return 0;
-  return now - std::min(now, std::max(bucket->ttl_seconds, kOldLookBack) + 2 * kHourSeconds);
+// A record is needed as long as its events are stored, also hidden ones, or they would be delivered
+// again. And for some days more: the ttl may be raised, and an export would then write a late event
+// over the file of those that have expired.
+StatusOr<std::uint64_t> OldestNeeded(BucketStore* store, const std::string& bucket) {
+  ASSIGN_OR_RETURN(const Epoch stored, FindFirstStored(store, bucket));
+  const std::uint64_t now = store->NowSeconds();
+  const std::uint64_t first = std::min(stored.value(), now - std::min(now, kOldLookBack));
+  return first - std::min(first, 2 * kHourSeconds);
 }
 
 }  // namespace
@@ -74,8 +76,8 @@ Status RecordJanitor::Sweep(const SecondsAnswer& page) {
   }
   std::map<std::pair<std::string, std::string>, std::uint64_t> oldest;  // by name and cell
   for (const auto& [key, spec] : specs) {
-    oldest[{spec.checkpoint_key.subtype, spec.checkpoint_key.cell}] =
-        OldestNeeded(store_->FindBucket(spec.bucket), store_->NowSeconds());
+    ASSIGN_OR_RETURN(const std::uint64_t first, OldestNeeded(store_, spec.bucket));
+    oldest[{spec.checkpoint_key.subtype, spec.checkpoint_key.cell}] = first;
   }
   const auto is_needed = [&](const ChunkKey& key) {
     if (key.type == kind_.request_type) return names.contains(key.subtype);

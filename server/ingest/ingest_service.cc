@@ -10,7 +10,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
-#include "base/model/expiry.h"
+#include "base/model/bucket_edges.h"
 #include "base/model/retry_hint.h"
 #include "base/model/system_buckets.h"
 #include "base/process/flush_scope.h"
@@ -227,8 +227,9 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
 
   Status Cut() {
     const std::uint64_t now = WallSeconds(core_->clock().WallNow());
-    if (bucket_.ttl_seconds != 0) rules_.oldest = Epoch(now - std::min(now, bucket_.ttl_seconds));
-    rules_.oldest_at_arrival = FirstKept(bucket_.ttl_seconds, rules_.terms.arrival_ms / 1000);
+    const TtlPast ttl{.ttl_seconds = bucket_.ttl_seconds};
+    rules_.oldest = EdgesOf(ttl, now).shown;
+    rules_.oldest_at_arrival = EdgesOf(ttl, rules_.terms.arrival_ms / 1000).shown;
     ASSIGN_OR_RETURN(CutBody cut,
                      CutIntoChunks(std::exchange(request_.body, {}), rules_, &memory_));
     RETURN_IF_ERROR(CheckFitsQuota(cut.chunks, bucket_.quota_bytes_per_second));

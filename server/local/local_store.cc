@@ -6,6 +6,7 @@
 #include <mutex>
 #include <utility>
 
+#include "ring/state/bucket_ttl.h"
 #include "server/local/local_inputs.h"
 #include "server/shell/node_loop.h"
 
@@ -92,6 +93,10 @@ std::optional<BucketProperties> LocalStore::FindBucket(const std::string& name) 
   return bucket == nullptr ? std::nullopt : std::optional(*bucket);
 }
 
+BucketEdges LocalStore::Edges(const std::string& name) const {
+  return EdgesOf(*node_->state(), name, NowSeconds());
+}
+
 bool LocalStore::IsUpgraded() const {
   return node_->state()->level >= kLevel3;
 }
@@ -128,10 +133,9 @@ Status LocalStore::PutChunk(const std::string& bucket, const ChunkKey& key, Byte
   return AskAndWait<WriteAnswer>(node_, PutInputOf(bucket, key, std::move(value))).status();
 }
 
-Status LocalStore::PutSuccessor(const std::string& bucket, const ChunkKey& predecessor,
-                                const ChunkKey& key, Bytes value) {
+Status LocalStore::PutSuccessor(const std::string& bucket, const ChunkKey& key, Bytes value) {
   PutChunkInput input = PutInputOf(bucket, key, std::move(value));
-  input.predecessor = predecessor;
+  input.is_successor = true;
   return AskAndWait<WriteAnswer>(node_, std::move(input)).status();
 }
 

@@ -19,6 +19,7 @@ class LocalStore final : public BucketStore {
 
   const Clock& clock() const override { return *clock_; }
   std::optional<BucketProperties> FindBucket(const std::string& name) const override;
+  BucketEdges Edges(const std::string& name) const override;
   bool IsUpgraded() const override;
   bool ReplacesHiddenChunks() const override;
   IsOwner Ownership() const override;
@@ -26,8 +27,7 @@ class LocalStore final : public BucketStore {
   std::unique_ptr<ValueStream> GetChunks(const std::string& bucket,
                                          const std::vector<ChunkInfo>& chunks) override;
   Status PutChunk(const std::string& bucket, const ChunkKey& key, Bytes value) override;
-  Status PutSuccessor(const std::string& bucket, const ChunkKey& predecessor, const ChunkKey& key,
-                      Bytes value) override;
+  Status PutSuccessor(const std::string& bucket, const ChunkKey& key, Bytes value) override;
   Status CommitSecond(Commit commit) override;
 
  protected:

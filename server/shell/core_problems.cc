@@ -7,6 +7,7 @@
 #include "base/contains.h"
 #include "base/text/units.h"
 #include "ring/report/cluster_problems.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/node/node.h"
 #include "server/node/node_view.h"
 
@@ -17,10 +18,10 @@ namespace {
 bool StillLacks(const Node& node, const std::vector<Loss>& losses, const std::string& bucket,
                 std::uint64_t now_seconds) {
   const ClusterState& state = node.state();
-  const std::uint64_t ttl = state.buckets.at(bucket).ttl_seconds;
+  const Epoch first_read = EdgesOf(state, bucket, now_seconds).ShownFor(1);
   LostHere lost{.bucket = bucket, .ranges = {}};
   for (const Loss& loss : losses) {
-    if (ttl != 0 && loss.seconds.limit.value() + ttl <= now_seconds) continue;
+    if (loss.seconds.limit < first_read) continue;
     lost.ranges.push_back({.number = loss.number,
                            .first_position = loss.first_position,
                            .last_position = loss.last_position});

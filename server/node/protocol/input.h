@@ -63,8 +63,8 @@ struct PutChunkInput {
   Rope value;
   std::uint32_t value_crc = 0;  // the sender's; the shell has found `value` to have computed_crc
   std::uint32_t computed_crc = 0;
-  // The chunk of the same second that this one replaces. From kLevel5 on, it may be hidden.
-  std::optional<ChunkKey> predecessor = {};
+  // It replaces a chunk of the same second. From kLevel5 on, that second may be hidden.
+  bool is_successor = false;
 };
 struct CommitInput {
   RequestId request;

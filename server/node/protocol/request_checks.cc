@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/model/epoch_refusal.h"
-#include "base/model/expiry.h"
 #include "base/reason.h"
 #include "ring/changes/bucket_change.h"
+#include "ring/state/bucket_ttl.h"
 
 namespace carillon {
 
@@ -21,7 +21,8 @@ Status CheckEpoch(Epoch epoch, const BucketProperties& bucket, std::uint64_t now
   if (epoch.value() > now_seconds + max_future_seconds) {
     return EpochIsAhead(epoch, epoch.value() - now_seconds, max_future_seconds);
   }
-  if (epoch < FirstKept(bucket.ttl_seconds, now_seconds) && !IsClosed(bucket)) {
+  if (epoch < EdgesOf({.ttl_seconds = bucket.ttl_seconds}, now_seconds).shown &&
+      !IsClosed(bucket)) {
     return OutOfRange("epoch {} is {} s old, the bucket keeps {}", epoch,
                       now_seconds - epoch.value(), FormatTtl(bucket.ttl_seconds));
   }
@@ -49,14 +50,16 @@ Status CheckRoute(const ClusterState& state, const Route& route, PartitionId par
       ErrorReason::kStaleRing);
 }
 
-StatusOr<EpochRange> ReadableRange(EpochRange range, const BucketProperties& bucket,
-                                   std::uint64_t now_seconds) {
+StatusOr<EpochRange> ReadableRange(EpochRange range, const ClusterState& state,
+                                   const std::string& bucket, std::uint64_t now_seconds,
+                                   bool with_hidden) {
+  ASSIGN_OR_RETURN(const BucketProperties* properties, FindBucket(state, bucket));
   if (range.limit < range.first) {
     return InvalidArgument("range from {} to {} ends before it begins", range.first, range.limit);
   }
   // A closed bucket shows all that it still has, so that it can be removed.
-  if (!IsClosed(bucket)) {
-    range.first = std::max(range.first, FirstKept(bucket.ttl_seconds, now_seconds));
+  if (!IsClosed(*properties) && !with_hidden) {
+    range.first = std::max(range.first, EdgesOf(state, bucket, now_seconds).shown);
     range.limit = std::max(range.first, range.limit);
   }
   return range;

@@ -27,9 +27,11 @@ StorePlace PlaceOf(const ClusterState& state, const std::string& bucket, std::st
 // stale, or it hashed to another partition. UNAVAILABLE: ours is behind the sender's.
 Status CheckRoute(const ClusterState& state, const Route& route, PartitionId partition);
 
-// A range as a read may see it: what has expired is cut off. INVALID_ARGUMENT: limit before first.
-StatusOr<EpochRange> ReadableRange(EpochRange range, const BucketProperties& bucket,
-                                   std::uint64_t now_seconds);
+// A range as a read may see it: what is not shown is cut off, unless `with_hidden` is set.
+// INVALID_ARGUMENT: limit before first. NOT_FOUND: no such bucket.
+StatusOr<EpochRange> ReadableRange(EpochRange range, const ClusterState& state,
+                                   const std::string& bucket, std::uint64_t now_seconds,
+                                   bool with_hidden = false);
 
 // INVALID_ARGUMENT: a field of the filter that is no name.
 Status Validate(const ChunkFilter& filter);

@@ -130,7 +130,7 @@ void HoursCoordinator::Start(Outbox* out) {
                                    "ring upgrade --finish"),
                 out);
   }
-  const auto range = ReadableRange(input_.range, **bucket, scene.now_seconds());
+  const auto range = ReadableRange(input_.range, *scene.state, input_.bucket, scene.now_seconds());
   if (!range.ok()) return Fail(range.status(), out);
   const std::uint64_t limit = std::min(range->limit.value(), kMaxEpoch);
   const ReplicaHours request{.bucket = input_.bucket,

@@ -63,6 +63,10 @@ void GetCoordinator::Handle(ReadDone done, Outbox* out) {
   GoOn(out);
 }
 
+void GetCoordinator::Handle(const ScanDone& done, Outbox* out) {
+  if (!done_ && reads_.Handle(done, out)) GoOn(out);
+}
+
 void GetCoordinator::HandleTime(Outbox* out) {
   if (done_) return;
   reads_.HandleTime(out);

@@ -16,6 +16,7 @@ class GetCoordinator {
 
   void Start(Outbox* out);
   void Handle(ReadDone done, Outbox* out);
+  void Handle(const ScanDone& done, Outbox* out);
   void Handle(const CreditInput& credit, Outbox* out);
   void HandleTime(Outbox* out);
   void HandleNewState(Outbox* out);

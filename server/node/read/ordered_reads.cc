@@ -5,6 +5,7 @@
 #include "base/invariant.h"
 #include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/node/protocol/candidates.h"
 #include "server/node/protocol/request_checks.h"
 
@@ -91,37 +92,67 @@ void OrderedReads::Fill(Slot* slot, ReadDone done, MemberIndex from, Outbox* out
   } else if (done.status.code() == StatusCode::kNotFound) {
     slot->lacks.push_back(from);
     slot->expired += SaysExpired(done.status) ? 1 : 0;
-    if (out->scene().mutations.not_found_believed) return GiveUp(slot, out->scene());
+    if (out->scene().mutations.not_found_believed) return GiveUp(slot, slot->expired > 0);
   } else if (done.status.code() == StatusCode::kDataLoss) {
     slot->lacks.push_back(from);
     slot->damage = std::move(done.status);
   } else {
     slot->doubt = std::move(done.status);
   }
-  if (!AskNext(slot, out) && slot->asked.empty()) GiveUp(slot, out->scene());
+  if (!AskNext(slot, out) && slot->asked.empty()) HandleMissing(slot, out);
 }
 
-// Of a chunk that no candidate has returned. The replicas know its own time of expiry, which the
-// bucket's present ttl does not tell. That ttl decides if they have dropped the chunk's segment, or
-// are of version 0.4.0.
-bool OrderedReads::IsMissingByExpiry(const Slot& slot, const Scene& scene) {
-  const BucketProperties* const bucket = scene.state->FindBucket(slot.bucket);
-  if (bucket == nullptr) return false;
-  if (!slot.doubt.ok() || !slot.damage.ok() || !slot.mismatch.ok()) {
+// Of a chunk that no candidate has returned. The replicas know its own time of expiry. The bucket's
+// edges decide if they have dropped the chunk's segment, or are of version 0.4.0.
+void OrderedReads::HandleMissing(Slot* slot, Outbox* out) {
+  const Scene& scene = out->scene();
+  const BucketProperties* const bucket = scene.state->FindBucket(slot->bucket);
+  if (bucket == nullptr) return GiveUp(slot, false);
+  if (!slot->doubt.ok() || !slot->damage.ok() || !slot->mismatch.ok()) {
     // One of so many replicas has every acknowledged write.
-    return slot.expired > 0 && slot.expired + bucket->AcksWanted() > bucket->n_val;
+    return GiveUp(slot, slot->expired > 0 && slot->expired + bucket->AcksWanted() > bucket->n_val);
   }
-  if (slot.expired > 0) return true;
-  const Epoch epoch = slot.place.key.epoch;
-  const RecordTimes record{.epoch = epoch, .expire_at = ExpireAt(epoch, bucket->ttl_seconds)};
-  return slot.kind != Kind::kNamed &&
-         RetentionOf(record, bucket->ttl_seconds, scene.now_seconds()) != Retention::kKept;
+  if (slot->expired > 0 || slot->kind == Kind::kNamed) return GiveUp(slot, slot->expired > 0);
+  const ChunkKey& key = slot->place.key;
+  const BucketEdges edges =
+      EdgesOf(RecordedTtlPast(*scene.state, slot->bucket), scene.now_seconds());
+  if (key.epoch < std::max(edges.ShownFor(1), edges.disputed)) return GiveUp(slot, true);
+  if (key.epoch >= edges.whole) return GiveUp(slot, false);
+  slot->listing = std::make_unique<ManifestReads>();
+  slot->listing->Start(slot->bucket, {.first = key.epoch, .limit = Epoch(key.epoch.value() + 1)},
+                       key.dc, kMaxListedChunks, out);
+  HandleListing(slot);
 }
 
-void OrderedReads::GiveUp(Slot* slot, const Scene& scene) {
+// A manifest entry never outlives its chunk.
+void OrderedReads::HandleListing(Slot* slot) {
+  if (!slot->listing->done()) return;
+  const std::unique_ptr<ManifestReads> listing = std::move(slot->listing);
+  if (listing->stale_ring() || listing->partial() || !listing->status().ok()) {
+    slot->doubt = Unavailable("its manifest cannot be read");
+    return GiveUp(slot, false);
+  }
+  const std::vector<Second> seconds = listing->TakeSeconds();
+  GiveUp(slot, std::ranges::all_of(seconds, [slot](const Second& second) {
+           return std::ranges::count(second.chunks, slot->place.key, &ChunkInfo::key) == 0;
+         }));
+}
+
+bool OrderedReads::Handle(const ScanDone& done, Outbox* out) {
+  bool waits = false;
+  for (Slot& slot : slots_) {
+    if (slot.listing == nullptr) continue;
+    waits = true;
+    slot.listing->Handle(done, out);
+    HandleListing(&slot);
+  }
+  return waits;
+}
+
+void OrderedReads::GiveUp(Slot* slot, bool has_expired) {
   INVARIANT(!slot->ready);
   slot->ready = true;
-  if (IsMissingByExpiry(*slot, scene)) {
+  if (has_expired) {
     slot->removed = true;
     slot->item.status = ChunkHasExpired(slot->place.key);
   } else if (!slot->doubt.ok()) {
@@ -175,6 +206,7 @@ void OrderedReads::HandleNewState(Outbox* out) {
     slot.place.partition = PlaceOf(state, slot.bucket, ToString(slot.place.key)).partition;
     slot.candidates = SearchOrderOf(out->scene(), slot.place.partition, slot.bucket);
     slot.next = 0;
+    slot.listing.reset();
     slot.lacks.clear();
     slot.expired = 0;
     slot.differs.clear();
@@ -189,6 +221,10 @@ void OrderedReads::HandleTime(Outbox* out) {
   const Instant now = out->scene().time.now;
   std::optional<Instant> next;
   for (Slot& slot : slots_) {
+    if (slot.listing != nullptr) {
+      slot.listing->HandleTime(out);
+      HandleListing(&slot);
+    }
     if (slot.ready) continue;
     if (slot.hedge_at <= now) AskNext(&slot, out);
     if (slot.next >= slot.candidates.size()) continue;

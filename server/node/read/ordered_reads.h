@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include "server/node/protocol/effects.h"
 #include "server/node/protocol/outbox.h"
+#include "server/node/read/manifest_reads.h"
 
 namespace carillon {
 
@@ -19,7 +21,9 @@ namespace carillon {
 // UNAVAILABLE when one that may have it did not answer. A listed chunk with another size or CRC
 // than its manifest says counts as damaged. A home that turned out to lack a chunk, or to hold it
 // damaged or with other bytes, is sent it (read repair). A chunk that has expired since it was
-// listed is no loss: it is treated like one that was removed, and reported by ChunkHasExpired.
+// listed is no loss: it is treated like one that was removed, and reported by ChunkHasExpired. This
+// class makes that decision for every reader. If a raise of the ttl leaves it open, the chunk's
+// second is listed again, and the chunk is lost only if it is still listed.
 //
 // Pure. One owner at a time.
 class OrderedReads {
@@ -47,6 +51,8 @@ class OrderedReads {
 
   // A read ended. An unknown operation changes nothing.
   void Handle(ReadDone done, Outbox* out);
+  // A scan ended. False: no chunk waits for a list.
+  bool Handle(const ScanDone& done, Outbox* out);
   void HandleTime(Outbox* out);
   // The cluster state is another one: what is not ready is asked of those who may have it now.
   void HandleNewState(Outbox* out);
@@ -87,11 +93,13 @@ class OrderedReads {
     Status damage;
     Status mismatch;  // of one that differs
     Instant hedge_at;
+    std::unique_ptr<ManifestReads> listing = {};  // of its second, when no node has the chunk
   };
   bool AskNext(Slot* slot, Outbox* out);
   void Fill(Slot* slot, ReadDone done, MemberIndex from, Outbox* out);
-  static bool IsMissingByExpiry(const Slot& slot, const Scene& scene);
-  static void GiveUp(Slot* slot, const Scene& scene);
+  static void HandleMissing(Slot* slot, Outbox* out);
+  static void HandleListing(Slot* slot);
+  static void GiveUp(Slot* slot, bool has_expired);
   static Status CheckListed(const Slot& slot, const ReadDone& done);
   void Repair(const Slot& slot, Outbox* out) const;
 

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/invariant.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/node/protocol/request_checks.h"
 
 namespace carillon {
@@ -12,10 +14,9 @@ namespace {
 // Checks bucket, filter, and range; cuts off what has expired.
 StatusOr<EpochRange> CheckRead(const Scene& scene, const std::string& bucket, EpochRange range,
                                const ChunkFilter& filter, bool with_hidden = false) {
-  ASSIGN_OR_RETURN(const BucketProperties* properties, FindBucket(*scene.state, bucket));
+  RETURN_IF_ERROR(FindBucket(*scene.state, bucket).status());
   RETURN_IF_ERROR(Validate(filter));
-  if (with_hidden) return ReadableRange(range, {.ttl_seconds = 0}, scene.now_seconds());
-  return ReadableRange(range, *properties, scene.now_seconds());
+  return ReadableRange(range, *scene.state, bucket, scene.now_seconds(), with_hidden);
 }
 
 // Keeps the chunks that match and are not removed; seconds without any go. One whose matching
@@ -60,14 +61,21 @@ void ListCoordinator::Start(Outbox* out) {
   const std::uint32_t wanted =
       input_.max_chunks == 0 ? kMaxListedChunks : std::min(input_.max_chunks, kMaxListedChunks);
   wait_.End();
+  unchecked_.reset();
   page_.Start(input_.bucket, *range, input_.filter.dc, wanted, out);
   Conclude(out);
 }
 
 void ListCoordinator::Handle(ScanDone done, Outbox* out) {
-  if (done_) return;
+  if (done_ || page_.done()) return;
   page_.Handle(std::move(done), out);
   Conclude(out);
+}
+
+void ListCoordinator::Handle(StatDone done, Outbox* out) {
+  if (done_ || !unchecked_) return;
+  stats_.Handle(std::move(done), out);
+  HandleChecked(out);
 }
 
 void ListCoordinator::HandleNewState(Outbox* out) {
@@ -77,6 +85,10 @@ void ListCoordinator::HandleNewState(Outbox* out) {
 void ListCoordinator::HandleTime(Outbox* out) {
   if (done_) return;
   if (wait_.IsOver(out->scene())) return Fail(StateWait::Error(), out);
+  if (unchecked_) {
+    stats_.HandleTime(out);
+    return HandleChecked(out);
+  }
   if (page_.done()) return;
   page_.HandleTime(out);
   Conclude(out);
@@ -104,14 +116,54 @@ void ListCoordinator::Conclude(Outbox* out) {
     if (!scene.watermarks->HasLiveWriter(input_.bucket, dc, scene.now_seconds()))
       idle_dcs.push_back(dc);
   }
-  out->AnswerWith(SecondsAnswer{.seconds = std::move(seconds),
-                                .next_from = page_.next_from(),
-                                .watermarks = {page_.marks().begin(), page_.marks().end()},
-                                .partial = page_.partial(),
-                                .removed = std::move(removed),
-                                .idle_dcs = std::move(idle_dcs),
-                                .unconfirmed = std::move(unconfirmed),
-                                .removed_crcs = std::move(crcs)});
+  CheckDisputed(SecondsAnswer{.seconds = std::move(seconds),
+                              .next_from = page_.next_from(),
+                              .watermarks = {page_.marks().begin(), page_.marks().end()},
+                              .partial = page_.partial(),
+                              .removed = std::move(removed),
+                              .idle_dcs = std::move(idle_dcs),
+                              .unconfirmed = std::move(unconfirmed),
+                              .removed_crcs = std::move(crcs)},
+                out);
+}
+
+void ListCoordinator::CheckDisputed(SecondsAnswer answer, Outbox* out) {
+  const Epoch limit =
+      EdgesOf(*out->scene().state, input_.bucket, out->scene().now_seconds()).disputed;
+  std::vector<ChunkInfo> disputed;
+  for (const Second& second : answer.seconds) {
+    if (second.epoch >= limit) break;
+    disputed.insert(disputed.end(), second.chunks.begin(), second.chunks.end());
+  }
+  if (disputed.empty()) {
+    out->AnswerWith(std::move(answer));
+    done_ = true;
+    return;
+  }
+  unchecked_ = std::move(answer);
+  stats_.Start(input_.bucket, std::move(disputed), StatRounds::Scope::kHomes, out);
+}
+
+// A chunk stays listed if a node that may have it has not answered.
+void ListCoordinator::HandleChecked(Outbox* out) {
+  if (!stats_.done()) return;
+  SecondsAnswer answer = *std::exchange(unchecked_, std::nullopt);
+  if (stats_.stale_ring()) {
+    return out->scene().state->version <= page_.version() ? wait_.Begin(out) : Start(out);
+  }
+  std::set<ChunkKey> expired;
+  for (std::size_t i = 0; i < stats_.chunks().size() && stats_.doubt().ok(); ++i) {
+    if (!stats_.IsFound(i) && !stats_.IsContested(i)) expired.insert(stats_.chunks()[i].key);
+  }
+  for (Second& second : answer.seconds) {
+    std::erase_if(second.chunks, [&](const ChunkInfo& one) { return expired.contains(one.key); });
+  }
+  std::erase_if(answer.seconds, [&](const Second& second) {
+    return second.chunks.empty() && std::ranges::none_of(answer.removed, [&](const ChunkKey& key) {
+             return IsOfSecond(key, second);
+           });
+  });
+  out->AnswerWith(std::move(answer));
   done_ = true;
 }
 
@@ -144,6 +196,8 @@ void RangeCoordinator::Scan(Outbox* out) {
 }
 
 void RangeCoordinator::Handle(ScanDone done, Outbox* out) {
+  if (done_) return;
+  if (reads_.Handle(done, out)) GoOn(out);
   if (done_) return;
   if (again_) {
     again_->Handle(done, out);

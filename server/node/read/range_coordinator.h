@@ -8,15 +8,18 @@
 #include "server/node/protocol/state_wait.h"
 #include "server/node/read/ordered_reads.h"
 #include "server/node/read/page_reads.h"
+#include "server/node/write/stat_rounds.h"
 
 namespace carillon {
 
-// Answers one page of manifests: scan, filter, mark what is complete. Pure.
+// Answers one page of manifests: scan, filter, mark what is complete. In the seconds before
+// BucketEdges::disputed, it leaves out the entries whose chunks no node stores. Pure.
 class ListCoordinator {
  public:
   explicit ListCoordinator(ListSecondsInput input);
   void Start(Outbox* out);
   void Handle(ScanDone done, Outbox* out);
+  void Handle(StatDone done, Outbox* out);
   void HandleTime(Outbox* out);
   void HandleNewState(Outbox* out);
   bool done() const { return done_; }
@@ -24,9 +27,13 @@ class ListCoordinator {
  private:
   void Fail(Status status, Outbox* out);
   void Conclude(Outbox* out);
+  void CheckDisputed(SecondsAnswer answer, Outbox* out);
+  void HandleChecked(Outbox* out);
 
   ListSecondsInput input_;
   PageReads page_;
+  std::optional<SecondsAnswer> unchecked_;  // while `stats_` looks for its disputed chunks
+  StatRounds stats_;
   StateWait wait_;
   bool done_ = false;
 };

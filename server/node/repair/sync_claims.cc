@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "ring/placement/preference_list.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/node/repair/sync_target.h"
 
 namespace carillon {
@@ -17,8 +18,7 @@ bool SyncTarget::LeavesOut(const DigestLine& line, const Scene& scene) const {
   const std::uint64_t now = scene.now_seconds();
   const std::uint64_t end = BeginOfClaimSlot(line.hour) + kClaimSlotSeconds;
   if (end + kSettledAfterSeconds > now) return true;
-  const BucketProperties* bucket = scene.state->FindBucket(line.bucket);
-  return bucket != nullptr && bucket->ttl_seconds != 0 && end + bucket->ttl_seconds <= now;
+  return Epoch(end) < EdgesOf(*scene.state, line.bucket, now).ShownFor(1);
 }
 
 void SyncTarget::Handle(ClaimsListed done, Outbox* out) {

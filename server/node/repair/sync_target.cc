@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "ring/placement/hash_ring.h"
+#include "ring/state/bucket_ttl.h"
 #include "ring/state/ring_level.h"
 #include "server/node/protocol/request_checks.h"
 #include "server/node/repair/sync_pace.h"
@@ -105,9 +106,8 @@ void SyncTarget::Handle(PeerReplied replied, Outbox* out) {
 }
 
 bool SyncTarget::IsExpiring(const DigestLine& line, const Scene& scene) const {
-  const BucketProperties* bucket = scene.state->FindBucket(line.bucket);
-  return bucket != nullptr && bucket->ttl_seconds != 0 &&
-         line.hour * 3600 + bucket->ttl_seconds <= scene.now_seconds();
+  const BucketEdges edges = EdgesOf(*scene.state, line.bucket, scene.now_seconds());
+  return Epoch(line.hour * kHourSeconds) < edges.ShownFor(1);
 }
 
 void SyncTarget::Compare(Outbox* out) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/model/expiry.h"
 #include "ring/placement/hash_ring.h"
 #include "server/node/protocol/request_checks.h"
 
@@ -34,7 +35,7 @@ void ClaimCoordinator::Start(Outbox* out) {
     if (input_.deadline) give_up_at_ = std::min(give_up_at_, *input_.deadline);
     out->WakeAt(give_up_at_);
   }
-  expire_at_ = properties_.ttl_seconds == 0 ? 0 : *claimed_at_ + properties_.ttl_seconds;
+  expire_at_ = ExpireAt(Epoch(*claimed_at_), properties_.ttl_seconds);
   version_ = scene.state->version;
   wait_.End();
   Ask(out);

@@ -8,6 +8,7 @@
 #include "base/model/removed_chunk.h"
 #include "base/reason.h"
 #include "ring/changes/bucket_change.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/node/protocol/request_checks.h"
 #include "server/node/write/expiry_span.h"
 
@@ -198,8 +199,11 @@ Status CommitCoordinator::ChooseTtl(const Scene& scene) {
     return Unavailable("the replicas of chunk {}, which is to be replaced, do not respond: {}",
                        ToString(removed_stats_.chunks()[i].key), Message(removed_stats_.doubt()));
   }
-  std::optional<ExpirySpan> span = stats_.Expiry();
-  Widen(removed_stats_.Expiry(), &span);
+  std::optional<ExpirySpan> span = removed_stats_.Expiry();
+  // The successor of a hidden chunk was put with an expiry that only lasts until this commit.
+  const BucketEdges edges = EdgesOf(*scene.state, input_.commit.bucket, scene.now_seconds());
+  const bool replaces_hidden = !removed_stats_.chunks().empty() && epoch < edges.ShownFor(1);
+  if (!replaces_hidden) Widen(stats_.Expiry(), &span);
   const std::uint64_t expire_at = span ? span->latest : ExpireAt(epoch, bucket->ttl_seconds);
   if (IsExpired(expire_at, scene.now_seconds())) {
     RETURN_IF_ERROR(CheckEpoch(epoch, *bucket, scene.now_seconds(), kMaxEpoch));

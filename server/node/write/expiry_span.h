@@ -15,10 +15,6 @@ struct ExpirySpan {
   std::uint64_t latest = 0;
 };
 
-inline std::uint64_t EarlierExpiry(std::uint64_t a, std::uint64_t b) {
-  return LaterExpiry(a, b) == a ? b : a;
-}
-
 // The ttl with which a record of `epoch` expires at the Unix time `expire_at`; at least 1 s. An
 // `expire_at` of 0 means never, and gives a ttl of 0.
 inline std::uint64_t TtlUntil(Epoch epoch, std::uint64_t expire_at) {

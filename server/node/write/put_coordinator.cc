@@ -1,9 +1,10 @@
 #include "server/node/write/put_coordinator.h"
 
 #include "base/invariant.h"
-#include "base/model/expiry.h"
 #include "ring/changes/bucket_change.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/node/protocol/request_checks.h"
+#include "server/node/write/expiry_span.h"
 
 namespace carillon {
 
@@ -12,9 +13,9 @@ PutCoordinator::PutCoordinator(PutChunkInput input, std::uint64_t max_future_sec
       max_future_seconds_(max_future_seconds),
       value_bytes_(input_.value.size()) {}
 
-bool PutCoordinator::ReplacesHidden(const Scene& scene, const BucketProperties& bucket) const {
-  return input_.predecessor && scene.state->level >= kLevel5 &&
-         IsExpired(ExpireAt(input_.predecessor->epoch, bucket.ttl_seconds), scene.now_seconds());
+bool PutCoordinator::ReplacesHidden(const Scene& scene, Epoch epoch) const {
+  return input_.is_successor && scene.state->level >= kLevel5 &&
+         epoch < EdgesOf(*scene.state, input_.bucket, scene.now_seconds()).ShownFor(1);
 }
 
 Status PutCoordinator::Check(const Scene& scene, ChunkKey* key, StorePlace* place) const {
@@ -30,9 +31,9 @@ Status PutCoordinator::Check(const Scene& scene, ChunkKey* key, StorePlace* plac
     return InvalidArgument("value_crc32c is {:08x}, the value that arrived has {:08x}",
                            input_.value_crc, input_.computed_crc);
   }
-  // A hidden chunk may get a successor, which HandleLookup refuses if the chunk is gone.
+  // A hidden chunk may get a successor, whose commit is refused if the chunk is gone.
   const BucketProperties forever{.ttl_seconds = 0};
-  RETURN_IF_ERROR(CheckEpoch(key->epoch, ReplacesHidden(scene, *bucket) ? forever : *bucket,
+  RETURN_IF_ERROR(CheckEpoch(key->epoch, ReplacesHidden(scene, key->epoch) ? forever : *bucket,
                              scene.now_seconds(), max_future_seconds_ + scene.set_back_seconds));
   *place = PlaceOf(*scene.state, input_.bucket, input_.key);
   return CheckRoute(*scene.state, input_.route, place->partition);
@@ -42,7 +43,6 @@ void PutCoordinator::Fail(Status status, Outbox* out) {
   INVARIANT(!answered_);
   out->AnswerError(std::move(status));
   answered_ = true;
-  lookup_.reset();
 }
 
 void PutCoordinator::Start(Outbox* out) {
@@ -57,42 +57,19 @@ void PutCoordinator::Write(Outbox* out) {
   }
   const BucketProperties& bucket = *out->scene().state->FindBucket(input_.bucket);
   wait_.End();
-  lookup_.reset();
-  if (input_.predecessor && !inherited_ttl_ && ReplacesHidden(out->scene(), bucket)) {
-    lookup_ = std::make_unique<StatRounds>();
-    return lookup_->Start(input_.bucket, {{.key = *input_.predecessor}},
-                          StatRounds::Scope::kAnyBytes, out);
-  }
+  constexpr std::uint64_t kUntilCommitSeconds = 60;
+  const std::uint64_t ttl =
+      ReplacesHidden(out->scene(), key.epoch)
+          ? TtlUntil(key.epoch, out->scene().now_seconds() + kUntilCommitSeconds)
+          : bucket.ttl_seconds;
   writes_.Start(ReplicaPut{.place = place,
                            .bucket = input_.bucket,
                            .key = std::move(key),
                            .value = input_.value,
                            .value_crc = input_.value_crc,
-                           .ttl_seconds = inherited_ttl_.value_or(bucket.ttl_seconds),
+                           .ttl_seconds = ttl,
                            .sync = bucket.sync},
                 input_.bucket, out);
-}
-
-void PutCoordinator::HandleLookup(Outbox* out) {
-  if (!lookup_->done()) return;
-  const std::unique_ptr<StatRounds> lookup = std::move(lookup_);
-  const ChunkKey& key = lookup->chunks().front().key;
-  const std::optional<ExpirySpan> span = lookup->Expiry();
-  if (span && !IsExpired(span->latest, out->scene().now_seconds())) {
-    inherited_ttl_ = TtlUntil(key.epoch, span->latest);
-    return Write(out);
-  }
-  Fail(lookup->doubt().ok()
-           ? OutOfRange("chunk {}, which is to be replaced, has expired", ToString(key))
-           : Unavailable("the replicas of chunk {}, which is to be replaced, do not respond: {}",
-                         ToString(key), Message(lookup->doubt())),
-       out);
-}
-
-void PutCoordinator::Handle(StatDone done, Outbox* out) {
-  if (lookup_ == nullptr) return;
-  lookup_->Handle(std::move(done), out);
-  HandleLookup(out);
 }
 
 void PutCoordinator::Handle(const WriteDone& done, Outbox* out) {
@@ -102,10 +79,6 @@ void PutCoordinator::Handle(const WriteDone& done, Outbox* out) {
 
 void PutCoordinator::HandleTime(Outbox* out) {
   if (!answered_ && wait_.IsOver(out->scene())) return Fail(StateWait::Error(), out);
-  if (lookup_ != nullptr) {
-    lookup_->HandleTime(out);
-    return HandleLookup(out);
-  }
   writes_.HandleTime(out);
   Conclude(out);
 }
@@ -116,7 +89,7 @@ void PutCoordinator::HandleNewState(Outbox* out) {
 }
 
 void PutCoordinator::Conclude(Outbox* out) {
-  if (answered_ || lookup_ != nullptr) return;
+  if (answered_) return;
   switch (writes_.verdict()) {
     case ReplicaWrites::Verdict::kWaiting:
       return;

@@ -1,14 +1,11 @@
 #pragma once
 
-#include <memory>
-#include <optional>
 #include <utility>
 
 #include "server/node/protocol/input.h"
 #include "server/node/protocol/outbox.h"
 #include "server/node/protocol/state_wait.h"
 #include "server/node/write/replica_writes.h"
-#include "server/node/write/stat_rounds.h"
 
 namespace carillon {
 
@@ -18,8 +15,8 @@ namespace carillon {
 //      \         \--lost--> answered (failed)
 //       \--refused--> answered (failed)
 //
-// The successor of a chunk that a shortened ttl hides gets that chunk's expiry, which the
-// coordinator looks up first.
+// The successor of a chunk that a shortened ttl hides lasts for a minute. Its commit gives it that
+// chunk's expiry.
 //
 // Under a ring that has changed meanwhile it begins again with the new one.
 // Pure. One owner at a time.
@@ -31,7 +28,6 @@ class PutCoordinator {
   void Start(Outbox* out);
   // A replica's word. A second one changes nothing.
   void Handle(const WriteDone& done, Outbox* out);
-  void Handle(StatDone done, Outbox* out);
   void HandleTime(Outbox* out);
   // The cluster state is another one: begins again under it.
   void HandleNewState(Outbox* out);
@@ -47,8 +43,7 @@ class PutCoordinator {
   bool met() const { return writes_.verdict() == ReplicaWrites::Verdict::kMet; }
 
  private:
-  bool ReplacesHidden(const Scene& scene, const BucketProperties& bucket) const;
-  void HandleLookup(Outbox* out);
+  bool ReplacesHidden(const Scene& scene, Epoch epoch) const;
   Status Check(const Scene& scene, ChunkKey* key, StorePlace* place) const;
   void Write(Outbox* out);
   void Conclude(Outbox* out);
@@ -57,8 +52,6 @@ class PutCoordinator {
   PutChunkInput input_;
   const std::uint64_t max_future_seconds_;
   const std::size_t value_bytes_;
-  std::unique_ptr<StatRounds> lookup_;  // of the predecessor, while it is under way
-  std::optional<std::uint64_t> inherited_ttl_;
   ReplicaWrites writes_;
   StateWait wait_;
   bool answered_ = false;

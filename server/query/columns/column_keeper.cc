@@ -9,6 +9,7 @@
 #include "base/model/claim.h"
 #include "base/process/log.h"
 #include "feed/documents.h"
+#include "ring/state/bucket_ttl.h"
 
 namespace carillon {
 namespace {
@@ -145,11 +146,11 @@ StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() {
       const BucketProperties* const bucket = state->FindBucket(one.bucket);
       const bool is_off = bucket != nullptr && !bucket->columns;
       if (IsClaimSlot(one.hour) || !has_events || is_off) continue;
-      const std::uint64_t ttl = bucket == nullptr ? 0 : bucket->ttl_seconds;
-      if (ttl != 0) {
-        const std::uint64_t expires_at = one.hour * kHourSeconds + ttl;
-        if (expires_at <= now) continue;
-        valid_until = std::min(valid_until, expires_at);
+      const std::uint64_t hidden_at =
+          EdgesOf(*state, one.bucket, now).HiddenAt(EpochsOfHour(one.hour).first);
+      if (hidden_at != 0) {
+        if (hidden_at <= now) continue;
+        valid_until = std::min(valid_until, hidden_at);
       }
       Stored& stored = all[{.bucket = one.bucket, .hour = one.hour}];
       stored.state.Add(one.digest);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/model/bucket_edges.h"
 #include "base/model/epoch_set.h"
 #include "server/query/counts/count_block.h"
 
@@ -62,7 +63,7 @@ inline EpochRange EpochsOfDay(std::uint64_t day) {
 // The first second that is sure not to expire during a query.
 inline std::uint64_t FirstUnexpired(std::uint64_t ttl, std::uint64_t now) {
   constexpr std::uint64_t kMargin = 2;
-  return ttl == 0 || ttl > now ? 0 : now - ttl + kMargin;
+  return EdgesOf({.ttl_seconds = ttl}, now).ShownFor(kMargin).value();
 }
 
 }  // namespace carillon

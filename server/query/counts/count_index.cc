@@ -23,13 +23,16 @@ struct CountIndex::Call {
   const Check& check;
   CountCache::Moment now;
   EpochSet occupied = {};  // as of CountCache::Occupied
+  // A stored block may count expired chunks before this second (BucketEdges::disputed).
+  std::uint64_t disputed = 0;
 
   // The seconds that blocks of this step may be made of.
   EpochRange Over(std::uint64_t step) const {
     const std::uint64_t size = step * kBlockSteps;
     const std::uint64_t limit =
         (now.epoch - std::min(now.epoch, kStepsOfDelay * step)) / size * size;
-    return EpochsFrom(std::min(FirstUnexpired(now.ttl, now.epoch), limit), limit);
+    return EpochsFrom(std::min(std::max(FirstUnexpired(now.ttl, now.epoch), disputed), limit),
+                      limit);
   }
 };
 
@@ -57,7 +60,11 @@ std::optional<CountIndex::Call> CountIndex::Begin(const std::string& bucket, Dur
     if (!hours.ok() || hours->partial || !cache_.Compare(bucket, hours->tokens, *watch, now))
       return std::nullopt;
   }
-  return Call{.bucket = bucket, .check = check, .now = now, .occupied = cache_.Occupied(bucket)};
+  return Call{.bucket = bucket,
+              .check = check,
+              .now = now,
+              .occupied = cache_.Occupied(bucket),
+              .disputed = store_->Edges(bucket).disputed.value()};
 }
 
 StatusOr<EpochSet> CountIndex::Read(const std::string& bucket, const EpochRange& range,
@@ -108,7 +115,8 @@ Status CountIndex::ReadLevel(const Call& call, std::uint64_t step, const EpochSe
       for (const EpochRange& one : RangesWithin(wanted, SecondsOfBlock(first, step))) {
         usable.Add(one);
       }
-      usable.Erase(EpochsFrom(0, FirstUnexpired(entry.ttl, call.now.epoch)));
+      usable.Erase(
+          EpochsFrom(0, std::max(FirstUnexpired(entry.ttl, call.now.epoch), call.disputed)));
       for (const EpochRange& one : entry.outdated.ranges()) usable.Erase(one);
       for (const EpochRange& one : usable.ranges()) RETURN_IF_ERROR(reader->Read(block, one, left));
     }

@@ -7,13 +7,13 @@
 #include "base/coding.h"
 #include "base/contains.h"
 #include "base/model/disk_overhead.h"
-#include "base/model/expiry.h"
 #include "base/model/progress_key.h"
 #include "base/model/system_buckets.h"
 #include "base/process/log.h"
 #include "net/frames/call.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/placement/preference_list.h"
+#include "ring/state/bucket_ttl.h"
 #include "ring/state/ring_level.h"
 #include "server/query/counts/count_file.h"
 #include "server/query/run/query_run.h"
@@ -303,9 +303,10 @@ BucketSizes CountKeeper::CountSizes() {
   // Hidden events use disk space. They have no stored counts, so they get the time that is left.
   for (const auto& [name, properties] : state->buckets) {
     if (IsClosed(properties)) continue;  // it hides nothing
+    const BucketEdges edges = EdgesOf(*state, name, began);
     ChunkTotals hidden;
     const bool is_whole =
-        AddListedTotals(parts_.store, name, PastTtl(kEveryEpoch, properties.ttl_seconds, began),
+        AddListedTotals(parts_.store, name, {.first = edges.stored, .limit = edges.shown},
                         {.allow_partial = true, .with_hidden = true}, check, &hidden);
     hidden.first.reset();  // it stays the oldest second that can be read
     sizes.buckets[name].Add(hidden);

@@ -69,6 +69,7 @@ StatusOr<ColumnReader::Hours> ColumnReader::FindHours(const EpochRange& range) {
 Status ColumnReader::ReadBatch(const EpochRange& range, std::span<const AskedHour> hours) {
   const std::optional<BucketProperties> bucket = state_->store->FindBucket(state_->source->bucket);
   const EpochRange wanted = sql::SecondsOf(state_->source->times);
+  const BucketEdges edges = state_->store->Edges(state_->source->bucket);
   Hours asked;
   for (const AskedHour& hour : hours) {
     if (!bucket || IsClosed(*bucket)) break;
@@ -79,8 +80,8 @@ Status ColumnReader::ReadBatch(const EpochRange& range, std::span<const AskedHou
       continue;
     }
     // A list hides what is older than the ttl, also if it was written with a longer one.
-    const std::uint64_t expires_at = hour.hour * kHourSeconds + bucket->ttl_seconds;
-    if (bucket->ttl_seconds == 0 || OutlastsQuery(expires_at, state_->now)) {
+    const std::uint64_t hidden_at = edges.HiddenAt(seconds.first);
+    if (hidden_at == 0 || OutlastsQuery(hidden_at, state_->now)) {
       asked.push_back(hour);
     }
   }

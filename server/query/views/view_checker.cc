@@ -98,9 +98,8 @@ StatusOr<ViewChecker::Cover> ViewChecker::CoverOf(const MaintainedView& view, Ep
     if (kept.size() == 1 && IsDay(kept[0].key)) range.first = first_day.first;
   }
   Cover cover{stored.CoverOf(range), partial};
-  const std::optional<BucketProperties> bucket = store_->FindBucket(view.bucket);
-  const std::uint64_t ttl = bucket ? bucket->ttl_seconds : 0;
-  if (ttl != 0) empty.Add(EpochsFrom(0, now - std::min(now, ttl + kHourSeconds)));
+  const std::uint64_t shown = store_->Edges(view.bucket).shown.value();
+  if (shown > kHourSeconds) empty.Add(EpochsFrom(0, shown - kHourSeconds));
   for (EpochRange& one : cover.missing) one.first = std::max(one.first, first_minute);
   std::erase_if(cover.missing, [&](const EpochRange& one) {
     return one.first >= one.limit || empty.FirstIn(one) == one;

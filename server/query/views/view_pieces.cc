@@ -158,8 +158,8 @@ bool ListedSeconds::LacksSomeOf(const ChunkKey& hour) const {
 std::uint64_t FirstWholeHour(const std::optional<BucketProperties>& bucket, std::uint64_t now) {
   constexpr std::uint64_t kMargin = 10;
   if (!bucket) return kMaxEpoch;
-  if (bucket->ttl_seconds == 0 || bucket->ttl_seconds > now) return 0;
-  return (now - bucket->ttl_seconds + kMargin + kHourSeconds - 1) / kHourSeconds * kHourSeconds;
+  const Epoch first = EdgesOf({.ttl_seconds = bucket->ttl_seconds}, now).ShownFor(kMargin);
+  return (first.value() + kHourSeconds - 1) / kHourSeconds * kHourSeconds;
 }
 
 StatusOr<StoredPieces> ListPieces(BucketStore* store, const MaintainedView& view,

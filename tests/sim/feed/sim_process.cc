@@ -175,7 +175,7 @@ StatusOr<std::vector<NamedBucket>> SimClient::ListBuckets() {
   RETURN_IF_ERROR(reach_());
   std::vector<NamedBucket> buckets;
   for (const auto& [name, properties] : cluster_->world.shared()->ring.newest()->buckets) {
-    buckets.push_back({name, properties});
+    buckets.push_back({name, properties, cluster_->store.Edges(name)});
   }
   return buckets;
 }

@@ -9,6 +9,7 @@
 #include "base/model/expiry.h"
 #include "query/compute.h"
 #include "query/parser/sql.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/local/local_inputs.h"
 
 namespace carillon {
@@ -71,6 +72,10 @@ StatusOr<Value> SimStore::Ask(Request input) {
 std::optional<BucketProperties> SimStore::FindBucket(const std::string& name) const {
   const BucketProperties* const bucket = shared_->ring.newest()->FindBucket(name);
   return bucket == nullptr ? std::nullopt : std::optional(*bucket);
+}
+
+BucketEdges SimStore::Edges(const std::string& name) const {
+  return EdgesOf(*shared_->ring.newest(), name, NowSeconds());
 }
 
 BucketStore::IsOwner SimStore::Ownership() const {
@@ -139,10 +144,9 @@ Status SimStore::PutChunk(const std::string& bucket, const ChunkKey& key, Bytes 
   return Put(PutInputOf(bucket, key, std::move(value)));
 }
 
-Status SimStore::PutSuccessor(const std::string& bucket, const ChunkKey& predecessor,
-                              const ChunkKey& key, Bytes value) {
+Status SimStore::PutSuccessor(const std::string& bucket, const ChunkKey& key, Bytes value) {
   PutChunkInput input = PutInputOf(bucket, key, std::move(value));
-  input.predecessor = predecessor;
+  input.is_successor = true;
   return Put(input);
 }
 

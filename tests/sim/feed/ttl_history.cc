@@ -21,7 +21,6 @@ bool TtlHistory::NeverHides(Epoch epoch, const Period& period) const {
   return true;
 }
 
-// A run is shorter than kTtlUndoSeconds, so no later change takes an extension back.
 std::uint64_t TtlHistory::EarliestExpiry(Epoch epoch, const Period& written) const {
   std::uint64_t expiry = epoch.value() + Shortest(written);
   for (std::size_t i = 0; i < changes_.size(); ++i) {

@@ -3,10 +3,13 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 namespace carillon {
 namespace {
+
+constexpr std::uint64_t kDay = 86'400;
 
 TEST(TtlChangesTest, ARaiseExtendsTheRecordsThatHaveNotExpired) {
   struct Row {
@@ -15,7 +18,6 @@ TEST(TtlChangesTest, ARaiseExtendsTheRecordsThatHaveNotExpired) {
     std::uint64_t expire_at;  // of a record of second 1000
     std::uint64_t extended;
   };
-  constexpr std::uint64_t kLong = 10 * kTtlUndoSeconds;
   const std::vector<Row> rows = {
       {"raised in time", {{1099, 500}}, 1100, 1500},
       {"raised too late", {{1100, 500}}, 1100, 1100},
@@ -25,8 +27,13 @@ TEST(TtlChangesTest, ARaiseExtendsTheRecordsThatHaveNotExpired) {
       {"written by a node that had not heard of the raise", {{990, 500}}, 1100, 1500},
       {"raised twice", {{1050, 500}, {1400, 900}}, 1100, 1900},
       {"the second raise is too late", {{1050, 500}, {1500, 900}}, 1100, 1500},
-      {"shortened again", {{1050, 0}, {2000, 100}}, 1100, 2000 + kTtlUndoSeconds},
-      {"shortened in part", {{1050, 0}, {2000, kLong}}, 1100, 1000 + kLong},
+      {"shortened again", {{1050, 0}, {2000, 100}}, 1100, 0},
+      {"shortened again at level 5", {{1050, 0, true}, {2000, 100, true}}, 1100, 2000 + kDay},
+      {"shortened in part at level 5",
+       {{1050, 0, true}, {2000, 9 * kDay, true}},
+       1100,
+       1000 + (9 * kDay)},
+      {"the first ttl extends nothing", {{0, 900}, {1050, 100}}, 1100, 1100},
       {"the shortening is undone", {{1050, 0}, {2000, 100}, {3000, 0}}, 1100, 0},
       {"written after the shortening", {{500, 0}, {900, 100}}, 1100, 1100},
   };
@@ -36,6 +43,35 @@ TEST(TtlChangesTest, ARaiseExtendsTheRecordsThatHaveNotExpired) {
     // A replica stores what it pulls with the extended time.
     EXPECT_EQ(ExtendedExpiry(changes, "a", Epoch(1000), row.extended), row.extended) << row.what;
     EXPECT_EQ(ExtendedExpiry(changes, "b", Epoch(1000), row.expire_at), row.expire_at);
+  }
+}
+
+// A replica that copies a record stores the expiry that it has at that time.
+TEST(TtlChangesTest, ReplicasAgreeWheneverTheyHaveCopiedARecord) {
+  TtlChanges changes;
+  std::uint64_t ttl = 8 * kDay;
+  std::uint64_t now = 100 * kDay;
+  const Epoch epoch(now - (7 * kDay));
+  std::vector<std::uint64_t> copies = {epoch.value() + ttl};
+  for (const std::uint64_t days : {30U, 8U, 3U, 20U, 40U, 1U}) {
+    AddTtlChange("a", std::exchange(ttl, days * kDay), {.at = now, .ttl_seconds = days * kDay},
+                 &changes);
+    const std::uint64_t expiry = ExtendedExpiry(changes, "a", epoch, copies.front());
+    for (const std::uint64_t copy : copies) {
+      EXPECT_EQ(ExtendedExpiry(changes, "a", epoch, copy), expiry) << days;
+    }
+    copies.push_back(expiry);
+    now += 3 * kDay;
+  }
+  EXPECT_EQ(copies.back(), epoch.value() + (40 * kDay));
+}
+
+TEST(TtlChangesTest, AnUpgradeBringsBackNothingThatHasExpired) {
+  const std::vector<TtlChange> mistake = {{1050, 0, true}, {2000, 100, true}};
+  for (const std::uint64_t now : {2000 + kDay - 1, 2000 + kDay}) {
+    TtlChanges changes = {{"a", mistake}};
+    MakeExtensionsPermanent(now, &changes);
+    EXPECT_EQ(ExtendedExpiry(changes, "a", Epoch(1000), 1100), now == 2000 + kDay ? now : 0);
   }
 }
 

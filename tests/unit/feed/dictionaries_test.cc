@@ -41,6 +41,11 @@ class DictionaryCluster final : public BucketStore, public Clock {
   std::optional<BucketProperties> FindBucket(const std::string& name) const override {
     return buckets.contains(name) ? std::optional(buckets.at(name)) : std::nullopt;
   }
+  BucketEdges Edges(const std::string& name) const override {
+    BucketEdges edges = BucketStore::Edges(name);
+    edges.stored = Epoch();
+    return edges;
+  }
   bool IsUpgraded() const override { return is_upgraded; }
   IsOwner Ownership() const override {
     return [](const std::string&, const ChunkKey&) { return true; };
@@ -58,7 +63,7 @@ class DictionaryCluster final : public BucketStore, public Clock {
       const auto found = chunks.find({bucket, chunk.key});
       if (!read_failure.ok()) {
         stream->values.emplace_back(read_failure);
-      } else if (found == chunks.end() || IsHidden(found->first)) {
+      } else if (found == chunks.end()) {
         stream->values.emplace_back(NotFound("no such chunk"));
       } else if (found->second.empty()) {
         stream->values.emplace_back(IsRemoved(chunk.key));
@@ -96,7 +101,8 @@ class DictionaryCluster final : public BucketStore, public Clock {
     for (const auto& [place, value] : chunks) {
       const ChunkKey& key = place.second;
       if (place.first != bucket || key.epoch < range.first || key.epoch >= range.limit ||
-          IsHidden(place) || (!filter.type.empty() && !IsInNameList(key.type, filter.type)) ||
+          (IsHidden(place) && !filter.with_hidden) ||
+          (!filter.type.empty() && !IsInNameList(key.type, filter.type)) ||
           filter.subtype.value_or(key.subtype) != key.subtype) {
         continue;
       }
@@ -215,6 +221,7 @@ TEST_F(DictionariesTest, ADictionaryStaysForChunksThatAShortenedTtlHides) {
   ASSERT_TRUE(RetireDictionaries(&cluster_, shop_).ok());
   cluster_.buckets["shop"].ttl_seconds = kDaySeconds;
   EXPECT_TRUE(SurvivesSweepAfter(20 * kDaySeconds));
+  EXPECT_EQ(Remove(AwaitedWriters::kConnected), "chunks past the ttl");
   cluster_.Free();
   EXPECT_FALSE(SurvivesSweepAfter(0));
 }

@@ -4,6 +4,7 @@
 #include "ring/changes/bucket_change.h"
 #include "ring/changes/ring_upgrade.h"
 #include "ring/changes/user_change.h"
+#include "ring/state/bucket_ttl.h"
 #include "tests/unit/ring/ring_builder.h"
 
 namespace carillon {
@@ -46,10 +47,23 @@ TEST_F(BucketRemovalTest, TheChangesOfATtlAreStoredFromLevel5UntilTheBucketGoes)
   Step(WithBucketChanged(state_, "events", {.ttl_seconds = 0}, 30));
   Step(WithBucketChanged(state_, "events", {.columns = false}, 40));
   Step(WithBucketChanged(state_, "events", {.ttl_seconds = 200}, 50));
-  EXPECT_EQ(state_.ttl_changes, (TtlChanges{{"events", {{30, 0}, {50, 200}}}}));
+  EXPECT_EQ(state_.ttl_changes, (TtlChanges{{"events", {{30, 0, true}, {50, 200, true}}}}));
   Step(WithBucketClosed(state_, "events"));
   Step(WithoutBucket(state_, "events"));
   EXPECT_TRUE(state_.ttl_changes.empty());
+}
+
+TEST_F(BucketRemovalTest, FromLevel6EveryChangeOfATtlIsStoredAndPermanent) {
+  Step(WithLevel(state_, kLevel5));
+  Step(WithBucketChanged(state_, "events", {.ttl_seconds = 0}, 30));
+  Step(WithBucketChanged(state_, "events", {.ttl_seconds = 200}, 50));
+  EXPECT_EQ(EdgesOf(state_, "rollups", 55).whole, Epoch(55));
+  Step(WithLevel(state_, kLevel6, 60));
+  Step(WithBucketChanged(state_, "rollups", {.ttl_seconds = 100}, 70));
+  const std::uint64_t first = RingOf(3).buckets.at("rollups").ttl_seconds;
+  EXPECT_EQ(state_.ttl_changes,
+            (TtlChanges{{"events", {{30, 0}, {50, 200}}}, {"rollups", {{0, first}, {70, 100}}}}));
+  EXPECT_EQ(EdgesOf(state_, "rollups", 80).whole, Epoch(60));
 }
 
 TEST_F(BucketRemovalTest, ABucketKeepsItsGenerationUntilItIsCreatedAgain) {

@@ -39,8 +39,8 @@ const VerbText kBucketText = {
     .description = "List, show, create, change, and remove buckets",
     .examples =
         "Every property can be changed at any time. A shorter ttl hides older events at once: on\n"
-        "a terminal it asks first. Their space is freed when the ttl they were written with "
-        "ends.\n\n"
+        "a terminal it asks first. Their space is freed when their longest ttl ends, or by\n"
+        "carillon delete.\n\n"
         "  carillon bucket list\n"
         "  carillon bucket create archive --ttl forever\n"
         "  carillon bucket set events --ttl 30d --n-val 3",
@@ -233,8 +233,10 @@ Status CheckShorterTtl(Session* session, const NamedBucket& bucket, std::uint64_
   const std::uint64_t now = Now().value();
   if (ttl >= now || !IsLongerTtl(before, ttl)) return OkStatus();
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  ASSIGN_OR_RETURN(const HiddenEvents hidden,
-                   CountEvents(client, bucket.name, {FirstKept(before, now), FirstKept(ttl, now)}));
+  ASSIGN_OR_RETURN(
+      const HiddenEvents hidden,
+      CountEvents(client, bucket.name,
+                  {bucket.EdgesOrUnknown(now).shown, EdgesOf({.ttl_seconds = ttl}, now).shown}));
   if (hidden.events == 0) return OkStatus();
   const std::string what =
       fmt::format("a ttl of {} hides {}{} of {} (its ttl is {})", FormatTtl(ttl),
@@ -261,11 +263,15 @@ StatusOr<bool> IsBelowLevel5(Session* session) {
 }
 
 // If the list fails, the bucket may have events.
+bool MayShowEvents(Client* client, const std::string& bucket) {
+  const StatusOr<SecondsPage> page = client->ListSeconds({bucket, kEveryEpoch, {}, 1, true});
+  return !page.ok() || page->partial || page->next_from || !page->seconds.empty();
+}
+
 void WarnOfLongerTtl(Session* session, Client* client, const NamedBucket& bucket) {
   const StatusOr<bool> keeps_old_ttl = IsBelowLevel5(session);
   if (keeps_old_ttl.ok() && !*keeps_old_ttl) return;
-  const StatusOr<SecondsPage> page = client->ListSeconds({bucket.name, kEveryEpoch, {}, 1, true});
-  if (page.ok() && !page->partial && !page->next_from && page->seconds.empty()) return;
+  if (!MayShowEvents(client, bucket.name)) return;
   if (keeps_old_ttl.ok()) {
     PrintError(WarningOfLongerTtl(bucket.name, bucket.properties.ttl_seconds));
     return;
@@ -299,15 +305,24 @@ Outcome RunCreate(Session* session, const BucketOptions& options) {
 Outcome RunSet(Session* session, const BucketOptions& options) {
   ASSIGN_OR_USAGE(const BucketChange change, MakeChange(options));
   RETURN_IF_ERROR(CheckUnit(options));
+  ASSIGN_OR_RETURN(Client* const client, session->client());
   bool is_longer = false;
+  bool keeps_space = false;
   if (change.ttl_seconds) {
     ASSIGN_OR_RETURN(const NamedBucket before, session->FindBucket(options.name));
     RETURN_IF_ERROR(CheckShorterTtl(session, before, *change.ttl_seconds, options.yes));
     is_longer = IsLongerTtl(*change.ttl_seconds, before.properties.ttl_seconds);
+    keeps_space = IsLongerTtl(before.properties.ttl_seconds, *change.ttl_seconds) &&
+                  MayShowEvents(client, options.name);
   }
-  ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const NamedBucket bucket, client->SetBucket(options.name, change));
   if (is_longer) WarnOfLongerTtl(session, client, bucket);
+  if (keeps_space) {
+    PrintError(fmt::format(
+        "the stored events of {0} use disk space until their longer ttl ends. To free the space of "
+        "those that are hidden: carillon delete --bucket {0} --from 0 --to -{1}",
+        bucket.name, FormatTtl(bucket.properties.ttl_seconds)));
+  }
   if (change.ttl_seconds) PrintWarningsOfViews(session, options.name);
   return PrintOne(session, bucket);
 }

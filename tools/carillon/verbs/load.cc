@@ -7,7 +7,7 @@
 
 #include "base/chunk/chunk_rewrite.h"
 #include "base/hash.h"
-#include "base/model/expiry.h"
+#include "base/model/bucket_edges.h"
 #include "base/text/units.h"
 #include "client/read/client_bucket_store.h"
 #include "client/retry.h"
@@ -206,7 +206,8 @@ class LoadRun {
   // Sets all that depends on the time or on the bucket.
   void SetRules() {
     const Epoch now = Now();
-    rules_.oldest = FirstKept(properties_.ttl_seconds, now.value() + kTtlMarginSeconds);
+    rules_.oldest =
+        EdgesOf({.ttl_seconds = properties_.ttl_seconds}, now.value()).ShownFor(kTtlMarginSeconds);
     rules_.newest = Epoch{now.value() + options_.max_future};
     rules_.max_chunk_bytes = properties_.max_chunk_bytes;
     rules_.strict = options_.strict;

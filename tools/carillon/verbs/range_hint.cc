@@ -16,7 +16,7 @@ void GiveRangeHint(Session* session, EpochRange range) {
   const StatusOr<NamedBucket> bucket = session->FindBucket();
   if (!bucket.ok()) return;  // it is only a hint
   const std::uint64_t ttl = bucket->properties.ttl_seconds;
-  if (ttl == 0 || range.limit.value() + ttl > now) return;
+  if (range.limit >= bucket->EdgesOrUnknown(now).ShownFor(1)) return;
   PrintError(fmt::format("no events: the range ends at {}, and bucket {} keeps its events for {}",
                          FormatTime(range.limit), bucket->name,
                          FormatSeconds(static_cast<double>(ttl))));
@@ -25,7 +25,7 @@ void GiveRangeHint(Session* session, EpochRange range) {
 void WarnOfExpiredStart(Session* session, EpochRange range) {
   const std::uint64_t now = Now().value();
   const StatusOr<NamedBucket> bucket = session->FindBucket();
-  if (!bucket.ok() || range.limit.value() + bucket->properties.ttl_seconds <= now) return;
+  if (!bucket.ok() || range.limit < bucket->EdgesOrUnknown(now).ShownFor(1)) return;
   const std::string warning = ExpiredRangeWarning(bucket->name, bucket->properties, range, now);
   if (!warning.empty()) PrintWarning(warning);
 }

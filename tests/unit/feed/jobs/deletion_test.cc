@@ -167,39 +167,6 @@ TEST_F(DeletionTest, CountsOnceWhicheverCallFails) {
   }
 }
 
-// The nodes have dropped every value.
-class BucketsWithoutValues final : public SharedBuckets {
- public:
-  bool has_expired = false;  // the manifest entries too
-
-  std::unique_ptr<ValueStream> GetChunks(const std::string& /*bucket*/,
-                                         const std::vector<ChunkInfo>& /*chunks*/) override {
-    return std::make_unique<NoValues>();
-  }
-
- protected:
-  StatusOr<SecondsAnswer> ListPage(const std::string& bucket, const EpochRange& range,
-                                   const ListFilter& filter) override {
-    return has_expired ? SecondsAnswer() : List(bucket, range, filter);
-  }
-
- private:
-  struct NoValues final : ValueStream {
-    StatusOr<SharedBytes> Next() override { return DataLoss("no node stores it"); }
-  };
-};
-
-TEST(DeletionLossTest, AChunkIsLostOnlyIfANewListStillHasIt) {
-  BucketsWithoutValues store;
-  ASSERT_TRUE(StoreLine(&store, "events", VisitKey(100), VisitLines(0, 8)).ok());
-  Deletion deletion(&store, DeletionOf("v = 1"));
-  ASSERT_EQ(deletion.Step().status(), OkStatus());  // the list
-  EXPECT_EQ(deletion.Step().status().code(), StatusCode::kDataLoss);
-  store.has_expired = true;
-  ASSERT_EQ(deletion.Step().status(), OkStatus());
-  EXPECT_TRUE(deletion.Step().value_or(false));
-}
-
 // Deleters, repeating writers, and perhaps a load. Each has a thread, and one runs at a time. A
 // seed decides who goes on before and after each call, which calls fail, and who crashes.
 class DeletionRace {

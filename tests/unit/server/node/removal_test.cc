@@ -1,5 +1,6 @@
 // Chunks that are removed: by a commit, for readers, and after a crash in the middle.
 #include "base/checksum.h"
+#include "base/model/epoch_set.h"
 #include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
@@ -15,8 +16,12 @@ class RemovalTest : public ThreeNodesFixture {
  protected:
   RemovalTest() { StartOn(kLevel2); }
 
-  void StartOn(RingLevel level) {
+  void StartOn(RingLevel level, const std::vector<TtlChange>& ttls = {}) {
     ClusterState state = State();
+    if (!ttls.empty()) {
+      state.ttl_changes["events"] = ttls;
+      state.buckets["events"].ttl_seconds = ttls.back().ttl_seconds;
+    }
     state.level = level;
     ThreeNodesFixture::Start({.state = Share(state), .acceptor = {}, .lives = {54, 55}});
     effects_.clear();
@@ -208,6 +213,54 @@ TEST_F(EntryExpiryTest, AnEntryExpiresWithAChunkThatWasPutUnderAShorterTtl) {
   Commit({InfoOf(2)});
   AnswerTtls(kTtl / 2);
   EXPECT_EQ(Take<StoreCommit>().at(0).ttl_seconds, kTtl / 2);
+}
+
+TEST_F(EntryExpiryTest, TheRemainderOfAHiddenChunkExpiresWithThatChunk) {
+  StartOn(kLevel6, {{0, 20}, {kNow - 1, 2}});
+  Commit({InfoOf(2), RemovalLine(KeyOf(1))});
+  AnswerTtls(65, 20);
+  EXPECT_EQ(Take<StoreCommit>().at(0).ttl_seconds, 20U);
+}
+
+TEST_F(RemovalTest, AfterARaiseAChunkIsLostOnlyIfANewListStillHasIt) {
+  StartOn(kLevel6, {{0, 2}, {kNow - 1, 1000}});
+  for (const bool is_listed : {false, true}) {
+    Step(GetChunksInput{.request = RequestId(++gets_),
+                        .bucket = "events",
+                        .keys = {ToString(KeyOf(1))},
+                        .credit = 1,
+                        .listed_crcs = {7}});
+    MissChunk(std::vector<Status>(3, NotFound("no chunk")));
+    EXPECT_THAT(Take<StreamItem>(), IsEmpty());
+    AnswerScans({.epoch = Epoch(kNow - 5), .dc = "1", .chunks = {InfoOf(is_listed ? 1 : 2)}});
+    const Status status = Take<StreamItem>().at(0).status;
+    EXPECT_TRUE(is_listed ? status.code() == StatusCode::kDataLoss : SaysExpired(status)) << status;
+  }
+}
+
+TEST_F(RemovalTest, AListLeavesOutEntriesWhoseChunksVersion5LetExpire) {
+  constexpr std::uint64_t kRaisedAt = kNow - (3 * kDaySeconds);
+  StartOn(kLevel5, {{kRaisedAt, 0, true}, {kRaisedAt + 1, 100, true}, {kNow - 1, 0, true}});
+  Second second{.epoch = Epoch(kRaisedAt - 1), .dc = "1", .chunks = {InfoOf(1), InfoOf(2)}};
+  for (ChunkInfo& chunk : second.chunks) chunk.key.epoch = second.epoch;
+  const auto found = [](const std::vector<ChunkPlace>& asked) {
+    std::vector<std::optional<ChunkFound>> all(asked.size());
+    for (std::size_t i = 0; i < asked.size(); ++i) {
+      if (asked[i].key.number == 2) all[i] = ChunkFound{.value_bytes = 4, .value_crc = 7};
+    }
+    return all;
+  };
+  Step(ListSecondsInput{
+      .request = RequestId(2), .bucket = "events", .range = {Epoch(0), Epoch(kNow)}, .filter = {}});
+  AnswerScans(second);
+  for (const StatChunks& stat : Take<StatChunks>()) {
+    Step(StatDone{.operation = stat.operation, .status = {}, .found = found(stat.chunks)});
+  }
+  for (const AskPeer& asked : TakeAsked<ReplicaStat>()) {
+    Reply(asked, StatReply{.found = found(std::get<ReplicaStat>(asked.message).chunks)});
+  }
+  EXPECT_THAT(std::get<SecondsAnswer>(Take<Answer>().at(0).value).seconds.at(0).chunks,
+              ElementsAre(second.chunks[1]));
 }
 
 TEST_F(RemovalTest, ManyChunksAreRemovedAFewAtATime) {

@@ -1,0 +1,70 @@
+#include "base/model/bucket_edges.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "base/model/expiry.h"
+
+namespace carillon {
+namespace {
+
+// A node accepts events of at most so far in the future, and gives them its present ttl.
+constexpr std::uint64_t kLongestLeadSeconds = 86'400;
+
+// The first second that a ttl has not expired by the time `until`.
+Epoch FirstUnexpiredAt(std::uint64_t ttl_seconds, std::uint64_t until) {
+  return Epoch(ttl_seconds == 0 || until < ttl_seconds ? 0 : until - ttl_seconds + 1);
+}
+
+// Whether the extension by `changes[i]` has ended, and no ttl as long has followed in time.
+bool WasRevoked(std::span<const TtlChange> changes, std::size_t i, std::uint64_t now_seconds) {
+  const std::uint64_t end = EndOfExtension(changes, i);
+  return IsExpired(end, now_seconds) &&
+         std::ranges::all_of(changes.subspan(i + 1), [&](const TtlChange& later) {
+           return later.at >= end || IsLongerTtl(changes[i].ttl_seconds, later.ttl_seconds);
+         });
+}
+
+}  // namespace
+
+Epoch BucketEdges::ShownFor(std::uint64_t seconds) const {
+  return shown == Epoch() ? shown : Epoch(shown.value() + seconds);
+}
+
+std::uint64_t BucketEdges::HiddenAt(Epoch epoch) const {
+  return ExpireAt(epoch, ttl_seconds);
+}
+
+BucketEdges EdgesOf(const TtlPast& past, std::uint64_t now_seconds) {
+  const std::span<const TtlChange> changes = past.changes;
+  const Epoch shown = FirstKept(past.ttl_seconds, now_seconds);
+  BucketEdges edges{.shown = shown,
+                    .stored = shown,
+                    .whole = FirstUnexpiredAt(past.ttl_seconds, now_seconds),
+                    .ttl_seconds = past.ttl_seconds};
+  for (std::size_t i = 0; i + 1 < changes.size(); ++i) {
+    const std::uint64_t replaced_at = changes[i + 1].at;
+    edges.whole = std::max(edges.whole, FirstUnexpiredAt(changes[i].ttl_seconds, replaced_at));
+    const Epoch kept = FirstKept(changes[i].ttl_seconds, now_seconds);
+    if (kept.value() <= replaced_at + kLongestLeadSeconds) {
+      edges.stored = std::min(edges.stored, kept);
+    }
+    if (WasRevoked(changes, i, now_seconds)) edges.disputed = Epoch(changes[i].at + 1);
+  }
+  edges.disputed = std::min(edges.disputed, edges.whole);
+  // A history that does not begin with the bucket's first ttl says nothing of the time before it.
+  const std::uint64_t known_since =
+      std::max(past.known_since, changes.empty() ? 0 : changes.front().at);
+  if (known_since != 0) {
+    edges.stored = Epoch();
+    edges.whole = std::max(edges.whole, Epoch(std::min(known_since, now_seconds)));
+  }
+  return edges;
+}
+
+Epoch FirstTaken(std::uint64_t ttl_seconds, std::uint64_t now_seconds) {
+  constexpr std::uint64_t kMarginSeconds = 60;
+  return FirstKept(ttl_seconds - std::min(kMarginSeconds, ttl_seconds / 4), now_seconds);
+}
+
+}  // namespace carillon
