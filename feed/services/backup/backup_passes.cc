@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/model/bucket_edges.h"
 #include "feed/missed_seconds.h"
 #include "feed/services/backup/backup_side.h"
 #include "feed/services/cluster/cluster_side.h"
@@ -154,9 +155,8 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
     copy =
         std::make_unique<BucketCopy>(client_, repository_, &packs_, bucket.life, options_.progress);
   }
-  const std::uint64_t now = repository_->Now();
-  const std::uint64_t ttl = bucket.properties.ttl_seconds;
-  copy->target.SetFirstKept(Epoch(ttl == 0 ? 0 : now - std::min(now, ttl)));
+  copy->target.SetFirstKept(
+      EdgesOf({.ttl_seconds = bucket.properties.ttl_seconds}, repository_->Now()).shown);
   const CopyTotals before = copy->copier.totals();
   const std::uint64_t events_before = copy->target.events();
   Status status = copy->copier.RunPass(&copy->schedule);

@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "base/model/bucket_edges.h"
 #include "base/model/restore_mark.h"
 #include "base/model/system_buckets.h"
 #include "base/time/backoff.h"

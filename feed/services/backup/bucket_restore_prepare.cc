@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/model/bucket_edges.h"
 #include "base/model/system_buckets.h"
 #include "feed/services/backup/bucket_restore.h"
 #include "feed/services/copy/divergence.h"

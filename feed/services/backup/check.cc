@@ -135,8 +135,21 @@ StatusOr<CheckedLines> CheckLines(Repository* repository, const Catalog& catalog
   return checked;
 }
 
+BucketEdges CheckedStates::EdgesOf(const BucketLife& bucket, std::uint64_t now) const {
+  const auto found = ttls.find(bucket);
+  if (found == ttls.end()) return {};
+  const std::vector<TtlChange>& changes = found->second.changes;
+  return carillon::EdgesOf({.ttl_seconds = changes.back().ttl_seconds, .changes = changes}, now);
+}
+
+StatusOr<CheckedStates> CheckStates(Repository* repository) {
+  ASSIGN_OR_RETURN(const FileSet files, repository->ListStates());
+  return CheckStates(repository, files);
+}
+
 StatusOr<CheckedStates> CheckStates(Repository* repository, const FileSet& files) {
   CheckedStates checked;
+  FileId previous;
   for (const FileId& id : files.Missing()) checked.damage[id] = {StateName(id), "missing"};
   for (const FileId& id : files.files) {
     ASSIGN_OR_RETURN(const std::optional<Bytes> file, repository->Get(StateName(id)));
@@ -148,6 +161,15 @@ StatusOr<CheckedStates> CheckStates(Repository* repository, const FileSet& files
     }
     RETURN_IF_ERROR(Annotate(state.status(), StateName(id)));
     checked.newest = *std::move(state);
+    for (const SavedBucket& bucket : checked.newest.buckets) {
+      auto& [changes, witnesses] = checked.ttls[bucket.life];
+      const std::uint64_t ttl = bucket.properties.ttl_seconds;
+      if (changes.empty()) changes.push_back({.ttl_seconds = ttl});
+      if (changes.back().ttl_seconds == ttl) continue;
+      changes.push_back({.at = id.time, .ttl_seconds = ttl});
+      witnesses.insert({previous, id});
+    }
+    previous = id;
   }
   return checked;
 }
@@ -156,8 +178,7 @@ StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket
                           const Progress& progress) {
   RETURN_IF_ERROR(repository->ReadIdentity().status());
   Verified verified;
-  ASSIGN_OR_RETURN(const FileSet files, repository->ListStates());
-  ASSIGN_OR_RETURN(const CheckedStates states, CheckStates(repository, files));
+  ASSIGN_OR_RETURN(const CheckedStates states, CheckStates(repository));
   for (const auto& [id, damage] : states.damage) verified.damage.push_back(damage);
   ASSIGN_OR_RETURN(verified.buckets, states.newest.BucketsWithEvents(only_bucket));
   for (const SavedBucket& bucket : verified.buckets) {

@@ -2,9 +2,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <set>
 #include <span>
 #include <vector>
 
+#include "base/model/bucket_edges.h"
 #include "feed/services/backup/repository.h"
 
 // Verifies that a backup has the data that its catalogs name. Errors are those of the Repository.
@@ -57,7 +60,18 @@ StatusOr<std::string> DescribeUnfinishedPass(Repository* repository, const Bucke
 struct CheckedStates {
   std::map<FileId, Damage> damage;
   SavedState newest;  // empty if there is none
+  // The ttls that the states show of a bucket. A change has the time of the first state with it.
+  struct Ttls {
+    std::vector<TtlChange> changes;
+    std::set<FileId> witnesses;  // the states just before and after each change
+  };
+  std::map<BucketLife, Ttls> ttls;
+
+  // The edges of the saved bucket in its cluster, as far as the states show them.
+  BucketEdges EdgesOf(const BucketLife& bucket, std::uint64_t now) const;
 };
 StatusOr<CheckedStates> CheckStates(Repository* repository, const FileSet& files);
+// The same, of all state files.
+StatusOr<CheckedStates> CheckStates(Repository* repository);
 
 }  // namespace carillon::backup

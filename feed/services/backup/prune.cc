@@ -14,14 +14,16 @@ class Pruner {
 
   Status Run() {
     RETURN_IF_ERROR(repository_->ReadIdentity().status());
-    ASSIGN_OR_RETURN(const SavedState state, PruneStates());
-    ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(options_.only_bucket));
+    ASSIGN_OR_RETURN(const CheckedStates states, PruneStates());
+    ASSIGN_OR_RETURN(const auto buckets, states.newest.BucketsWithEvents(options_.only_bucket));
     for (const SavedBucket& bucket : buckets) {
+      const Epoch stored = states.EdgesOf(bucket.life, rules().now).stored;
       ASSIGN_OR_RETURN(const auto hours, repository_->ListHoursWithFiles(bucket.life));
       for (const std::uint64_t hour : hours) {
         RETURN_IF_ERROR(options_.progress(0));
-        RETURN_IF_ERROR(IsHourExpired(bucket, hour, rules()) ? RemoveHour({bucket.life, hour})
-                                                             : PruneHour({bucket.life, hour}));
+        RETURN_IF_ERROR(IsHourExpired(bucket, stored, hour, rules())
+                            ? RemoveHour({bucket.life, hour})
+                            : PruneHour({bucket.life, hour}));
       }
     }
     if (options_.is_dry_run) return OkStatus();
@@ -84,8 +86,8 @@ class Pruner {
     return OkStatus();
   }
 
-  // Returns the newest one. If that is damaged, an older one might have a shorter ttl.
-  StatusOr<SavedState> PruneStates() {
+  // If the newest one is damaged, the others might have a shorter ttl: the result then has no ttls.
+  StatusOr<CheckedStates> PruneStates() {
     ASSIGN_OR_RETURN(FileSet files, repository_->ListStates());
     ASSIGN_OR_RETURN(CheckedStates checked, CheckStates(repository_, files));
     if (!checked.damage.empty()) {
@@ -100,16 +102,21 @@ class Pruner {
     }
     const bool lacks_newest = !checked.damage.empty() &&
                               (intact.empty() || *intact.rbegin() < checked.damage.rbegin()->first);
-    if (lacks_newest) {
-      for (SavedBucket& bucket : checked.newest.buckets) bucket.properties.ttl_seconds = 0;
-    }
     for (const FileId& id : ExpiredStates(intact, rules())) unneeded.insert(id);
+    // The states around a change of a ttl stay as long as the change moves an edge.
+    for (const SavedBucket& bucket : checked.newest.buckets) {
+      const BucketEdges edges = checked.EdgesOf(bucket.life, rules().now);
+      const bool matters = edges.stored < edges.shown || edges.ShowsExpiredSeconds();
+      if (bucket.removed_at != 0 || !matters) continue;
+      for (const FileId& id : checked.ttls[bucket.life].witnesses) unneeded.erase(id);
+    }
+    if (lacks_newest) checked.ttls.clear();
     if (!options_.only_bucket.empty()) unneeded.clear();
     for (const FileId& id : unneeded) {
       RETURN_IF_ERROR(Remove(ReceiptName(StateName(id), "")));
       RETURN_IF_ERROR(Remove(StateName(id)));
     }
-    return std::move(checked.newest);
+    return checked;
   }
 
   // The receipts go last here, so that a half-removed hour is never taken for a whole one.

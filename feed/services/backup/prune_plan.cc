@@ -16,11 +16,11 @@ bool IsDeletedLongAgo(std::uint64_t removed_at, const PruneRules& rules) {
 
 }  // namespace
 
-bool IsHourExpired(const SavedBucket& bucket, std::uint64_t hour, const PruneRules& rules) {
+bool IsHourExpired(const SavedBucket& bucket, Epoch first_stored, std::uint64_t hour,
+                   const PruneRules& rules) {
   if (IsDeletedLongAgo(bucket.removed_at, rules)) return true;
-  const std::uint64_t ttl = bucket.properties.ttl_seconds;
-  if (rules.keep == 0 || ttl == 0) return false;
-  return EpochsOfHour(hour).limit.value() + std::max(rules.keep, ttl) <= rules.now;
+  const Epoch limit = EpochsOfHour(hour).limit;
+  return rules.keep != 0 && limit <= first_stored && limit.value() + rules.keep <= rules.now;
 }
 
 std::vector<FileId> ExpiredStates(const std::set<FileId>& states, const PruneRules& rules) {

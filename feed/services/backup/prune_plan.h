@@ -20,9 +20,11 @@ struct PruneRules {
   std::uint64_t keep_unfinished = kDaySeconds;  // of packs that no catalog names
 };
 
-// Whether a prune removes all backup files of this hour. It keeps them while the hour is within the
-// ttl of a bucket that still exists, because the next backup pass would save the hour again.
-bool IsHourExpired(const SavedBucket& bucket, std::uint64_t hour, const PruneRules& rules);
+// Whether a prune removes all backup files of this hour. It keeps them while the cluster may store
+// the hour, also hidden, because a backup pass would save the hour again. `first_stored`: of the
+// bucket in its cluster (BucketEdges::stored).
+bool IsHourExpired(const SavedBucket& bucket, Epoch first_stored, std::uint64_t hour,
+                   const PruneRules& rules);
 
 // Returns those of the state files (snapshots of buckets and accounts) that no restore to a time
 // within the last `rules.keep` seconds needs. The newest file is never among them.

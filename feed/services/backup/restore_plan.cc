@@ -120,10 +120,4 @@ EventsByDeletion DeletionsUndone(const Catalog& catalog, const Line& line, const
   return undone;
 }
 
-Epoch FirstTaken(std::uint64_t ttl_seconds, std::uint64_t now) {
-  constexpr std::uint64_t kMarginSeconds = 60;
-  const std::uint64_t kept = ttl_seconds - std::min(kMarginSeconds, ttl_seconds / 4);
-  return Epoch(kept == 0 ? 0 : now - std::min(now, kept));
-}
-
 }  // namespace carillon::backup

@@ -49,8 +49,4 @@ using EventsByDeletion = std::map<std::uint64_t, std::uint64_t>;
 // it is kMissing, kDeleted, or kPartlyDeleted.
 EventsByDeletion DeletionsUndone(const Catalog& catalog, const Line& line, const Fate& fate);
 
-// The oldest second that a restore writes to a bucket with this ttl. It is up to 60 s later than
-// the oldest second that has not expired at `now`, so that it does not expire before it is written.
-Epoch FirstTaken(std::uint64_t ttl_seconds, std::uint64_t now);
-
 }  // namespace carillon::backup

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/model/bucket_edges.h"
 #include "base/model/system_buckets.h"
 #include "client/read/client_bucket_store.h"
 #include "feed/documents.h"
@@ -56,6 +57,7 @@ Status RestoreRun::ReadStates() {
     }
     state_ = std::move(then->second);
   }
+  ASSIGN_OR_RETURN(all_states_, CheckStates(repository_));
   ASSIGN_OR_RETURN(const Uuid cluster, client_->GetClusterId());
   is_own_cluster_ = cluster == saved_cluster_;
   return OkStatus();
@@ -67,7 +69,8 @@ void RestoreRun::Add(const SavedBucket& saved, RestoreRequest request) {
       Bucket{.saved = saved, .name = is_renamed ? choice_.into : saved.life.name});
   if (const SavedBucket* const now = newest_.FindLife(saved.life)) {
     bucket.saved.removed_at = now->removed_at;
-    request.expired_before = FirstTaken(now->properties.ttl_seconds, repository_->Now());
+    request.expired_before = std::max(FirstTaken(now->properties.ttl_seconds, repository_->Now()),
+                                      all_states_.EdgesOf(saved.life, repository_->Now()).whole);
   }
   request.bucket = saved.life;
   request.filter.as_of = choice_.filter.as_of;

@@ -10,6 +10,7 @@
 #include "client/admin/catalog.h"
 #include "client/client.h"
 #include "feed/services/backup/bucket_restore.h"
+#include "feed/services/backup/check.h"
 
 namespace carillon::backup {
 
@@ -84,6 +85,7 @@ class RestoreRun {
   bool is_own_cluster_ = false;
   SavedState state_;  // as of the chosen time
   SavedState newest_;
+  CheckedStates all_states_;
   std::vector<Bucket> buckets_;
   std::vector<std::string> left_out_;
   std::vector<std::string> warnings_;

@@ -15,12 +15,17 @@ Status ClusterSide::Labelled(const Status& status) const {
 }
 
 StatusOr<BucketProperties> ClusterSide::GetProperties() {
+  ASSIGN_OR_RETURN(NamedBucket found, GetBucket());
+  return std::move(found.properties);
+}
+
+StatusOr<NamedBucket> ClusterSide::GetBucket() {
   ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, Labelled(client_->ListBuckets()));
   const auto found = std::ranges::find(buckets, bucket_, &NamedBucket::name);
   if (found != buckets.end()) {
     const std::uint64_t quota = found->properties.quota_bytes_per_second;
     if (quota != quota_.bytes_per_second()) quota_ = Bandwidth(quota);
-    return found->properties;
+    return *found;
   }
   // The list leaves out the buckets on which the user has no right. Another call names the right.
   const Status refusal = client_->ListHours(bucket_, EpochsFrom(0, 1)).status();

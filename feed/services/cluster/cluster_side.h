@@ -40,6 +40,8 @@ class ClusterSide final : public CopySide {
 
   const std::string& bucket() const override { return bucket_; }
   StatusOr<BucketProperties> GetProperties() override;
+  // The properties together with the bucket's edges.
+  StatusOr<NamedBucket> GetBucket();
   StatusOr<SideHours> ListHours(const EpochRange& range) override;
   StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
                                  Detail detail) override;

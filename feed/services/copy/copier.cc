@@ -1,12 +1,11 @@
 #include "feed/services/copy/copier.h"
 
 #include <algorithm>
-#include <map>
 #include <tuple>
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
-#include "base/contains.h"
+#include "base/model/bucket_edges.h"
 #include "base/model/event_origin.h"
 #include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
@@ -18,8 +17,6 @@
 namespace carillon {
 namespace {
 
-// A second that is about to expire at the target would be refused there.
-constexpr std::uint64_t kExpiryMarginSeconds = 60;
 // One list costs a round trip, so it may include so many equal seconds between two that differ.
 constexpr std::size_t kMaxEqualSecondsInList = 16;
 
@@ -48,12 +45,6 @@ const SideSecond* FindSame(const std::vector<SideSecond>& seconds, const SideSec
   const auto place = [](const SideSecond& one) { return std::tie(one.epoch, one.dc); };
   const auto found = std::ranges::lower_bound(seconds, place(wanted), {}, place);
   return found != seconds.end() && place(*found) == place(wanted) ? &*found : nullptr;
-}
-
-bool ListsChunk(const std::vector<SideSecond>& seconds, const ChunkInfo& chunk) {
-  const SideSecond* const second =
-      FindSame(seconds, {.epoch = chunk.key.epoch, .dc = chunk.key.dc});
-  return second != nullptr && Contains(second->chunks, chunk);
 }
 
 std::vector<EpochRange> RangesThatDiffer(const std::vector<SideSecond>& source,
@@ -159,10 +150,11 @@ Status Copier::Refresh(HourSchedule* schedule) {
         "carillon bucket set {1} --max-chunk-bytes {0}",
         from.max_chunk_bytes, target_->bucket(), to.max_chunk_bytes);
   }
-  std::uint64_t kept = to.ttl_seconds - std::min(kExpiryMarginSeconds, to.ttl_seconds / 4);
-  if (kept == 0 || (from.ttl_seconds != 0 && from.ttl_seconds < kept)) kept = from.ttl_seconds;
-  // An hour that was cut by the old ttl may have more to copy.
-  if (std::exchange(kept_seconds_, kept) != kept) schedule->HandleTokens({}, {});
+  // An hour that was cut by an old ttl may have more to copy.
+  if (source_ttl_ != from.ttl_seconds || target_ttl_ != to.ttl_seconds)
+    schedule->HandleTokens({}, {});
+  source_ttl_ = from.ttl_seconds;
+  target_ttl_ = to.ttl_seconds;
 
   const EpochRange range = KeptRange();
   SideHours source;
@@ -177,11 +169,10 @@ Status Copier::Refresh(HourSchedule* schedule) {
 
 EpochRange Copier::KeptRange() const {
   const std::uint64_t now = WallSeconds(clock_->WallNow());
-  EpochRange range = options_.range;
-  if (kept_seconds_ != 0 && now > kept_seconds_) {
-    range.first = std::min(std::max(range.first, Epoch(now - kept_seconds_)), range.limit);
-  }
-  return range;
+  const Epoch first =
+      std::max({options_.range.first, EdgesOf({.ttl_seconds = source_ttl_}, now).shown,
+                FirstTaken(target_ttl_, now)});
+  return {.first = std::min(first, options_.range.limit), .limit = options_.range.limit};
 }
 
 // Removing a bucket removes each of its chunks. The bucket is closed first, so a check after a list
@@ -349,15 +340,10 @@ Status Copier::MoveValues(Batch* batch) {
   if (chunks.empty()) return OkStatus();
 
   std::vector<std::size_t> started;
-  std::map<std::size_t, Status> lost;
   const Status read = source_->ReadValues(chunks, [&](std::size_t i, StatusOr<SharedBytes> value) {
     const ChunkKey& key = chunks[i].key;
     if (SaysExpired(value.status())) {  // a later list would not have shown it
       WithholdChain(key, commit_of[i]);
-      return OkStatus();
-    }
-    if (value.status().code() == StatusCode::kDataLoss) {
-      lost.emplace(i, value.status());
       return OkStatus();
     }
     const Status ready =
@@ -374,19 +360,6 @@ Status Copier::MoveValues(Batch* batch) {
     const std::size_t i = started[put];
     if (KeyConflictOf(puts[put]) == KeyConflict::kOtherBytes) NoteConflict(chunks[i].key);
     RETURN_IF_ERROR(HandleRefusal(chunks[i].key, puts[put], commit_of[i], batch));
-  }
-  if (lost.empty()) return OkStatus();
-
-  // After a raise of the ttl, no node can tell that a chunk of an old list has expired.
-  const EpochRange range{.first = chunks[lost.begin()->first].key.epoch,
-                         .limit = OnlySecond(chunks[lost.rbegin()->first].key.epoch).limit};
-  ASSIGN_OR_RETURN(const auto listed, ListAll(source_, range, CopySide::Detail::kLines));
-  for (const auto& [i, why] : lost) {
-    if (ListsChunk(listed, chunks[i])) {
-      RETURN_IF_ERROR(HandleRefusal(chunks[i].key, why, commit_of[i], batch));
-    } else {
-      WithholdChain(chunks[i].key, commit_of[i]);
-    }
   }
   return OkStatus();
 }

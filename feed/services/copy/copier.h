@@ -140,8 +140,9 @@ class Copier {
   CopySide* const target_;
   const Clock* const clock_;
   const CopyOptions options_;
-  std::uint64_t kept_seconds_ = 0;  // by both sides; 0: forever
-  EpochSet unacknowledged_;         // the target may list a failed commit of these seconds
+  std::uint64_t source_ttl_ = 0;  // as of the last Refresh
+  std::uint64_t target_ttl_ = 0;
+  EpochSet unacknowledged_;  // the target may list a failed commit of these seconds
   CopyTotals totals_;
 };
 

@@ -79,12 +79,13 @@ Status ExportMember::ForEachEpoch(const EpochRange& range,
                        });
 }
 
-StatusOr<Epoch> FirstKeptSecond(Client* client, const std::string& bucket, Epoch now) {
+StatusOr<Epoch> FirstWholeSecond(Client* client, const std::string& bucket, Epoch now) {
   constexpr std::uint64_t kMargin = 2;
   ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client->ListBuckets());
   const auto found = std::ranges::find(buckets, bucket, &NamedBucket::name);
-  const std::uint64_t ttl = found == buckets.end() ? 0 : found->properties.ttl_seconds;
-  return Epoch(ttl == 0 || ttl > now.value() ? 0 : now.value() - ttl + kMargin);
+  if (found == buckets.end()) return Epoch(0);
+  const BucketEdges edges = found->EdgesOrUnknown(now.value());
+  return std::max(edges.whole, edges.ShownFor(kMargin));
 }
 
 }  // namespace carillon

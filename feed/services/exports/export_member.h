@@ -54,8 +54,8 @@ class ExportMember {
   const Reader reader_;
 };
 
-// Returns the bucket's first second that has surely not expired (ExportSettings::first_kept). It
-// leaves a margin for the node's clock.
-StatusOr<Epoch> FirstKeptSecond(Client* client, const std::string& bucket, Epoch now);
+// Returns the second from which on nothing of the bucket has expired, or is about to
+// (ExportSettings::first_whole).
+StatusOr<Epoch> FirstWholeSecond(Client* client, const std::string& bucket, Epoch now);
 
 }  // namespace carillon

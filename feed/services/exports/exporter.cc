@@ -165,6 +165,23 @@ StatusOr<bool> Exporter::ReadStored(const std::string& path,
   return true;
 }
 
+// Seconds that are not whole can still have all their chunks, as those that were loaded after a
+// raise of the ttl. A deletion there must reach the file.
+StatusOr<std::set<Epoch>> Exporter::FindExpiredSeconds(TakenBatch batch) {
+  ASSIGN_OR_RETURN(const Epoch first_whole, settings_.first_whole());
+  std::erase_if(batch.chunks, [&](const ChunkKey& key) { return key.epoch >= first_whole; });
+  std::set<ChunkKey> unread(batch.chunks.begin(), batch.chunks.end());
+  const auto note = [&](const ChunkKey& key, const Bytes& /*lines*/) {
+    unread.erase(key);
+    return OkStatus();
+  };
+  std::uint64_t damaged = 0;
+  RETURN_IF_ERROR(source_->reader()(batch, note, &damaged));
+  std::set<Epoch> seconds;
+  for (const ChunkKey& key : unread) seconds.insert(key.epoch);
+  return seconds;
+}
+
 Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each,
                             ExportedFile* file) {
   ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
@@ -172,36 +189,38 @@ Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor
   const WindowFiles names = NamesOf(batch.window.first.value());
   const std::string path = names.FileName(id.number);
   ASSIGN_OR_RETURN(file->erased_from, files_.ErasedFrom(names, id.number));
-  ASSIGN_OR_RETURN(const Epoch first_kept, settings_.first_kept());
-  const bool has_expired = first_kept > batch.window.first;
+  ASSIGN_OR_RETURN(const std::set<Epoch> expired, FindExpiredSeconds(batch));
+  const bool has_expired = !expired.empty();
   const bool is_erased = !file->erased_from.empty();
   KeptEventSet kept({.is_parquet = settings_.parquet.has_value(), .with_key = settings_.with_key});
   bool is_read = false;
   if (is_erased || (has_expired && HasKeys(settings_))) {
     ASSIGN_OR_RETURN(is_read, ReadStored(path, [&](const KeyedEvent& one) {
-                       if (HasKeys(settings_) && one.key.epoch < first_kept) {
+                       if (HasKeys(settings_) && expired.contains(one.key.epoch)) {
                          return each(one.key, Bytes(one.event) + "\n");
                        }
                        if (is_erased) kept.Add(one);
                        return OkStatus();
                      }));
   }
-  if (has_expired && !(is_read && HasKeys(settings_))) {
+  const bool keeps_expired = is_read && HasKeys(settings_);
+  if (has_expired && !keeps_expired) {
     const std::lock_guard lock(mutex_);
     warn_(fmt::format(
         "warning: {} is rewritten for a deletion, and loses its events before {}, which have "
         "expired. Only readable files in Parquet or --with-key keep them",
-        path, TimeText(first_kept.value())));
+        path, TimeText(expired.rbegin()->value() + 1)));
   }
-  std::set<ChunkKey> unread(batch.chunks.begin(), batch.chunks.end());
-  // A node returns a chunk that a shorter ttl hides, with the events that were erased from files.
-  std::erase_if(unread, [&](const ChunkKey& key) { return key.epoch < first_kept; });
+  TakenBatch rest = batch;
+  std::erase_if(rest.chunks,
+                [&](const ChunkKey& key) { return keeps_expired && expired.contains(key.epoch); });
+  std::set<ChunkKey> unread(rest.chunks.begin(), rest.chunks.end());
+  std::erase_if(unread, [&](const ChunkKey& key) { return expired.contains(key.epoch); });
   const auto take_rest = [&](const ChunkKey& key, Bytes lines) {
     unread.erase(key);
-    if (key.epoch < first_kept) return OkStatus();
     return each(key, is_erased ? kept.Take(key, lines) : std::move(lines));
   };
-  RETURN_IF_ERROR(source_->reader()(batch, take_rest, &file->damaged));
+  RETURN_IF_ERROR(source_->reader()(rest, take_rest, &file->damaged));
   if (is_erased && !is_read) {
     ++file->damaged;
     const std::lock_guard lock(mutex_);
@@ -212,8 +231,8 @@ Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor
   }
   if (unread.empty() || !HasKeys(settings_)) return OkStatus();
   // The next attempt takes those events from the stored file.
-  ASSIGN_OR_RETURN(const Epoch kept_now, settings_.first_kept());
-  if (unread.begin()->epoch >= kept_now) return OkStatus();
+  ASSIGN_OR_RETURN(const Epoch first_whole, settings_.first_whole());
+  if (unread.begin()->epoch >= first_whole) return OkStatus();
   return Unavailable("events of the file {} have expired while it was rewritten", path);
 }
 

@@ -32,8 +32,8 @@ struct ExportSettings {
   // new and `parquet` names no columns, it gets those that `propose` returns.
   bool is_table = false;
   std::function<StatusOr<std::vector<ExportColumn>>()> propose = {};
-  // The first second of the bucket that is sure not to have expired.
-  std::function<StatusOr<Epoch>()> first_kept = [] { return Epoch(0); };
+  // The second from which on nothing of the bucket has expired.
+  std::function<StatusOr<Epoch>()> first_whole = [] { return Epoch(0); };
   bool with_key = false;   // as EventLines
   bool is_new = false;     // as ExportFiles::Options
   bool overwrite = false;  // likewise
@@ -100,6 +100,9 @@ class Exporter {
   // expired events come from the stored file. If `carillon erase` has changed the stored file,
   // events that it lacks are left out.
   Status ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each, ExportedFile* file);
+  // Returns the seconds in which the batch has a chunk that has expired, or is gone otherwise.
+  // Cost: it reads the batch's chunks before ExportSettings::first_whole.
+  StatusOr<std::set<Epoch>> FindExpiredSeconds(TakenBatch batch);
   // Calls `visit` with the events of the file at `path`. False: it is missing, or cannot be read.
   StatusOr<bool> ReadStored(const std::string& path,
                             const std::function<Status(const KeyedEvent&)>& visit);

@@ -4,6 +4,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "feed/services/backup/check.h"
 #include "feed/services/backup/prune.h"
 #include "feed/services/backup/restore_source.h"
 
@@ -16,11 +17,12 @@ using backup::Line;
 class HourErasure {
  public:
   HourErasure(backup::Repository* repository, const BackupErasure& erasure,
-              const backup::SavedBucket& bucket, std::uint64_t hour, EventEraser* eraser,
-              bool erases)
+              const backup::SavedBucket& bucket, Epoch first_whole, std::uint64_t hour,
+              EventEraser* eraser, bool erases)
       : repository_(repository),
         erasure_(erasure),
         bucket_(bucket),
+        first_whole_(first_whole),
         hour_{bucket.life, hour},
         eraser_(eraser),
         erases_(erases),
@@ -83,9 +85,7 @@ class HourErasure {
   }
 
   bool MayBeInCluster(const ChunkKey& key, const Line& line) const {
-    const std::uint64_t ttl = bucket_.properties.ttl_seconds;
-    return bucket_.removed_at == 0 && line.removed_at == 0 &&
-           (ttl == 0 || key.epoch.value() + ttl >= now_);
+    return bucket_.removed_at == 0 && line.removed_at == 0 && key.epoch >= first_whole_;
   }
 
   Status ExamineChunk(const ChunkKey& key, Line line, ByteSpan lines) {
@@ -143,6 +143,7 @@ class HourErasure {
   backup::Repository* const repository_;
   const BackupErasure& erasure_;
   const backup::SavedBucket& bucket_;
+  const Epoch first_whole_;  // of the bucket in its cluster
   const backup::BucketHour hour_;
   EventEraser* const eraser_;
   const bool erases_;
@@ -160,10 +161,12 @@ StatusOr<std::vector<ErasurePart>> PartsOfBackup(backup::Repository* repository,
   ASSIGN_OR_RETURN(const auto found, repository->FindState());
   const backup::SavedState state = found ? found->second : backup::SavedState();
   ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(erasure.bucket));
+  ASSIGN_OR_RETURN(const backup::CheckedStates states, backup::CheckStates(repository));
   std::vector<ErasurePart> parts;
   for (const backup::SavedBucket& bucket : buckets) {
     if (bucket.is_system())
       return InvalidArgument("bucket {} holds no events: it is a system bucket", bucket.life.name);
+    const Epoch whole = states.EdgesOf(bucket.life, repository->Now()).whole;
     ASSIGN_OR_RETURN(const auto hours, repository->ListHoursWithFiles(bucket.life));
     for (const std::uint64_t hour : hours) {
       const EpochRange seconds = EpochsOfHour(hour);
@@ -171,7 +174,7 @@ StatusOr<std::vector<ErasurePart>> PartsOfBackup(backup::Repository* repository,
       parts.push_back(
           {DirectoryOf(backup::kPacksRoot, backup::BucketHour{bucket.life, hour}),
            [=](EventEraser* eraser, bool erases) {
-             return HourErasure(repository, erasure, bucket, hour, eraser, erases).Run();
+             return HourErasure(repository, erasure, bucket, whole, hour, eraser, erases).Run();
            }});
     }
   }

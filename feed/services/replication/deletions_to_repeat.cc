@@ -85,7 +85,11 @@ Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* st
     const bool is_examined = end != 0 && end + kClockSkewSeconds < link->deletions_examined_to();
     if (is_examined) continue;
     deletion.set_from(std::max(deletion.from(), only.first.value()));
-    deletion.set_to(std::min(deletion.to(), only.limit.value()));
+    Epoch missed_to;
+    if (end != 0) {
+      ASSIGN_OR_RETURN(missed_to, clusters.find_missed(deletion));
+    }
+    deletion.set_to(std::min(deletion.to(), std::max(only.limit, missed_to).value()));
     candidates.Add(std::move(deletion));
   }
 

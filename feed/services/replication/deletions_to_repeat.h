@@ -24,6 +24,12 @@ struct DeletionsOfClusters {
   std::optional<v1::Replication> upstream;
   // The seconds that the target keeps, and that the source does not keep or does not replicate.
   EpochRange only_in_target;
+  // Returns the limit of the seconds that a finished deletion of the source has missed beyond
+  // `only_in_target`, because a raise of the source's ttl shows seconds whose events have expired.
+  // 0: there are none.
+  std::function<StatusOr<Epoch>(const v1::Deletion&)> find_missed = [](const v1::Deletion&) {
+    return Epoch();
+  };
   // Whether the target has events of the replicated dc in a range.
   std::function<StatusOr<bool>(const EpochRange&)> has_events;
 };
@@ -36,7 +42,7 @@ struct DeletionsOfClusters {
 // A status without `max_lag_seconds` is that of a one-time copy, which cannot tell what earlier
 // copies have deleted. So it lists every deletion of seconds that have since expired in the source,
 // until a deletion in the target covers the first of those seconds.
-// Requires: `clusters` was read after `status->current_at()`. Errors: those of `has_events`.
+// Requires: `clusters` was read after `status->current_at()`. Errors: those of its functions.
 Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* status);
 
 // Returns one line that tells the admin of a replication's target cluster how to repeat there the

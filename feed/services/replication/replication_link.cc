@@ -1,6 +1,7 @@
 #include "feed/services/replication/replication_link.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -114,36 +115,97 @@ Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
       options_.bucket, TimeText(removed_at), removed_at + 1);
 }
 
+// The limit of the seconds in `range` in which the target has a chunk that the source lists neither
+// as stored nor as removed. 0: there is none.
+StatusOr<Epoch> ReplicationLink::FindLimitOfExpired(EpochRange range) {
+  ClientBucketStore source(source_.client);
+  ClientBucketStore target(target_.client);
+  const ListFilter filter{.dc = options_.dc};
+  Epoch limit;
+  const auto compare = [&](const SecondsAnswer& copied) -> Status {
+    if (copied.seconds.empty()) return OkStatus();
+    std::set<ChunkKey> unknown;
+    for (const Second& second : copied.seconds) {
+      for (const ChunkInfo& chunk : second.chunks) unknown.insert(chunk.key);
+    }
+    const auto erase_known = [&](const SecondsAnswer& page) {
+      for (const Second& second : page.seconds) {
+        for (const ChunkInfo& chunk : second.chunks) unknown.erase(chunk.key);
+      }
+      for (const ChunkKey& key : page.removed) unknown.erase(key);
+      return OkStatus();
+    };
+    const EpochRange seconds =
+        EpochsFrom(copied.seconds.front().epoch.value(), copied.seconds.back().epoch.value() + 1);
+    RETURN_IF_ERROR(ForEachPage(&source, options_.bucket, seconds, filter, erase_known));
+    if (!unknown.empty()) limit = Epoch(unknown.rbegin()->epoch.value() + 1);
+    return OkStatus();
+  };
+  if (range.first < range.limit) {
+    RETURN_IF_ERROR(ForEachPage(&target, options_.bucket, range, filter, compare));
+  }
+  return limit;
+}
+
 Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
-  const auto first_kept = [this,
-                           now = environment_->NowSeconds()](const End& end) -> StatusOr<Epoch> {
-    ASSIGN_OR_RETURN(const BucketProperties bucket, SideOf(end).GetProperties());
-    return Epoch(bucket.ttl_seconds == 0 ? 0 : now - std::min(now, bucket.ttl_seconds));
-  };
-  const auto deletions = [&](const End& end) -> StatusOr<Deletions> {
-    const auto removal = end.catalog->GetBucketRemoval(options_.bucket);
-    RETURN_IF_ERROR(Annotate(removal.status(), end.label));
-    return removal->deletions();
-  };
+  const std::uint64_t now = environment_->NowSeconds();
+  ASSIGN_OR_RETURN(const NamedBucket source, SourceSide().GetBucket());
+  ASSIGN_OR_RETURN(const NamedBucket target, TargetSide().GetBucket());
+  // By one clock, so that equal ttls leave no second between them.
+  const Epoch source_shown = EdgesOf({.ttl_seconds = source.properties.ttl_seconds}, now).shown;
+  const Epoch target_shown = EdgesOf({.ttl_seconds = target.properties.ttl_seconds}, now).shown;
   DeletionsOfClusters clusters;
-  clusters.has_events = [this](const EpochRange& range) { return TargetHasEvents(range); };
   EpochRange& only = clusters.only_in_target;
-  ASSIGN_OR_RETURN(only.first, first_kept(target_));
-  ASSIGN_OR_RETURN(only.limit, first_kept(source_));
-  only.limit = std::max(only.limit, Epoch(status->replication().since()));
+  only = {.first = target_shown,
+          .limit = std::max(source_shown, Epoch(status->replication().since()))};
+  const auto deletions = [&](const End& end, bool with_first_hidden) {
+    v1::GetBucketRemovalRequest request;
+    request.set_name(options_.bucket);
+    request.set_with_first_hidden(with_first_hidden);
+    const auto removal = end.catalog->Call(request);
+    return removal.ok() ? removal : Annotate(removal.status(), end.label);
+  };
+  const BucketEdges source_edges = source.EdgesOrUnknown(now);
+  std::map<std::string, Epoch> limits;
+  clusters.find_missed = [&](const v1::Deletion& deletion) -> StatusOr<Epoch> {
+    if (!source_edges.ShowsExpiredSeconds()) return Epoch();
+    const std::string name =
+        fmt::format("{} {} {}", deletion.job(), deletion.finished_at(), source_edges.ttl_seconds);
+    if (const auto known = missed_limits_.find(name); known != missed_limits_.end()) {
+      return limits[name] = known->second;
+    }
+    ASSIGN_OR_RETURN(
+        limits[name],
+        FindLimitOfExpired({.first = std::max(Epoch(deletion.from()), only.limit),
+                            .limit = std::min(Epoch(deletion.to()), source_edges.whole)}));
+    return limits[name];
+  };
   const bool has_open = !status->replication().deletions_to_repeat().empty();
   if (has_open) {
     ASSIGN_OR_RETURN(const std::optional<v1::Copy> stored, FindStatus());
     status->mutable_replication()->set_deletions_dismissed_to(
         stored.value_or(*status).replication().deletions_dismissed_to());
   }
-  ASSIGN_OR_RETURN(clusters.source, deletions(source_));
+  ASSIGN_OR_RETURN(const auto of_source, deletions(source_, /*with_first_hidden=*/false));
+  clusters.source = of_source.deletions();
   ASSIGN_OR_RETURN(const std::optional<v1::Copy> upstream, FindReplication(source_));
   if (upstream) clusters.upstream = upstream->replication();
-  if (only.first < only.limit || has_open) {
-    ASSIGN_OR_RETURN(clusters.target, deletions(target_));
+  EpochRange hidden{.first = target_shown, .limit = target_shown};  // in the target
+  if (has_open || upstream || !clusters.source.empty()) {
+    ASSIGN_OR_RETURN(const auto of_target, deletions(target_, /*with_first_hidden=*/true));
+    clusters.target = of_target.deletions();
+    if (of_target.has_first_hidden()) {
+      only.first = hidden.first = Epoch(of_target.first_hidden());
+      only.limit = std::max(only.limit, hidden.limit);
+    }
   }
-  return UpdateDeletionsToRepeat(clusters, status);
+  clusters.has_events = [&](const EpochRange& range) -> StatusOr<bool> {
+    if (std::max(range.first, hidden.first) < std::min(range.limit, hidden.limit)) return true;
+    return TargetHasEvents(range);
+  };
+  RETURN_IF_ERROR(UpdateDeletionsToRepeat(clusters, status));
+  missed_limits_ = std::move(limits);
+  return OkStatus();
 }
 
 Status ReplicationLink::RetireDictionaries() {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -60,8 +61,9 @@ class ReplicationLink {
   // the source nor the target has a replication.
   StatusOr<std::set<std::string>> FindUnreplicatedDcs();
   // Lists in `status` the source's deletions that the target's admin must repeat, because they
-  // cover seconds that have expired only in the source, or that precede the replication's first
-  // second. Cost: little, unless the target has the longer ttl.
+  // cover seconds that have expired only in the source, that either cluster hides, or that precede
+  // the replication's first second. Cost: little. But if the source shows seconds that are not
+  // whole, a new deletion costs a list of its part of them in each cluster.
   Status FindDeletionsToRepeat(v1::Copy* status);
   // Retires the target's dictionaries that the source has retired or removed. They may contain
   // values of deleted events, and only a retired one is ever removed. Cost: a list in each cluster.
@@ -86,6 +88,7 @@ class ReplicationLink {
   }
   StatusOr<std::optional<v1::Copy>> FindReplication(const End& end) const;
   StatusOr<bool> TargetHasEvents(EpochRange range);
+  StatusOr<Epoch> FindLimitOfExpired(EpochRange range);
   Status EraseReplicatedDcs(std::set<std::string>* dcs);
   Status CheckRemovalIsHarmless(std::uint64_t removed_at);
 
@@ -93,6 +96,8 @@ class ReplicationLink {
   const LinkOptions options_;
   End source_;
   End target_;
+  // The results of FindLimitOfExpired in the last search for deletions, which may be repeated.
+  std::map<std::string, Epoch> missed_limits_;
 };
 
 }  // namespace carillon

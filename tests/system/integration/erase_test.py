@@ -85,7 +85,7 @@ class EraseTest(backups.BackupTest):
                               code=3 if name == "zstd" else 0)
             self.assertIn("has no keys" if name == "zstd" else "erased 3 events", said)
 
-    def test_a_deletion_in_a_half_expired_file_loses_no_other_event(self):
+    def test_a_deletion_in_a_half_hidden_file_loses_no_other_event(self):
         lakes = {name: self.directory_destination(name) for name in FORMATS}
         for name, lake in lakes.items():
             self.export(lake, *FORMATS[name])
@@ -96,10 +96,8 @@ class EraseTest(backups.BackupTest):
                 or not edge + 1000 <= json.loads(line)["timestamp"] < FIRST + 3600]
         self.assertLess(len(kept), len(self.lines))
         for name, lake in lakes.items():
-            said = self.export(lake, *FORMATS[name])
-            self.assertEqual("loses its events before" in said, name == "zstd", said)
-            if name != "zstd":
-                self.assertEqual(self.exported(lake), self.numbers(kept))
+            self.assertNotIn("loses its events", self.export(lake, *FORMATS[name]))
+            self.assertEqual(self.exported(lake), self.numbers(kept), name)
 
     def test_an_event_that_a_shorter_ttl_hides_stays_erased_when_its_file_is_rewritten(self):
         lakes = {name: self.directory_destination(name) for name in FORMATS}

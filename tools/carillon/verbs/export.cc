@@ -274,7 +274,7 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
   }
   RETURN_IF_ERROR(opened.status());
   if (opened->created()) GiveTypeHints(client, plan.group.bucket, plan.group.types);
-  const auto first_kept = [&] { return FirstKeptSecond(client, plan.group.bucket, Now()); };
+  const auto first_whole = [&] { return FirstWholeSecond(client, plan.group.bucket, Now()); };
   const ExportSettings settings{
       .group = GroupOfMessage(opened->group()),
       .cluster = ToString(cluster),
@@ -283,7 +283,7 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
       .is_table = options.table,
       .propose = std::bind_front(ProposeColumnsOfBucket, client, plan.group.bucket,
                                  plan.group.types, plan.SampledSeconds()),
-      .first_kept = first_kept,
+      .first_whole = first_whole,
       .with_key = options.with_key,
       .is_new = opened->created(),
       .overwrite = options.overwrite};

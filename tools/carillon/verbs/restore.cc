@@ -213,8 +213,8 @@ void WarnOfExpiredEvents(const RestoreRun& run) {
   for (const RestoreRun::Bucket& bucket : run.buckets()) {
     if (bucket.preview.events_expired == 0 || IsSystemBucket(bucket.name)) continue;
     PrintWarning(fmt::format(
-        "this restore brings back {} older than the ttl of the saved bucket {}. A deletion does "
-        "not reach expired events: repeat any deletion that should cover them",
+        "this restore brings back {} older than the ttl that the saved bucket {} has or had. A "
+        "deletion does not reach expired events: repeat any deletion that should cover them",
         Counted(bucket.preview.events_expired, "event"), bucket.saved.life.name));
   }
 }

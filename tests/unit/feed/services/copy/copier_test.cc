@@ -89,13 +89,11 @@ TEST_F(CopierTest, AChunkThatExpiresAfterTheListIsNoFailure) {
   EXPECT_EQ(hours_.CountIncomplete(), 0);
 }
 
-TEST_F(CopierTest, AChunkIsLostOnlyIfANewListStillHasIt) {
-  const ChunkKey expired = source_.Add(kNow - 2, 1);
+TEST_F(CopierTest, ADamagedChunkIsLeftOutAndNamed) {
   const ChunkKey kept = source_.Add(kNow - 1, 1);
   const ChunkKey lost = source_.Add(kNow, 1);
   PendingCopy plan = copier_.Compare(kEveryEpoch).value();
-  source_.lines.erase(expired);
-  source_.unreadable = {expired, lost};
+  source_.unreadable = {lost};
   ASSERT_EQ(copier_.Apply(&plan, 100), OkStatus());
   EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(kept)));
   EXPECT_EQ(copier_.totals().left_out, 1);
