@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/model/expiry.h"
+#include "base/model/bucket_edges.h"
 #include "base/time/event_time.h"
 
 namespace carillon {
@@ -17,7 +17,7 @@ constexpr std::uint64_t kLongestReportPause = 3600;
 }  // namespace
 
 void MissedSeconds::Observe(Epoch oldest, std::uint64_t ttl_seconds, std::uint64_t now) {
-  Add({.first = oldest, .limit = FirstKept(ttl_seconds, now)}, now);
+  Add({.first = oldest, .limit = EdgesOf({.ttl_seconds = ttl_seconds}, now).shown}, now);
 }
 
 void MissedSeconds::Add(EpochRange range, std::uint64_t now) {

@@ -114,6 +114,11 @@ ERROR_TEXT = r"(?:\bMessage\([^;]*?\)|\.(?:error_)?message\(\)|\bToString\([\w.>
 SEARCHES = (r"(?:{0}\s*\.(?:r?find\w*|starts_with|ends_with|contains|compare)\("
             r"|{0}\s*[!=]=\s*(?:\"|k[A-Z])|(?:Match|Contains|StartsWith|EndsWith)\(\s*{0})")
 SAME_ERROR = r"[!=]= ListIsPartial\(|\b(?:status|error|refusal)_?(?:\(\))? [!=]= (?!OkStatus)[A-Z]\w+\("
+# Only these compute with a ttl. The collector knows only ttls, and turns them into an age.
+COMPUTES_WITH_TTL = ("base/model/", "storage/", "collector/tenant/event_shaper.cc", "tools/bench/", "tests/")
+GIVES_EXPIRY = "server/node/write/"
+TTL = r"(?<![A-Za-z0-9])ttl(?:_seconds)?_?\b(?:\(\))?"
+TTL_ARITHMETIC = rf"{TTL}\)* [-+] | [-+]=? \(*(?:std::m(?:in|ax)\S*\((?:[^()]*, )?)?[\w.>*()-]*{TTL}|\bFirstKept\("
 MAX_FILE_LINES = 600
 MAX_FUNCTION_LINES = 70
 
@@ -160,6 +165,16 @@ def check_scheduled(path: str, lines: list[str]) -> None:
     for number, line in enumerate(lines, 1):
         if re.search(OWN_SCHEDULE, line.split("//")[0]):
             complain(path, number, f"use a TaskGroup or an Environment: {line.strip()}")
+
+
+def check_ttls(path: str, lines: list[str]) -> None:
+    """`now - ttl` is right only if the ttl never changed."""
+    if path.startswith(COMPUTES_WITH_TTL):
+        return
+    for number, line in enumerate(lines, 1):
+        code = re.sub(r'"(?:[^"\\]|\\.)*"', '""', line).split("//")[0]
+        if re.search(TTL_ARITHMETIC, code) or ("ExpireAt(" in code and not path.startswith(GIVES_EXPIRY)):
+            complain(path, number, f"arithmetic on a ttl: use base/model/bucket_edges.h: {line.strip()}")
 
 
 def check_sizes(path, lines):
@@ -234,6 +249,7 @@ def main():
         check_layers(path, lines)
         check_pure(path, lines)
         check_scheduled(path, lines)
+        check_ttls(path, lines)
         check_sizes(path, lines)
         check_habits(path, lines)
         check_error_texts(path, lines)

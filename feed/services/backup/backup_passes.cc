@@ -155,8 +155,8 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
     copy =
         std::make_unique<BucketCopy>(client_, repository_, &packs_, bucket.life, options_.progress);
   }
-  copy->target.SetFirstKept(
-      EdgesOf({.ttl_seconds = bucket.properties.ttl_seconds}, repository_->Now()).shown);
+  const std::uint64_t now = repository_->Now();
+  copy->target.SetFirstKept(EdgesOf({.ttl_seconds = bucket.properties.ttl_seconds}, now).shown);
   const CopyTotals before = copy->copier.totals();
   const std::uint64_t events_before = copy->target.events();
   Status status = copy->copier.RunPass(&copy->schedule);
