@@ -68,8 +68,8 @@ class Process:
         self.log_path = log_path
         with open(log_path, "ab") as log:
             self.log_start = log.tell()
-            self.process = spawn(*command, stdin=subprocess.DEVNULL, stderr=log,
-                                 **{"stdout": log, **options})
+            self.process = spawn(*command, stderr=log,
+                                 **{"stdin": subprocess.DEVNULL, "stdout": log, **options})
 
     def __enter__(self):
         return self

@@ -1,0 +1,108 @@
+"""What each process of a deployment uses: disk, files, index keys, memory, descriptors, and CPU.
+
+A footprint is a dict whose keys are pairs of a process's name and one of FIGURES.
+"""
+
+import contextlib
+import ctypes
+import json
+import os
+import shutil
+import signal
+import tempfile
+import time
+
+from harness import process, support
+
+DISK, FILES, KEYS, HEAP, DESCRIPTORS, CPU = FIGURES = (
+    "disk KiB", "files", "index keys", "heap KiB", "descriptors", "idle CPU ms")
+
+
+def heap_kib(pid):
+    """Resident memory that no file backs: the heap and the stacks, without shared libraries."""
+    with open(f"/proc/{pid}/status", encoding="utf-8") as file:
+        return next(int(line.split()[1]) for line in file if line.startswith("RssAnon:"))
+
+
+def cpu_ms(pid):
+    """Exact, while process.cpu_seconds counts ticks of 10 ms."""
+    clock = ctypes.c_int()
+    process.LIBC.clock_getcpuclockid(pid, ctypes.byref(clock))
+    return time.clock_gettime(clock.value) * 1000
+
+
+def file_sizes_kib(directory):
+    """A node's open segment counts without the space that is reserved ahead of its records."""
+    sizes = []
+    for path in directory.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            if path.is_dir():
+                continue
+            size = path.stat().st_blocks * 512
+            if path.parent == directory / "segments":
+                size = min(size, len(path.read_bytes().rstrip(b"\0")))
+            sizes.append(size / 1024)
+    return sizes
+
+
+def index_keys(node):
+    """The chunks, manifest entries, and claims in a copy of the node's data directory."""
+    with tempfile.TemporaryDirectory() as copy:
+        node.signal(signal.SIGSTOP)
+        try:
+            os.waitid(os.P_PID, node.node.process.pid, os.WSTOPPED)
+            shutil.copytree(node.directory, copy, dirs_exist_ok=True)
+        finally:
+            node.signal(signal.SIGCONT)
+        report = json.loads(support.run_cli("--format", "json", "check", copy).stdout)
+    return max(report["chunks"], report["index_entries"]) + report["manifests"] + report["claims"]
+
+
+def running(deployment):
+    return {name: one.process.pid for name, one in deployment.all_processes().items()
+            if one.process.poll() is None}
+
+
+def measure(deployment):
+    """All figures but CPU."""
+    figures = {}
+    for name, pid in running(deployment).items():
+        sizes = file_sizes_kib(deployment.root / name)
+        figures.update({(name, DISK): sum(sizes), (name, FILES): len(sizes),
+                        (name, HEAP): heap_kib(pid),
+                        (name, DESCRIPTORS): len(os.listdir(f"/proc/{pid}/fd"))})
+    for node in (*deployment.nodes, deployment.replica):
+        figures[node.name, KEYS] = index_keys(node)
+    return figures
+
+
+def measure_cpu(deployment, idle):
+    """The CPU that each process uses during the call `idle()`."""
+    pids = running(deployment)
+    before = {name: cpu_ms(pid) for name, pid in pids.items()}
+    idle()
+    return {(name, CPU): cpu_ms(pid) - before[name] for name, pid in pids.items()}
+
+
+def least(footprints):
+    """A temporary file, a passing connection, or a busy machine can only raise a figure."""
+    return {key: min(one[key] for one in footprints if key in one) for key in footprints[-1]}
+
+
+def growth(early, late, factor):
+    """Describes each figure that has grown by more than `factor`."""
+    return [f"{name}: {figure} grew from {early[name, figure]:.0f} to {value:.0f}"
+            for (name, figure), value in late.items() if value > factor * early[name, figure]]
+
+
+def table(early, late):
+    """In Markdown. A cell has the early and the late value."""
+    figures = [one for one in FIGURES if any(figure == one for _, figure in late)]
+    rows = [["process", *figures]]
+    for name in dict.fromkeys(name for name, _ in late):
+        rows.append([name, *(f"{early[key]:.0f}, {late[key]:.0f}"
+                             if early.get(key := (name, figure)) or late.get(key) else ""
+                             for figure in figures)])
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    rows.insert(1, ["-" * width for width in widths])
+    return "\n".join("| " + " | ".join(map(str.ljust, row, widths)) + " |" for row in rows)
