@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import http.client
 import itertools
 import json
 import resource
@@ -9,8 +10,9 @@ import socket
 import struct
 import threading
 import time
+import urllib.parse
 
-from harness import http2, process, support
+from harness import http2, moved_clock, process, support
 
 MIB = 1 << 20
 CONFIG = "ballast_mib = 0\nallocate_mib = 1\npartitions = 8\n"
@@ -182,6 +184,21 @@ class QueryTest(BudgetTest):
             self.assertEqual(query(node, "SELECT max(ids[1]) FROM events").json()["rows"], [[1]])
             self.sockets.close()
             self.wait_until(lambda: used(node, "queries") == 0, "the query has stopped")
+
+    def test_a_condition_of_a_read_does_not_keep_a_thread_that_serves(self):
+        clock = moved_clock.MovedClock.for_test(self)
+        node = self.start(config=CONFIG + "columns_percent = 0\n")
+        event = json.dumps({"type": "WEB", "letters": "a" * 400_000})
+        node.output("load", "--time", "-1m", "-", stdin=event.encode())
+        where = urllib.parse.quote("regexp_replace(letters, 'a*b|a', '', 'g') = 'x'")
+        before = node.cpu_seconds()
+        reader = self.send(node.http, http_request(f"/v1/events?from=-1h&where={where}"))
+        self.wait_until(lambda: node.cpu_seconds() > before + 0.5, "the node computes")
+        clock.advance(5)
+        answer = http.client.HTTPResponse(reader)
+        answer.begin()
+        self.assertEqual(answer.status, 400)
+        self.assertIn(b"the condition takes more than 5 s", answer.read())
 
     def test_a_long_query_blocks_no_other_and_stops_on_all_members(self):
         # A member whose column files are ready would begin before the other, and never end.

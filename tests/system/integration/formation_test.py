@@ -122,6 +122,11 @@ class FormationTest(support.NodeTest):
         self.await_found(nodes)
         self.wait_until(lambda: nodes[0].cli("ring", "status").returncode == 0, nodes[0].log)
 
+    def test_nodes_can_take_the_addresses_that_the_others_had(self):
+        self.move([self.launch(index) for index in range(3)], (0,))
+        self.addresses = self.addresses[1:] + self.addresses[:1]
+        self.await_found([self.launch(index) for index in range(3)])
+
     def test_a_node_finds_the_others_that_have_moved_while_it_was_down(self):
         self.move([self.launch(index) for index in range(3)], (0, 1))
         nodes = [self.launch(0), self.launch(1)]

@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import time
+import urllib.parse
 
 from harness import hook_program, moved_clock, process, support
 
@@ -206,6 +207,24 @@ class FollowerTest(LongLivedTest):
         self.time.advance(TTL + DAY)
         tail.process.send_signal(signal.SIGCONT)
         self.await_missed(tail.log, "this tail", second)
+
+    def test_a_tail_over_http_has_the_same_notice_and_the_same_now(self):
+        connection = self.node.connect()
+        self.addCleanup(connection.close)
+        self.store(0)
+        connection.request("GET", "/v1/events?follow=1&with=key&notices=1&from=-1m&where="
+                           + urllib.parse.quote("time <= now()"))
+        stream = connection.getresponse()
+        self.assertIn(b'"n": 0', stream.readline())
+        self.time.advance(2)
+        self.store(1)
+        self.assertIn(b'"n": 1', next(line for line in stream if b"notice" not in line))
+        self.node.output("bucket", "set", "events", "--ttl", "1s", "--yes")
+        self.node.process.send_signal(signal.SIGSTOP)
+        self.time.advance(4)
+        self.node.process.send_signal(signal.SIGCONT)
+        notice = next(line for line in stream if b"missed" in line)
+        self.assertRegex(json.loads(notice)["notice"], "this tail" + MISSED)
 
     def test_now_in_the_condition_of_a_follower_is_the_present(self):
         where = ("--from", "-1m", "--where", "time BETWEEN now() - interval '1 hour' AND now()")
