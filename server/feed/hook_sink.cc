@@ -152,13 +152,15 @@ Sink::Backlog HookSink::BacklogOf(const EpochSet& pending) const {
   const std::optional<EpochRange> next = pending.FirstIn(EpochsFrom(state_.end, kMaxEpoch));
   if (next) backlog.undelivered = next->first.value();
   if (state_.was_failing) backlog.undelivered = state_.end;
+  // A second that has failed can expire, and then no delivery clears its error.
+  if (state_.failed) backlog.trouble = state_.trouble;
   for (const auto& [first, hour] : state_.hours) {
     if (hour.delivered.put_off().empty()) continue;
     const std::uint64_t postponed = hour.delivered.put_off().begin()->first;
     backlog.since = std::min(postponed, backlog.since.value_or(postponed));
     backlog.undelivered = std::min(postponed, backlog.undelivered.value_or(postponed));
+    backlog.trouble = state_.trouble;
   }
-  if (backlog.since) backlog.trouble = state_.trouble;
   return backlog;
 }
 

@@ -190,6 +190,19 @@ class OneNodeTest(Problems, support.NodeTest):
         node.output("hook", "remove", "alarms")
         self.await_all_well(node)
 
+    def test_the_failure_of_a_hook_ends_when_its_second_is_gone(self):
+        program = hook_program.Program(lambda epoch, events: (503, b""))
+        self.addCleanup(program.stop)
+        node, now = self.start(), int(time.time())
+        node.output("hook", "create", "alarms", program.url, "--events", "--since", now - 600)
+        with node.client() as client:  # the second event keeps the hook's backlog from being empty
+            body = "".join(f'{{"timestamp":{second}}}\n' for second in (now - 500, now + 280))
+            self.assertEqual(client.request("POST", "/v1/events", body).json()["accepted"], 2)
+        self.await_problems(node, "follower_fails")
+        node.output("bucket", "set", "events", "--ttl", "60s", "--yes")
+        self.wait_until(lambda: b"follower_fails" not in self.get(node, "/v1/ring").body,
+                        lambda: self.get(node, "/v1/ring").body)
+
 
 class RingTest(Problems, shim.ShimTest):
     def test_each_node_lists_the_problems_of_all(self):
