@@ -51,6 +51,16 @@ void ClusterAdmin::DoSomething() {
   }
 }
 
+void ClusterAdmin::ChangeRing() {
+  ClusterNode* const node = shared_->random.OneIn(2) ? add_node_() : nullptr;
+  node != nullptr ? Join(node) : StageSomething();
+  for (const std::uint64_t delay : {kSecond / 2, 2 * kSecond}) {
+    shared_->events.After(delay, [this] {
+      if (!stopped_) PlanAndCommit();
+    });
+  }
+}
+
 ClusterNode* ClusterAdmin::AnyServing() {
   for (int tries = 0; tries < 30; ++tries) {
     ClusterNode* node = (*nodes_)[shared_->random.Below(nodes_->size())].get();

@@ -22,6 +22,8 @@ class ClusterAdmin {
   void Stop() { stopped_ = true; }
   // A new node comes into being and asks to be let in until it is.
   void Join(ClusterNode* node);
+  // Adds a node or stages a change, and commits a plan within seconds.
+  void ChangeRing();
   // `gone` has lost its disk and never comes back.
   void GiveUp(const NodeId& gone) { gone_ = gone; }
 

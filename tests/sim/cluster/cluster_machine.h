@@ -20,18 +20,18 @@ namespace carillon {
 class MachineClock final : public Clock {
  public:
   explicit MachineClock(const EventQueue* events) : events_(events) {}
-  Instant Now() const override {
-    return Instant(std::chrono::microseconds(events_->now()) + kBegin);
-  }
-  WallTime WallNow() const override {
-    return WallTime(kWallBegin + std::chrono::microseconds(events_->now()) + offset);
-  }
+  Instant Now() const override { return Instant(Elapsed() + kBegin); }
+  WallTime WallNow() const override { return WallTime(kWallBegin + Elapsed() + offset); }
 
   static constexpr Duration kBegin = std::chrono::seconds(1'000);
   static constexpr std::chrono::seconds kWallBegin{1'700'000'000};
   Duration offset{};
 
  private:
+  std::chrono::microseconds Elapsed() const {
+    return std::chrono::microseconds(events_->now() + events_->suspended());
+  }
+
   const EventQueue* events_;
 };
 

@@ -84,6 +84,9 @@ struct ClusterMutations {
   bool ack_before_write = false;    // a store says OK, and writes a little later
   bool drop_unchecked = false;      // a store drops a partition though something was added
   bool ignores_longer_ttl = false;  // a store is not told of the changes of ttls
+  bool whole_is_shown = false;      // a store takes its first shown second for the first whole one
+  bool stored_is_shown = false;     // the same for the first stored second
+  bool columns_ignore_removals = false;  // ColumnUpkeep is not told that chunks were removed
   friend bool operator==(const ClusterMutations&, const ClusterMutations&) = default;
 };
 

@@ -97,7 +97,7 @@ void ClusterWorld::FoundCluster() {
   if (settings.followers || settings.copies) FeedWorld::AddBuckets(settings, &state);
   if (settings.feed_ttl != 0) {
     state.buckets[kSimBucketOfFeed].ttl_seconds = settings.feed_ttl;
-    state.level = kLevel5;
+    state.level = kLevel6;
   }
   for (const auto& node : nodes_) state.members.push_back(node->AsMember());
   std::sort(state.members.begin(), state.members.end(),

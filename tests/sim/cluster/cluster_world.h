@@ -42,6 +42,7 @@ class ClusterWorld {
   FeedWorld* feed() { return feed_.get(); }
   void StartFaults();
   void StopFaults();
+  void ChangeRing() { admin_->ChangeRing(); }
   // Every second after StopFaults.
   void Settle() { admin_->Settle(); }
 

@@ -20,6 +20,10 @@ class EventQueue {
   std::uint64_t now() const { return now_; }
   std::uint64_t events() const { return events_; }
 
+  // All machines stand still for `time`. Their clocks move on, while now() and the acts do not.
+  void Suspend(std::uint64_t time) { suspended_ += time; }
+  std::uint64_t suspended() const { return suspended_; }  // in all
+
   void After(std::uint64_t delay, Act act) {
     heap_.push_back({.time = now_ + delay, .order = ++order_, .act = std::move(act)});
     std::push_heap(heap_.begin(), heap_.end(), IsLater);
@@ -52,6 +56,7 @@ class EventQueue {
 
   std::vector<Event> heap_;
   std::uint64_t now_ = 0;
+  std::uint64_t suspended_ = 0;
   std::uint64_t order_ = 0;
   std::uint64_t events_ = 0;
 };

@@ -27,10 +27,11 @@ ClusterSettings SettingsOfEnd(std::uint64_t seed, std::uint32_t partition_bits,
 
 }  // namespace
 
-CopyWorld::CopyWorld(std::uint64_t seed, const SimOptions& options, std::uint64_t source_ttl)
+CopyWorld::CopyWorld(std::uint64_t seed, const SimOptions& options, std::uint64_t source_ttl,
+                     const ClusterMutations& source_mutations)
     : mutation_(options.mutation),
       source_(seed, SettingsOfEnd(seed, kMinPartitionBits, source_ttl), options.verbose, &events_,
-              &fibers_),
+              &fibers_, source_mutations),
       target_(~seed, SettingsOfEnd(seed / 4, kMinPartitionBits + 1), options.verbose, &events_,
               &fibers_) {
   source_.id = Uuid{{1}};
@@ -66,9 +67,14 @@ SimResult CopyWorld::Run() {
   for (const std::string& text : target_.world.shared()->violations) {
     result.violations.push_back("target: " + text);
   }
-  result.counts = {{"events", events_.events()},   {"written", ledger_.events()},
-                   {"deleted", ledger_.deleted()}, {"kills", kills_},
-                   {"copies checked", checks_},    {"refusals", refusals_}};
+  result.counts = {{"events", events_.events()},
+                   {"written", ledger_.events()},
+                   {"deleted", ledger_.deleted()},
+                   {"kills", kills_},
+                   {"copies checked", checks_},
+                   {"refusals", refusals_},
+                   {"moves", shared_->ring.moves_done()},
+                   {"days paused", events_.suspended() / kSecond / kDaySeconds}};
   is_over_ = true;
   while (running_ > 0) RunFor(kSecond);
   fibers_.End();

@@ -15,7 +15,8 @@ namespace carillon {
 class CopyWorld {
  public:
   // `source_ttl`: of the source's bucket at first, in seconds; 0: forever.
-  CopyWorld(std::uint64_t seed, const SimOptions& options, std::uint64_t source_ttl = 0);
+  CopyWorld(std::uint64_t seed, const SimOptions& options, std::uint64_t source_ttl = 0,
+            const ClusterMutations& source_mutations = {});
   virtual ~CopyWorld() = default;
 
   // Once.

@@ -60,8 +60,16 @@ bool FeedLedger::IsShown(Epoch epoch, std::uint64_t since) const {
   return !expires() || epoch.value() + ttls_.Shortest({since, now}) > now + 1;
 }
 
+const FeedLedger::Event* FeedLedger::EarlierEvent(std::uint64_t choice) const {
+  if (shared_->events.suspended() == 0 || events_.empty() || choice % 2 == 0) return nullptr;
+  return &events_[choice / 2 % events_.size()];
+}
+
 Epoch FeedLedger::OldEpoch() {
   if (expires()) {
+    // An export may have forgotten the files of seconds that have expired.
+    const Event* const event = EarlierEvent(shared_->random.Next());
+    if (event != nullptr && event->is_acknowledged && IsStored(*event)) return event->epoch;
     const std::uint64_t age = std::min(ttls_.newest(), kMaxAge);
     return Epoch(client_->NowSeconds() - age + 1 + shared_->random.Below(kOldSeconds));
   }
@@ -98,7 +106,9 @@ void FeedLedger::Start(RunJob run_job) {
       while (fibers_->Sleep(shared_->random.Below(longest_pause)) && !is_stopped_) act();
     });
   };
-  again_and_again(400 * kMillisecond, [this] { Run([this] { Write(); }); });
+  again_and_again(400 * kMillisecond, [this] {
+    Run([this] { Write(shared_->random.OneIn(3) ? Epoch(client_->NowSeconds()) : OldEpoch()); });
+  });
   again_and_again(3 * kSecond, [this] {
     const std::uint64_t seed = shared_->random.Next();
     for (int deleter = 0; deleter < 2; ++deleter) Run([this, seed] { Delete(seed); });
@@ -106,8 +116,7 @@ void FeedLedger::Start(RunJob run_job) {
   Run([this] { SealSeconds(); });
 }
 
-void FeedLedger::Write() {
-  const Epoch epoch = shared_->random.OneIn(3) ? Epoch(client_->NowSeconds()) : OldEpoch();
+void FeedLedger::Write(Epoch epoch) {
   const std::size_t first = events_.size();
   const std::size_t count = 1 + shared_->random.Below(5);
   Bytes lines;
@@ -158,6 +167,7 @@ bool FeedLedger::Deliver(ChunkInfo chunk, const Bytes& value) {
 
 // With a ttl: seconds that are hidden or gone, that expire meanwhile, or that are kept.
 std::uint64_t FeedLedger::FirstDoomedSecond(std::uint64_t seed) const {
+  if (const Event* const event = EarlierEvent(seed)) return event->epoch.value();
   const std::uint64_t now = client_->NowSeconds();
   if (expires()) {
     const std::uint64_t age = std::min(ttls_.newest(), kMaxAge);
@@ -261,18 +271,6 @@ void FeedLedger::Expect(std::uint64_t since, Expected* expected) const {
     if (event.written.last < since) expected->written.insert(id);
     if (event.is_deleted && event.deleted_at < since) expected->deleted.insert(id);
   }
-}
-
-FeedLedger::Expected FeedLedger::ExpectOfFollower() const {
-  Expected expected;
-  const std::uint64_t now = client_->NowSeconds();
-  Expect(now, &expected);
-  const auto was_hidden = [&](std::size_t id) {
-    return !ttls_.NeverHides(events_[id].epoch, {events_[id].written.first, now});
-  };
-  std::erase_if(expected.written, was_hidden);
-  std::erase_if(expected.deleted, was_hidden);
-  return expected;
 }
 
 std::string FeedLedger::Check(const EventIds& stored, const Expected& expected) const {

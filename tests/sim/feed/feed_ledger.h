@@ -24,7 +24,7 @@ std::string DifferenceOf(const EventIds& found, const EventIds& wanted);
 // Writers send chunks of now and of up to 500 days ago, and repeat some after they were
 // acknowledged, as a collector does after a crash. Two deleters work on the same hours: some
 // visitor's events, or all of a few seconds. If the bucket has a ttl, they work on the seconds that
-// are about to expire instead of the old hours.
+// are about to expire instead of the old hours, and after a pause also on those from before it.
 class FeedLedger {
  public:
   FeedLedger(ClusterShared* shared, Fibers* fibers, SimStore* client)
@@ -37,6 +37,9 @@ class FeedLedger {
   // What is under way ends by itself.
   void Stop() { is_stopped_ = true; }
   bool is_idle() const { return working_ == 0; }
+
+  // On a fiber: writes one chunk of `epoch`.
+  void Write(Epoch epoch);
 
   // The hours that late events go to.
   static std::vector<std::uint64_t> OldHours();
@@ -59,9 +62,6 @@ class FeedLedger {
   // Adds what a reader must have found between the second `since` and now: the writes and deletions
   // that were acknowledged before, of events that were certainly within their ttl all that time.
   void Expect(std::uint64_t since, Expected* expected) const;
-  // What a follower must have in the end: the writes and deletions of events that no ttl has ever
-  // hidden. A follower does not return to hidden seconds (docs/design/0028-changing-a-ttl.md).
-  Expected ExpectOfFollower() const;
   // I25 and I26 of the expected events, and no event is there twice. Empty if so.
   std::string Check(const EventIds& stored, const Expected& expected) const;
 
@@ -95,9 +95,10 @@ class FeedLedger {
   // Whether the event has certainly not expired, and whether no ttl has hidden it since `since`.
   bool IsStored(const Event& event) const;
   bool IsShown(Epoch epoch, std::uint64_t since) const;
+  // For every second `choice`, once the world has paused: some event. Otherwise null.
+  const Event* EarlierEvent(std::uint64_t choice) const;
   Epoch OldEpoch();
   std::uint64_t FirstDoomedSecond(std::uint64_t seed) const;
-  void Write();
   // False: the writer has given up, because the second is past the ttl.
   bool Deliver(ChunkInfo chunk, const Bytes& value);
   void Delete(std::uint64_t seed);

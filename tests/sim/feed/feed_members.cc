@@ -80,24 +80,37 @@ Status FeedMembers::Do(const v1::Batch& batch) {
   if (!batch.results().empty()) return OkStatus();
   if (!batch.removed().empty() && kind_ != Kind::kChunks) return OkStatus();
   std::map<std::string, EventIds> chunks;
-  for (const std::string& key : batch.chunks()) {
-    RETURN_IF_ERROR(ReadInto(*ParseChunkKey(key), &chunks));
+  std::set<Epoch> expired;
+  for (const std::string& text : batch.chunks()) {
+    const ChunkKey key = *ParseChunkKey(text);
+    RETURN_IF_ERROR(ReadInto(key, &chunks));
+    const bool may_have_expired = key.epoch < client_->Edges(group_.bucket).whole;
+    if (may_have_expired && !chunks.contains(text)) expired.insert(key.epoch);
   }
   removed_.insert(batch.removed().begin(), batch.removed().end());
   BatchId id = *ParseBatchId(batch.id());
-  File file{.revision = std::exchange(id.revision, 0), .events = {}};
+  File file{.revision = std::exchange(id.revision, 0), .seconds = {}};
   for (const auto& [key, events] : chunks) {
     for (const std::uint64_t event : events) batches_[event].insert(batch.id());
-    file.events.insert(events.begin(), events.end());
+    file.seconds[ParseChunkKey(key)->epoch].insert(events.begin(), events.end());
     chunks_[key] = events;
   }
-  if (file.revision >= files_[id].revision) files_[id] = std::move(file);
+  // As Exporter: a revision takes the seconds with an expired chunk from the stored file, and a
+  // repeated first version leaves that file as it is.
+  File& stored = files_[id];
+  if (file.revision == 0 && !expired.empty() && !stored.seconds.empty()) return OkStatus();
+  for (const Epoch epoch : expired) {
+    if (file.revision > 0) file.seconds[epoch] = stored.seconds[epoch];
+  }
+  if (file.revision >= stored.revision) stored = std::move(file);
   return OkStatus();
 }
 
 EventIds FeedMembers::EventsOfFiles() const {
   EventIds events;
-  for (const auto& [id, file] : files_) events.insert(file.events.begin(), file.events.end());
+  for (const auto& [id, file] : files_) {
+    for (const auto& [epoch, ids] : file.seconds) events.insert(ids.begin(), ids.end());
+  }
   return events;
 }
 

@@ -35,7 +35,7 @@ class FeedMembers {
  private:
   struct File {
     std::uint32_t revision = 0;
-    EventIds events;
+    std::map<Epoch, EventIds> seconds;
   };
   void Work(std::size_t member);
   Status Do(const v1::Batch& batch);

@@ -1,28 +1,46 @@
 #include "tests/sim/feed/retention_scenario.h"
 
 #include <algorithm>
+#include <array>
+#include <set>
 
 #include "base/model/expiry.h"
 #include "feed/services/backup/backup_passes.h"
 #include "feed/services/backup/restore_run.h"
 #include "server/node/protocol/request_checks.h"
 #include "tests/sim/feed/copy_world.h"
+#include "tests/sim/feed/sim_columns.h"
 #include "tests/sim/support/memory_destination.h"
 #include "tests/sim/support/quiet_log.h"
 
 namespace carillon {
 namespace {
 
+// The other seeds have ttls of seconds, and no pauses.
+bool HasDays(std::uint64_t seed) {
+  return seed % 7 % 2 == 0;
+}
+
+std::uint64_t FirstTtlOf(std::uint64_t seed) {
+  return HasDays(seed) ? 12 * kDaySeconds : kSimFirstTtlSeconds;
+}
+
+ClusterMutations MutationsOfSource(const std::string& name) {
+  ClusterMutations mutations;
+  mutations.ignores_longer_ttl = name == "ignores_longer_ttl";
+  mutations.whole_is_shown = name == "whole_is_shown";
+  mutations.stored_is_shown = name == "stored_is_shown";
+  mutations.columns_ignore_removals = name == "columns_ignore_removals";
+  return mutations;
+}
+
 class RetentionWorld final : public CopyWorld {
  public:
   RetentionWorld(std::uint64_t seed, const SimOptions& options)
-      : CopyWorld(seed, options, kSimFirstTtlSeconds) {
+      : CopyWorld(seed, options, FirstTtlOf(seed), MutationsOfSource(options.mutation)) {
     source_.store.Mutate({.takes_expiry_for_loss = mutation_ == "takes_expiry_for_loss"});
     target_.store.Mutate({.trusts_lists = mutation_ == "trusts_lists"});
     AllowCrashes(false);
-    for (const auto& node : *source_.world.nodes()) {
-      node->machine()->ignores_longer_ttl = mutation_ == "ignores_longer_ttl";
-    }
   }
 
  private:
@@ -31,7 +49,8 @@ class RetentionWorld final : public CopyWorld {
   static constexpr char kRestored[] = "restored";
 
   Status RunScript() override {
-    const FeedMembers& exporters = source_.world.feed()->StartExport();
+    exporters_ = &source_.world.feed()->StartExport();
+    columns_.Start();
     RETURN_IF_ERROR(CheckCopyIsDurable());
     AllowCrashes(true);
     RETURN_IF_ERROR(RunStorm([this] { StartServices(); }, kShortStorm));
@@ -43,11 +62,14 @@ class RetentionWorld final : public CopyWorld {
     ledger_.Expect(environment_.NowSeconds(), &kept);
     ASSIGN_OR_RETURN(const EventIds stored, AwaitEvents(&source_));
     RETURN_IF_ERROR(Annotate(CheckEvents(stored, kept), "I39: the source"));
-    const Expected followed = ledger_.ExpectOfFollower();
     RETURN_IF_ERROR(Eventually(
-        "I39: the export", [&] { return CheckEvents(exporters.EventsOfFiles(), followed); }, 150));
+        "I39: the export", [&] { return CheckEvents(exporters_->EventsOfFiles(), kept); }, 150));
+    RETURN_IF_ERROR(
+        Annotate(CheckEvents(exporters_->EventsOfFiles(), seen_in_export_), "I41: the export"));
     RETURN_IF_ERROR(CheckTarget());
-    return CheckBackup();
+    RETURN_IF_ERROR(CheckBackup());
+    RETURN_IF_ERROR(Eventually("I42: after the storm", [this] { return CheckColumnFiles(); }));
+    return HasDays(shared_->seed) ? CheckDeletionFromChangingHour() : OkStatus();
   }
 
   // A write may crash its node even before the faults start. The first pass runs without that.
@@ -71,9 +93,10 @@ class RetentionWorld final : public CopyWorld {
 
   void StartServices() {
     SpawnBusy([this] {
-      const Status status = ChangeTtls();
+      const Status status = HasDays(shared_->seed) ? ChangeTtlsOverDays() : ChangeTtls();
       if (!status.ok()) shared_->Complain(std::string(Message(status)));
     });
+    SpawnBusy([this] { WatchCopies(); });
     // A pass that fails is repeated by the next one.
     SpawnBusy([this] {
       while (Pause(Below(6 * kSecond)) && is_storm()) (void)SaveOnce();
@@ -94,7 +117,49 @@ class RetentionWorld final : public CopyWorld {
     return SetTtl(kDaySeconds);
   }
 
+  // No pause begins before all nodes know the ttl: a node must learn of a raise within its grace.
+  // The longest pause outlasts the nine days for which followers keep their records in any case.
+  Status ChangeTtlsOverDays() {
+    constexpr std::array<std::uint64_t, 4> kShorterDays = {1, 2, 4, 12};
+    constexpr std::array<std::uint64_t, 3> kLongerDays = {5, 13, 40};
+    constexpr std::array<std::uint64_t, 4> kPauseHours = {2, 26, 3 * 24, 10 * 24};
+    const auto any_of = [this](const auto& all) { return all.at(Below(all.size())); };
+    const std::uint64_t last_at = events_.now() + kShortStorm - 5 * kSecond;
+    for (bool raises = shared_->random.OneIn(2);
+         Pause(Below(3 * kSecond)) && events_.now() < last_at;) {
+      if (shared_->random.OneIn(2)) {
+        RETURN_IF_ERROR(
+            SetTtl((raises ? any_of(kLongerDays) : any_of(kShorterDays)) * kDaySeconds));
+        raises = !raises;
+      } else if (shared_->random.OneIn(3)) {
+        // The events of the last seconds expire one by one after this.
+        Suspend(std::min(ledger_.ttls().newest(), 13 * kDaySeconds) - Below(6));
+      } else {
+        Suspend(any_of(kPauseHours) * kHourSeconds);
+      }
+    }
+    return SetTtl(400 * kDaySeconds);
+  }
+
+  void Suspend(std::uint64_t seconds) {
+    shared_->Tell("all machines pause for {} s", seconds);
+    events_.Suspend(seconds * kSecond);
+  }
+
+  // The passes of CopyOnce and SaveOnce note what their copies have.
+  void WatchCopies() {
+    const auto note = [](const EventIds& found, Expected* seen) {
+      seen->written.insert(found.begin(), found.end());
+    };
+    while (Pause(kSecond) && is_storm()) {
+      note(exporters_->EventsOfFiles(), &seen_in_export_);
+      if (!has_service() || !shared_->random.OneIn(4)) continue;
+      note(ReadEvents(&target_).value_or(EventIds()), &seen_in_target_);
+    }
+  }
+
   Status SetTtl(std::uint64_t ttl) {
+    if (shared_->random.OneIn(3)) source_.world.ChangeRing();
     shared_->Tell("the ttl becomes {} s", ttl);
     ledger_.ttls().NoteRequested(ttl, environment_.NowSeconds());
     const auto is_behind = [&](const std::unique_ptr<ClusterNode>& node) {
@@ -167,6 +232,7 @@ class RetentionWorld final : public CopyWorld {
     return Eventually("I39: the target", [this]() -> Status {
       RETURN_IF_ERROR(has_service() ? refusal_ : CopyOnce());
       ASSIGN_OR_RETURN(const EventIds copied, ReadEvents(&target_));
+      RETURN_IF_ERROR(Annotate(CheckEvents(copied, seen_in_target_), "I41"));
       return CheckEvents(copied, in_target_);
     });
   }
@@ -184,6 +250,31 @@ class RetentionWorld final : public CopyWorld {
     }));
     ASSIGN_OR_RETURN(const EventIds restored, AwaitEvents(&target_, kRestored));
     return Annotate(CheckEvents(restored, in_backup_), "I39: the backup");
+  }
+
+  Status CheckColumnFiles() {
+    std::set<ChunkKey> left = columns_.ChunksInFiles();
+    ASSIGN_OR_RETURN(const auto listed,
+                     ListChunks(&source_.store, kSimBucketOfFeed, kEveryEpoch, {}));
+    for (const ChunkInfo& chunk : listed) left.erase(chunk.key);
+    return left.empty() ? OkStatus() : Aborted("a column file holds {}", ToString(*left.begin()));
+  }
+
+  // Late events keep an hour from being quiet, so only the deletion can make its files due.
+  Status CheckDeletionFromChangingHour() {
+    const Epoch epoch(environment_.NowSeconds());
+    for (int chunk = 0; chunk < 3; ++chunk) ledger_.Write(epoch);
+    Suspend(2 * kHourSeconds);
+    RETURN_IF_ERROR(Eventually("I42: an hour that is over", [&] {
+      const std::set<ChunkKey> chunks = columns_.ChunksInFiles();
+      return !chunks.empty() && chunks.rbegin()->epoch == epoch ? OkStatus() : Aborted("no file");
+    }));
+    RETURN_IF_ERROR(DeleteInSource("visitor < 3"));
+    Spawn([this, epoch] {
+      while (Pause(kSecond / 2)) fibers_.Spawn([this, epoch] { ledger_.Write(epoch); });
+    });
+    return Eventually(
+        "I42: a minute after a deletion", [this] { return CheckColumnFiles(); }, 60);
   }
 
   // As if a copier had died when its commit of the source's newest chunk was on one replica.
@@ -246,11 +337,15 @@ class RetentionWorld final : public CopyWorld {
 
   // A pass does not look at the seconds that the source has let expire.
   bool FirstTtlStillShows(Epoch epoch) const {
-    return epoch > FirstKept(kSimFirstTtlSeconds, environment_.NowSeconds());
+    return epoch > FirstKept(FirstTtlOf(shared_->seed), environment_.NowSeconds());
   }
 
   backup::MemoryDestination destination_;
   backup::Repository repository_{&destination_, &environment_, Duration(0)};
+  SimColumns columns_{shared_, &fibers_, source_.world.nodes()};
+  const FeedMembers* exporters_ = nullptr;
+  Expected seen_in_export_;  // at any time
+  Expected seen_in_target_;
   Expected in_target_;  // by the complete passes so far
   Expected in_backup_;
   std::size_t busy_ = 0;  // fibers of SpawnBusy
@@ -265,9 +360,10 @@ SimResult RunRetention(std::uint64_t seed, const SimOptions& options) {
 
 Scenario RetentionScenario() {
   return {.name = "retention",
-          .help = "a ttl changes, and chunks expire beside deletions, an export, and copies",
+          .help = "the ttl and the ring change, days pass, and chunks expire beside copies",
           .run = RunRetention,
-          .mutations = {"takes_expiry_for_loss", "ignores_longer_ttl", "trusts_lists"}};
+          .mutations = {"takes_expiry_for_loss", "ignores_longer_ttl", "trusts_lists",
+                        "whole_is_shown", "stored_is_shown", "columns_ignore_removals"}};
 }
 
 }  // namespace carillon

@@ -17,8 +17,8 @@ namespace carillon {
 // Simulated nodes, and plain records in place of their catalog and their users.
 struct SimCluster {
   SimCluster(std::uint64_t seed, const ClusterSettings& settings, bool verbose, EventQueue* events,
-             Fibers* all_fibers)
-      : world(seed, settings, {}, verbose, events),
+             Fibers* all_fibers, const ClusterMutations& mutations = {})
+      : world(seed, settings, mutations, verbose, events),
         fibers(all_fibers),
         store(world.shared(), fibers, world.nodes()) {}
 

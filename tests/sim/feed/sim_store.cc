@@ -75,7 +75,10 @@ std::optional<BucketProperties> SimStore::FindBucket(const std::string& name) co
 }
 
 BucketEdges SimStore::Edges(const std::string& name) const {
-  return EdgesOf(*shared_->ring.newest(), name, NowSeconds());
+  BucketEdges edges = EdgesOf(*shared_->ring.newest(), name, NowSeconds());
+  if (shared_->mutations.whole_is_shown) edges.whole = edges.shown;
+  if (shared_->mutations.stored_is_shown) edges.stored = edges.shown;
+  return edges;
 }
 
 BucketStore::IsOwner SimStore::Ownership() const {

@@ -14,13 +14,6 @@ std::uint64_t TtlHistory::Shortest(const Period& period) const {
   return shortest;
 }
 
-bool TtlHistory::NeverHides(Epoch epoch, const Period& period) const {
-  for (std::uint64_t second = period.first; second <= period.last; ++second) {
-    if (epoch.value() + Shortest({second, second}) <= second + 1) return false;
-  }
-  return true;
-}
-
 std::uint64_t TtlHistory::EarliestExpiry(Epoch epoch, const Period& written) const {
   std::uint64_t expiry = epoch.value() + Shortest(written);
   for (std::size_t i = 0; i < changes_.size(); ++i) {

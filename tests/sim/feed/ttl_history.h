@@ -29,8 +29,6 @@ class TtlHistory {
   std::uint64_t newest() const { return changes_.back().ttl; }
   // The shortest ttl that any node may have used during `period`.
   std::uint64_t Shortest(const Period& period) const;
-  // Whether the second `epoch` was within the ttl of every node at each moment of `period`.
-  bool NeverHides(Epoch epoch, const Period& period) const;
   // A chunk of `epoch` that was stored during `written` does not expire before this time.
   std::uint64_t EarliestExpiry(Epoch epoch, const Period& written) const;
 
