@@ -17,10 +17,10 @@ CLI_SECONDS = 120
 
 
 def run_cli(*arguments, endpoint="127.0.0.1:1", stdin=b"", cwd=None, environment=None,
-            seconds=CLI_SECONDS):
+            seconds=CLI_SECONDS, program=CLI):
     """Returns a CompletedProcess with bytes. The caller checks the exit code."""
     environment = {**os.environ, "CARILLON_ENDPOINT": endpoint, **(environment or {})}
-    return subprocess.run([CLI, *map(str, arguments)], input=stdin, capture_output=True,
+    return subprocess.run([program, *map(str, arguments)], input=stdin, capture_output=True,
                           timeout=seconds, env=environment, cwd=cwd, check=False)
 
 

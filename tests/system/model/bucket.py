@@ -1,0 +1,184 @@
+"""Which events a bucket must hold, and which it may hold, by the manual alone.
+
+Nobody outside the nodes knows when exactly a request took effect, so the model keeps a lower and an
+upper bound of each event's expiry. Times are epoch seconds of the programs' clock.
+"""
+
+import collections
+import dataclasses
+import json
+import math
+
+HOUR = 3600
+DAY = 24 * HOUR
+FOREVER = math.inf
+SLACK = 2  # within so many seconds of an expiry, either result is right
+REFUSED_MARGIN = 35  # a write may refuse events that expire this soon
+USERS = [f"u{number:02}x" for number in range(10)]
+WORDS = ["timeout", "refused", "served", "cached", "moved", "denied", "queued"]
+
+
+@dataclasses.dataclass(eq=False)
+class Deletion:
+    first: int
+    limit: int
+    filters: dict  # `where` and `type`, as the API takes them
+    fits: object  # whether an event meets the filters
+    warnings: str = ""
+    is_of_last_release: bool = False
+
+    def matches(self, event):
+        return self.first <= event.second < self.limit and self.fits(event)
+
+
+@dataclasses.dataclass(eq=False)
+class Event:
+    """Its number `k` is unique in a run, and decides most of its fields."""
+
+    k: int
+    second: int
+    type: str
+    user: str
+    written_at: float
+    stored_until: float = 0  # it does not expire before
+    gone_by: float = 0  # it has expired by then
+    deletions: list = dataclasses.field(default_factory=list)  # that matched since its last write
+    is_unsure: bool = False  # a write may or may not have stored it
+    is_spooled: bool = False  # it may still be in a collector
+    is_rewritten: bool = False  # it was written again after it was deleted or may have expired
+
+    @property
+    def word(self):
+        return WORDS[self.k % len(WORDS)]
+
+    @property
+    def hour(self):
+        return self.second // HOUR * HOUR
+
+    def line(self, **more):
+        return json.dumps({
+            "timestamp": self.second, "type": self.type, "k": self.k, "u": self.user,
+            "n": {"m": self.k % 5}, f"f{self.k % 3}": self.k % 11,
+            "msg": f"zq{self.k}qz was {self.word}", **more}, separators=(",", ":")) + "\n"
+
+
+class Bucket:
+    def __init__(self, name, ttl):
+        self.name = name
+        self.ttl = ttl
+        self.earlier_ttls = []  # pairs of a ttl and the time when it was replaced
+        self.events = {}  # by k
+
+    def write(self, event):
+        """Records the write of an event that the bucket does not hold."""
+        self.events[event.k] = event
+        event.stored_until = event.second + self.ttl
+        self._allow_longest_ttl(event)
+
+    def _allow_longest_ttl(self, event):
+        """A late event may get any ttl that its second has had."""
+        ttls = [ttl for ttl, ended in self.earlier_ttls if event.second <= ended + SLACK]
+        event.gone_by = max(event.gone_by, event.second + max([self.ttl, *ttls]))
+
+    def write_again(self, event, began, ended, undeletes):
+        """Records a repeated load or request, or a restore.
+
+        `undeletes`: the writer stores a deleted event anew, as a load does."""
+        if event.second + self.ttl < began - 60:
+            return
+        is_stored = event.stored_until > ended + REFUSED_MARGIN
+        if is_stored and not event.is_unsure and not (event.deletions and undeletes):
+            self._allow_longest_ttl(event)
+            return
+        if event.second + self.ttl < ended + REFUSED_MARGIN or (event.deletions and not undeletes):
+            event.is_unsure = True
+        elif event.deletions or event.gone_by < began - 60:
+            event.deletions, event.is_unsure = [], False
+            self.write(event)
+        # Otherwise the write may have found the old record, which keeps its expiry.
+        self._allow_longest_ttl(event)
+        event.is_rewritten, event.written_at = True, ended
+
+    def set_ttl(self, ttl, began, ended):
+        """An expiry only rises, and an expired event stays expired."""
+        self.earlier_ttls.append((self.ttl, ended))
+        self.ttl = ttl
+        for event in self.events.values():
+            if event.stored_until > ended + SLACK:
+                event.stored_until = max(event.stored_until, event.second + ttl)
+            if event.gone_by > began - SLACK:
+                event.gone_by = max(event.gone_by, event.second + ttl)
+
+    def delete(self, deletion, began):
+        """Also marks the expired events, because copies still have them."""
+        matches = [event for event in self.events.values() if deletion.matches(event)]
+        for event in matches:
+            event.deletions.append(deletion)
+            if event.is_unsure:
+                event.is_unsure, event.stored_until = False, 0
+        # The rest of a chunk may last as long as any chunk of its second.
+        latest = {event.second: 0 for event in matches}
+        neighbours = [event for event in self.events.values()
+                      if event.second in latest and event.gone_by >= began - SLACK]
+        for event in neighbours:
+            latest[event.second] = max(latest[event.second], event.gone_by)
+        for event in neighbours:
+            event.gone_by = latest[event.second]
+
+    def shows(self, event, time):
+        """Whether the event, or its deletion, is certainly neither expired nor hidden."""
+        return min(event.stored_until, event.second + self.ttl) > time + SLACK
+
+    def must_have(self, event, time):
+        is_certain = not (event.deletions or event.is_unsure or event.is_spooled)
+        return is_certain and self.shows(event, time)
+
+    def may_have(self, event, time):
+        return ((event.is_unsure or not event.deletions)
+                and min(event.gone_by, event.second + self.ttl + 1) >= time - SLACK)
+
+    def errors_of_events(self, ks, is_wanted, began, ended):
+        """Compares the events that a read has returned. Returns lists of k by kind of error."""
+        counts, errors = collections.Counter(ks), collections.defaultdict(list)
+        for event in self.events.values():
+            if event.k not in counts and self.must_have(event, ended) and is_wanted(event):
+                errors["missing"].append(event.k)
+        for k, count in counts.items():
+            event = self.events.get(k)
+            if event is None or not is_wanted(event):
+                errors["not asked for"].append(k)
+            elif count > 1:
+                errors["duplicated"].append(k)
+            elif not self.may_have(event, began):
+                errors["deleted" if event.deletions else "expired or hidden"].append(k)
+        return errors
+
+    def errors_of_groups(self, rows, key_of, is_wanted, began, ended):
+        """The same for rows of a key, a count, and optionally the sum of k."""
+        least, most = collections.defaultdict(list), collections.defaultdict(list)
+        for event in filter(is_wanted, self.events.values()):
+            if self.must_have(event, ended):
+                least[key_of(event)].append(event.k)
+            if self.may_have(event, began):
+                most[key_of(event)].append(event.k)
+        found, errors = {row[0]: row[1:] for row in rows}, {}
+        for key in found.keys() | least.keys():
+            for value, measure in zip(found.get(key, [0]), (len, sum)):
+                low, high = measure(least[key]), measure(most[key])
+                if not low <= value <= high:
+                    errors[f"group {key} has {value}, not {low} to {high}"] = most[key]
+        return errors
+
+    def describe(self, errors, now):
+        def describe_event(k):
+            if k not in self.events:
+                return f"k={k}"
+            event = self.events[k]
+            marks = [name for name in ("deletions", "is_unsure", "is_rewritten")
+                     if getattr(event, name)]
+            return (f"k={k} of second {event.second}, age {now - event.second:.0f}, expiring in "
+                    f"{event.stored_until - now:.0f} to {event.gone_by - now:.0f} {marks or ''}")
+
+        return f"bucket {self.name} with ttl {self.ttl}: " + "; ".join(
+            f"{kind}: {len(ks)} events, such as " + ", ".join(map(describe_event, ks[:2]))
+            for kind, ks in list(errors.items())[:3])

@@ -1,0 +1,136 @@
+"""The steps that delete events."""
+
+import time
+
+from model import reads, writes
+from model.bucket import FOREVER, USERS, Bucket, Deletion
+from model.world import accepted, ttl_text
+
+
+def await_jobs(world):
+    """Returns the names of all jobs when none runs. A repeated request starts a second job, which
+    would also delete later events."""
+    jobs = []
+
+    def find_running():
+        jobs[:] = world.call("GET", "/v1/jobs")["jobs"]
+        return [job for job in jobs if job["state"] == "running"]
+
+    world.await_none(find_running)
+    if failed := [job for job in jobs if job["state"] != "done"]:
+        raise AssertionError(f"a job has failed: {failed}")
+    return [job["name"] for job in jobs]
+
+
+def delete_by_http(world, bucket, request):
+    """Returns the warnings. A job that is not stored yet ends with its node."""
+    def attempt():
+        answer = accepted(world.any_node().request(
+            "POST", f"/v1/buckets/{bucket.name}/delete", request))
+        return answer if answer["job"]["name"] in await_jobs(world) else attempt()
+
+    return "\n".join(world.insist(attempt)["warnings"])
+
+
+def flags_of(request):
+    return [word for name, value in request.items() for word in (f"--{name}", value)]
+
+
+def delete(world, bucket, deletion):
+    writes.drain_collector(world)
+    began = world.now()
+    request = {"from": deletion.first, "to": deletion.limit, **deletion.filters}
+    if world.chance.random() < 0.7:
+        deletion.warnings = delete_by_http(world, bucket, request)
+    else:
+        deletion.warnings = "".join(
+            world.command("delete", "--bucket", bucket.name, *flags_of(request), "--yes"))
+    for job in await_jobs(world):
+        world.deletions.setdefault(job, deletion)
+    deletion.is_of_last_release = not world.is_upgraded
+    bucket.delete(deletion, began)
+
+
+def of_user(world, first=0):
+    """A deletion of all events of a user, who is likely to have some."""
+    events = [event for event in world.events.events.values() if not event.deletions]
+    user = world.chance.choice([event.user for event in events[-100:]] or USERS)
+    return Deletion(first, int(world.now()) + 600, {"where": f"u = '{user}'"},
+                    lambda event: event.user == user)
+
+
+def delete_user(world):
+    delete(world, world.events, of_user(world))
+
+
+def delete_where(world, bucket="events"):
+    bucket, deletion = world.buckets[bucket], of_user(world)
+    if world.chance.random() < 0.4:
+        deletion.first, deletion.limit = reads.some_range(world, bucket)
+    if world.chance.random() < 0.25:
+        deletion.filters = {"where": "event LIKE '%timeout%' AND n.m < 3"}
+        deletion.fits = lambda event: event.word == "timeout" and event.k % 5 < 3
+    delete(world, bucket, deletion)
+
+
+def delete_range(world, bucket="events"):
+    bucket, type_ = world.buckets[bucket], world.chance.choice(["A", "B", None])
+    filters = {"type": type_} if type_ else {}
+    delete(world, bucket, Deletion(*reads.some_range(world, bucket), filters,
+                                   lambda event: type_ in (None, event.type)))
+
+
+def next_second(world):
+    time.sleep(1.05 - world.now() % 1)
+    return int(world.now())
+
+
+def undo_deletion(world):
+    """Deletes, and restores the backup as it was before."""
+    bucket, backup = world.events, world.copies["backup"]
+    writes.drain_collector(world)
+    backup.check()
+    deletion = of_user(world, int(max(world.origin, world.now() - bucket.ttl + 900)))
+    if not backup.had or deletion.first > world.now():
+        return
+    saved = set(backup.had)
+    undeleted = {bucket.events[k] for k in saved if not bucket.events[k].deletions}
+    moment = next_second(world)
+    next_second(world)
+    delete(world, bucket, deletion)
+    if world.chance.random() < 0.5:
+        backup.check()
+    writes.restore_in_place(world, deletion.first, "--as-of", moment, saved=saved,
+                            undeleted=undeleted)
+
+
+def erase(world):
+    """The steps of "Erase a person's data". They leave nothing in the files, whatever its age."""
+    deletion = of_user(world)
+    delete(world, world.events, deletion)
+    world.settle()
+    copies = [world.copies[name] for name in ("backup", "export", "table") if name in world.copies]
+    for copy in copies:
+        copy.check()
+    copies = [copy for copy in copies if copy.had]
+    if copies:
+        world.command("erase", *(world.path(copy.name) for copy in copies), "--bucket", "events",
+                      *flags_of(deletion.filters), "--yes")
+    for copy in copies:
+        copy.erased.update(k for k in copy.had if deletion.matches(world.events.events[k]))
+        copy.check()
+
+
+def prune(world):
+    if world.copies["backup"].had:
+        world.command("backup", "prune", world.path("backup"), "--keep-deleted", "1s")
+
+
+def recreate_bucket(world, ttl):
+    world.command("bucket", "remove", "side", "--yes")
+    world.command("bucket", "create", "side", "--ttl", ttl_text(ttl), "--yes", "--if-not-exists")
+    world.buckets["side"] = Bucket("side", ttl or FOREVER)
+    world.await_ttl("side", ttl or FOREVER)
+
+
+STEPS = [delete_user, delete_where, delete_range, undo_deletion, erase, prune, recreate_bucket]

@@ -1,0 +1,149 @@
+"""Turns a seed into a plan: a cluster, its followers, and a list of steps. A plan is JSON.
+
+Single random steps rarely line up five or six in the order that makes the first shown, the first
+stored, and the first whole second differ. So a plan also has *stories*: such orders, with random
+sizes, and with random steps in between.
+"""
+
+import random
+
+from model.bucket import DAY, HOUR
+
+# The ttls and the pauses of the single steps. A ttl of 0 is forever.
+SCALES = [
+    ([25, 50, 90, 600, 3 * HOUR], [20, 60, 400, 1000]),
+    ([HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR, 2 * DAY], [60, 600, 4000, 9000, 5 * HOUR, 26 * HOUR]),
+    ([4 * HOUR, 30 * HOUR, 3 * DAY, 8 * DAY, 30 * DAY, 0], [4000, 26 * HOUR, 3 * DAY, 10 * DAY]),
+]
+WEIGHTS = {
+    "post": 14, "load": 5, "load_again": 2, "post_again": 2, "collect": 3,
+    "delete_where": 8, "delete_range": 3, "undo_deletion": 1, "erase": 1, "recreate_bucket": 1.5,
+    "set_ttl": 9, "pass_time": 7, "set_columns": 1, "prune": 1, "restore": 2,
+    "kill": 3, "pause": 1, "heal": 4, "kill_all": 1, "kill_service": 2,
+    "change_ring": 1.5, "replace_disk": 0.7, "check": 3,
+}
+MOVES_THE_EDGE = {"set_ttl", "pass_time"}
+SAFE_IN_A_MIXED_RING = {"post", "load", "collect", "kill", "heal", "kill_service", "pass_time"}
+SHAPES = ["now", "hour", "hour", "dense", "edge", "known", "spread"]
+FOLLOWERS = ["view", "hook", "keyed_group", "printing_group", "tail", "table", "backup_service",
+             "replica", "collector"]
+
+
+def step(name, **arguments):
+    return {"step": name, **arguments}
+
+
+def raise_after_expiry(chance):
+    """Half of an hour expires before a raise. The first shown second is then not whole."""
+    ttl = chance.choice([5 * HOUR, 30 * HOUR, 8 * DAY])
+    return [step("set_ttl", ttl=ttl), step("post", shape="oldest hour"), step("check"),
+            step("expire_half_an_hour"), step("set_ttl", ttl=chance.choice([2 * ttl, 0])),
+            step("post", shape=chance.choice(["before whole", "known"])), step("delete_user"),
+            step("check")]
+
+
+def undone_shortening(chance):
+    """Old events are hidden while the nodes clean up. They are stored, but not shown."""
+    short = chance.choice([HOUR, DAY])
+    return [step("set_ttl", ttl=30 * DAY), step("post", shape="weeks ago"), step("check"),
+            step("set_ttl", ttl=short), step("post", shape="now"),
+            step("pass_time", seconds=short + DAY), step("let_nodes_clean_up"),
+            step("set_ttl", ttl=chance.choice([30 * DAY, 40 * DAY])), step("post", shape="known"),
+            step("delete_user"), step("check")]
+
+
+def raise_beside_ring_change(_):
+    """Some replicas copy a record while a raise extends it, and others keep the original."""
+    return [step("set_ttl", ttl=2 * DAY), step("post", shape="spread"),
+            step("set_ttl", ttl=30 * DAY), step("change_ring"), step("set_ttl", ttl=2 * DAY),
+            step("pass_time", seconds=3 * DAY), step("set_ttl", ttl=30 * DAY), step("check")]
+
+
+def deletion_out_of_sight(chance):
+    """The deleted events are hidden, or they expire before all copies have run."""
+    hide, expire = step("set_ttl", ttl=HOUR), step("pass_time", seconds=3 * HOUR)
+    middle = chance.choice([[hide, step("delete_user")], [step("delete_user"), hide],
+                            [step("delete_user"), expire], [expire, step("delete_user")]])
+    return [step("set_ttl", ttl=DAY), step("post", shape="oldest hour"), step("check"), *middle,
+            step("check")]
+
+
+def change_under_column_files(chance):
+    """Events are deleted, hidden, or expire while column files hold them."""
+    change = chance.choice([step("delete_user"), step("delete_user"), step("set_ttl", ttl=HOUR),
+                            step("pass_time", seconds=2 * DAY)])
+    return [step("set_ttl", ttl=2 * DAY), step("fill_column_files"), change, step("check")]
+
+
+STORIES = {story.__name__: story for story in (
+    raise_after_expiry, undone_shortening, raise_beside_ring_change, deletion_out_of_sight,
+    change_under_column_files)}
+
+
+class Planner:
+    def __init__(self, seed):
+        self.chance = random.Random(seed)
+        self.ttls, self.pauses = self.chance.choice(SCALES)
+        # Each seed leaves out some steps, so that the others meet more often.
+        self.weights = {
+            name: weight * (1 if name in ("post", "heal") else self.chance.choice([0, 1, 1, 1, 2]))
+            for name, weight in WEIGHTS.items()}
+
+    def single_step(self, names=WEIGHTS.keys()):
+        chance, names = self.chance, sorted(names)
+        (name,) = chance.choices(names, [self.weights[one] for one in names])
+        result = step(name)
+        if name in ("post", "load", "delete_where", "delete_range", "set_ttl", "set_columns"):
+            if chance.random() < 0.15:
+                result["bucket"] = "side"
+            if chance.random() < 0.12:
+                result["kill_after_ms"] = chance.randrange(100)
+        if name in ("post", "load"):
+            result["shape"] = chance.choice(SHAPES)
+        if name in ("set_ttl", "recreate_bucket"):
+            result["ttl"] = chance.choice(self.ttls)
+        if name == "pass_time":
+            result["seconds"] = chance.choice(self.pauses)
+        return result
+
+    def single_steps(self, count, names=WEIGHTS.keys()):
+        return [self.single_step(names) for _ in range(count)]
+
+    def story(self, name):
+        steps = []
+        for one in STORIES[name](self.chance):
+            steps += [one, *self.single_steps(self.chance.random() < 0.25,
+                                              WEIGHTS.keys() - MOVES_THE_EDGE)]
+        return steps
+
+    def upgrade(self, nodes):
+        """The last release mishandles a deletion after a raise, so none comes in between."""
+        before = self.single_steps(4, SAFE_IN_A_MIXED_RING | {"delete_where", "delete_range"})
+        story = raise_after_expiry(self.chance)
+        steps = before + story[:-2]
+        for node in range(nodes):
+            steps += [step("upgrade_node", number=node),
+                      self.single_step(SAFE_IN_A_MIXED_RING - MOVES_THE_EDGE)]
+        return steps + [step("upgrade_services"), step("finish_upgrade")] + story[-2:]
+
+
+def of_seed(seed, length, upgrades=False, first_story=None):
+    planner = Planner(seed)
+    chance, nodes = planner.chance, 3 + seed % 2
+    steps = planner.upgrade(nodes) if upgrades else []
+    stories = chance.sample(sorted(STORIES), len(STORIES))
+    if first_story:
+        steps += planner.story(first_story)
+    while len(steps) < length:
+        steps += planner.single_steps(chance.randrange(3, 9))
+        story = planner.story(stories[0])
+        if len(steps) + len(story) <= length:
+            steps += story
+        stories.append(stories.pop(0))
+    steps = steps[:length]
+    if steps[-1]["step"] != "check":
+        steps.append(step("check"))
+    return {"seed": seed, "nodes": nodes, "upgrades": upgrades,
+            "ttl": chance.choice(planner.ttls[:-1]), "first_minute": chance.randrange(60),
+            "followers": [name for name in FOLLOWERS if upgrades or chance.random() < 0.45],
+            "steps": [{**one, "seed": chance.randrange(10**6)} for one in steps]}

@@ -1,0 +1,80 @@
+"""Runs the steps of one plan, until a check fails."""
+
+import contextlib
+import json
+import os
+import pathlib
+import random
+import shutil
+import tempfile
+import time
+import traceback
+import unittest.mock
+
+from model import deletions, operations, reads, services, writes
+from model.world import World, ttl_text
+
+STEPS = {step.__name__: step for step in writes.STEPS + deletions.STEPS + operations.STEPS}
+
+
+def take_step(world, step, seed, kill_after_ms=None, **arguments):
+    world.chance = random.Random(seed)
+    if kill_after_ms is not None:
+        world.kill_soon(kill_after_ms / 1000)
+    STEPS[step](world, **arguments)
+    world.await_killer()
+    world.cluster.check_no_crash()
+    for service in world.services.values():
+        service.check_is_running()
+    reads.check(world, world.buckets[arguments.get("bucket", "events")], 2)
+
+
+def play(world):
+    with contextlib.ExitStack() as cleanup:
+        cleanup.enter_context(unittest.mock.patch.dict(os.environ, world.clock.environment))
+        cleanup.callback(world.cluster.close)
+        world.cluster.form(world.plan["nodes"])
+        for name, bucket in world.buckets.items():
+            world.call("PUT", f"/v1/buckets/{name}", {"ttl": ttl_text(bucket.ttl)})
+            world.await_ttl(name, bucket.ttl)
+        services.start(world, cleanup)
+        for step in world.plan["steps"]:
+            world.counts["steps"] += 1
+            world.log(f"step {world.counts['steps']} at {world.now():.0f}: {json.dumps(step)}")
+            take_step(world, **step)
+
+
+def plan_text(plan):
+    """JSON with a line for each step."""
+    setup = json.dumps({name: value for name, value in plan.items() if name != "steps"})
+    return setup[:-1] + ', "steps": [\n' + ",\n".join(map(json.dumps, plan["steps"])) + "\n]}\n"
+
+
+def cpu_seconds():
+    """Of this process, and of its children that have ended."""
+    return sum(os.times()[:4])
+
+
+def run(plan, prints_steps):
+    """Returns whether the plan has passed, and a report."""
+    root = tempfile.mkdtemp(prefix=f"carillon-model-{plan['seed']}-")
+    pathlib.Path(root, "plan.json").write_text(plan_text(plan), encoding="ascii")
+    began, cpu_before = time.monotonic(), cpu_seconds()
+    with open(os.path.join(root, "steps.log"), "w", encoding="utf-8", buffering=1) as file:
+        def log(text):
+            line = f"{time.monotonic() - began:6.1f} s  {text}"
+            print(line, file=file)
+            if prints_steps:
+                print(line)
+
+        world = World(root, plan, log)
+        try:
+            play(world)
+        except Exception as error:  # pylint: disable=broad-except
+            log(traceback.format_exc())
+            return False, (f"seed {plan['seed']} FAILED in step {world.counts['steps']}: {error}\n"
+                           f"  again: tests/system/model/run --replay {root}/plan.json")
+    shutil.rmtree(root)
+    counts = ", ".join(f"{count} {name}" for name, count in world.counts.items())
+    return True, (f"seed {plan['seed']} passed in {time.monotonic() - began:.0f} s, with "
+                  f"{cpu_seconds() - cpu_before:.0f} s of CPU: {counts}")

@@ -1,0 +1,149 @@
+"""Reads a bucket in many ways, and compares each result with the model."""
+
+import re
+import subprocess
+import urllib.parse
+
+from harness import load
+from model import files
+from model.bucket import SLACK, USERS, WORDS
+from model.world import Refusal, accepted
+
+VIEW = ("SELECT date_bin('1 hour', time) AS t, u, count(*) AS c, sum(k) AS s FROM events "
+        "GROUP BY t, u")
+
+
+def get_events(node, **query):
+    """The k of each event of GET /v1/events. curl shows the trailers, which Python drops."""
+    url = f"http://{node.http}/v1/events?{urllib.parse.urlencode(query)}"
+    done = subprocess.run(["curl", "-sS", "--noproxy", "*", "-m", "60", "-D", "/dev/stderr", url],
+                          capture_output=True, check=False)
+    head = done.stderr.decode()
+    status = int(head.split()[1]) if head.startswith("HTTP/") else 503
+    if status != 200 and status not in load.RETRIED:
+        raise AssertionError(f"{url}: {status} {done.stdout[:300]}")
+    is_marked = re.search(r"(?im)^x-carillon-(partial|unreadable)", head)
+    if status != 200 or done.returncode != 0 or is_marked:
+        raise Refusal(f"{url}: {re.sub(r'(?im)^trailer:.*', '', head)!r}")
+    return files.ks_in(done.stdout)
+
+
+def some_range(world, bucket):
+    """A first second and a limit, with up to a quarter of the stored events between them."""
+    now = world.now()
+    seconds = sorted(event.second for event in bucket.events.values() if event.gone_by > now)
+    seconds = seconds or [world.origin]
+    first = world.chance.randrange(len(seconds))
+    last = min(len(seconds) - 1, first + world.chance.randrange(1 + len(seconds) // 4))
+    return seconds[first], seconds[last] + 1
+
+
+class Reading:
+    """One attempt to read a random range at one node. Each way returns the errors of its result."""
+
+    def __init__(self, world, bucket, node):
+        self.world, self.bucket, self.node = world, bucket, node
+        self.chance = world.chance
+        self.first, self.limit = self.chance.choice(
+            [(world.origin, int(world.now()) + 60)] * 2 + [some_range(world, bucket)])
+        self.rows = f"FROM {bucket.name} WHERE epoch >= {self.first} AND epoch < {self.limit}"
+        self.began = world.now()
+
+    def _in_range(self, fits):
+        return lambda event: self.first <= event.second < self.limit and fits(event)
+
+    def _events(self, ks, fits=lambda event: True):
+        return self.bucket.errors_of_events(ks, self._in_range(fits), self.began, self.world.now())
+
+    def _groups(self, rows, key_of, fits=lambda event: True):
+        return self.bucket.errors_of_groups(rows, key_of, self._in_range(fits), self.began,
+                                            self.world.now())
+
+    def _get(self, **filters):
+        return get_events(self.node, bucket=self.bucket.name, to=self.limit,
+                          **{"from": self.first}, **filters)
+
+    def _sql(self, text):
+        answer = accepted(self.node.request("POST", "/v1/query", {"sql": text}))
+        if answer["partial"] or any("chunk" in warning for warning in answer["warnings"]):
+            raise Refusal(f"{text}: partial: {answer['warnings']}")
+        return answer["rows"]
+
+    def http(self):
+        return self._events(self._get())
+
+    def http_with_filters(self):
+        m = self.chance.randrange(5)
+        return self._events(self._get(type="A", where=f"n.m = {m}"),
+                            lambda event: event.type == "A" and event.k % 5 == m)
+
+    def command_line(self):
+        output, warnings = self.world.try_command(
+            "read", "--bucket", self.bucket.name, "--from", self.first, "--to", self.limit,
+            endpoint=self.node.grpc)
+        if "partial" in warnings:
+            raise Refusal(warnings)
+        return self._events(files.ks_in(output.encode()))
+
+    def sql_field(self):
+        return self._events([k for k, in self._sql(f"SELECT k {self.rows}")])
+
+    def sql_search(self):
+        word = self.chance.choice(WORDS)
+        rows = self._sql(f"SELECT k {self.rows} AND event LIKE '%{word}%'")
+        return self._events([k for k, in rows], lambda event: event.word == word)
+
+    def sql_newest_events(self):
+        user = self.chance.choice(USERS)
+        rows = self._sql(f"SELECT event {self.rows} AND u = '{user}' ORDER BY time DESC")
+        return self._events([event["k"] for event, in rows], lambda event: event.user == user)
+
+    def sql_counts_by_type(self):
+        return self._groups(self._sql(f"SELECT type, count(*) {self.rows} GROUP BY 1"),
+                            lambda event: event.type)
+
+    def sql_counts_by_hour(self):
+        hour = "extract(epoch FROM date_bin('1 hour', time))::bigint"
+        return self._groups(self._sql(f"SELECT {hour}, count(*) {self.rows} GROUP BY 1"),
+                            lambda event: event.hour)
+
+    def sql_sums_by_user(self):
+        return self._groups(self._sql(f"SELECT u, count(*), sum(k) {self.rows} GROUP BY 1"),
+                            lambda event: event.user)
+
+    def sql_sums_by_sparse_field(self):
+        f = self.chance.randrange(3)
+        rows = self._sql(
+            f"SELECT f{f}, count(*), sum(k) {self.rows} AND f{f} IS NOT NULL GROUP BY 1")
+        return self._groups(rows, lambda event: event.k % 11, lambda event: event.k % 3 == f)
+
+    def view(self):
+        """A view stops updating an hour once some of its events have expired."""
+        rows = self._sql("SELECT extract(epoch FROM t)::bigint, u, sum(c), sum(s) FROM v "
+                         f"WHERE t >= to_timestamp({self.world.origin}) GROUP BY 1, 2")
+        now = self.world.now()
+        frozen = {one.hour for one in self.bucket.events.values() if one.stored_until < now + SLACK}
+
+        def is_updated(hour):
+            return hour not in frozen and hour + self.bucket.ttl > now + SLACK
+
+        return self.bucket.errors_of_groups(
+            [((hour, user), *sums) for hour, user, *sums in rows if is_updated(hour)],
+            lambda event: (event.hour, event.user),
+            lambda event: is_updated(event.hour), self.began, now)
+
+
+WAYS = [way for name, way in vars(Reading).items() if callable(way) and not name.startswith("_")]
+
+
+def check(world, bucket, count=len(WAYS), node=None):
+    """Reads in `count` random ways, at `node` or at random nodes."""
+    has_view = bucket is world.events and "view" in world.plan["followers"]
+    ways = [way for way in WAYS if has_view or way is not Reading.view]
+    for way in world.chance.sample(ways, min(count, len(ways))):
+        asked = node or world.any_node()
+        errors = world.insist(lambda: way(Reading(world, bucket, asked)))
+        world.counts["reads"] += 1
+        if errors:
+            raise AssertionError(
+                f"{way.__name__} at {asked.name}: {bucket.describe(errors, world.now())}")

@@ -1,0 +1,163 @@
+"""The state of one run, and requests that are repeated as a user repeats them.
+
+A busy machine can make any request time out. So an error that may pass is a failure only if it
+stays, while a report of lost data and every wrong result fail the run at once.
+"""
+
+import collections
+import itertools
+import os
+import random
+import re
+import threading
+import time
+
+from harness import load, programs, releases, waiting
+from harness.moved_clock import MovedClock
+from model.bucket import DAY, FOREVER, HOUR, Bucket
+from model.nodes import PATIENCE_SECONDS, Cluster
+
+HISTORY = 45 * DAY  # no event is older at the start
+LOSS = re.compile(r"DATA_LOSS|[Uu]nreadable|nobody stores")
+# Copies and followers are behind after every pause, and `copies` checks them.
+PROBLEMS_OF_COPIES = {"follower_lags", "export_near_ttl", "columns_behind", "collector",
+                      "follower_missed", "collector_silent", "copy_behind", "copy_failing",
+                      "copy_silent", "copy_deletions"}
+SECONDS_OF_UNIT = {"s": 1, "m": 60, "h": HOUR, "d": DAY, "w": 7 * DAY}
+
+
+class Refusal(Exception):
+    """An error that may pass, or a result that is marked as partial."""
+
+
+def ttl_text(ttl):
+    return "forever" if ttl in (0, FOREVER) else f"{ttl}s"
+
+
+def parse_ttl(text):
+    return sum(int(number) * SECONDS_OF_UNIT[unit]
+               for number, unit in re.findall(r"(\d+)([smhdw])", text)) or FOREVER
+
+
+def accepted(answer, statuses=(200, 201, 202)):
+    """Returns the JSON of an http_client.Answer."""
+    if answer.status in load.RETRIED:
+        raise Refusal(repr(answer))
+    if answer.status not in statuses:
+        raise AssertionError(repr(answer))
+    return answer.json()
+
+
+class World:
+    def __init__(self, root, plan, log):
+        self.root, self.plan, self.log = root, plan, log
+        self.clock = MovedClock(root)
+        self.clock.advance((plan["first_minute"] * 60 - int(time.time())) % HOUR)
+        self.now = self.clock.now
+        self.origin = int(self.now()) // HOUR * HOUR - HISTORY
+        self.is_upgraded = not plan["upgrades"]
+        # Of the command line and the services.
+        self.programs = (programs.BINARIES if self.is_upgraded
+                         else releases.programs(releases.NEWEST))
+        self.cluster = Cluster(self.path("cluster"), self.programs)
+        self.chance = random.Random(0)  # each step has its own, so a replay may leave steps out
+        self.buckets = {name: Bucket(name, plan["ttl"]) for name in ("events", "side")}
+        self.numbers = itertools.count(1)  # of events
+        self.posts, self.loads = [], []  # which a later step may repeat
+        self.deletions = {}  # of the bucket `events`, by the name of the job
+        self.copies = {}  # by name
+        self.services = {}  # by name
+        self.collector_address = None
+        self.killer = None
+        self.counts = collections.Counter()
+
+    @property
+    def events(self):
+        """The bucket that all copies follow."""
+        return self.buckets["events"]
+
+    def path(self, *names):
+        return os.path.join(self.root, *names)
+
+    def any_node(self):
+        return self.chance.choice(self.cluster.serving())
+
+    def insist(self, attempt, heals=True):
+        """Returns the first result of `attempt` that is no Refusal.
+
+        `heals`: after some failures, the nodes that are down return."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        for failures in itertools.count(1):
+            try:
+                return attempt()
+            except Refusal as refusal:
+                self.counts["repeated requests"] += 1
+                self.log(f"  refused: {refusal}")
+                if LOSS.search(str(refusal)) or time.monotonic() > deadline:
+                    raise AssertionError(str(refusal)) from None
+            if heals and failures >= 3:
+                self.await_killer()
+                self.cluster.heal()
+            time.sleep(min(0.2 * failures, 3))
+
+    def call(self, method, path, body=None):
+        return self.insist(lambda: accepted(self.any_node().request(method, path, body)))
+
+    def try_command(self, *words, codes=(0,), endpoint=None):
+        """Runs `carillon` once, and returns its standard output and its standard error."""
+        done = programs.run_cli(*words, endpoint=endpoint or self.cluster.endpoints(),
+                                cwd=self.root, seconds=PATIENCE_SECONDS,
+                                program=os.path.join(self.programs, "carillon"))
+        if done.returncode in codes:
+            return done.stdout.decode(), done.stderr.decode()
+        error = Refusal if done.returncode in (1, 3) else AssertionError
+        raise error(f"carillon {' '.join(done.args[1:])} exits with {done.returncode}: "
+                    f"{done.stdout[-300:].decode()} {done.stderr[-600:].decode()}")
+
+    def command(self, *words, **options):
+        return self.insist(lambda: self.try_command(*words, **options))
+
+    def await_none(self, find_errors):
+        """Waits until `find_errors` returns nothing; otherwise its last result fails the run."""
+        errors = waiting.poll(find_errors, lambda found: not found, PATIENCE_SECONDS)
+        if errors:
+            raise AssertionError(errors)
+
+    def await_ttl(self, name, ttl):
+        def find_errors():
+            answers = [one.request("GET", f"/v1/buckets/{name}") for one in self.cluster.serving()]
+            return [f"a node does not learn the ttl {ttl}: {one}" for one in answers
+                    if one.status != 200 or parse_ttl(one.json()["ttl"]) != ttl]
+
+        self.await_none(find_errors)
+
+    def kill_soon(self, seconds):
+        """Kills a node during the next step, unless one is down already."""
+        if self.cluster.is_complete():
+            self.killer = threading.Timer(seconds, self.cluster.kill, [self.any_node()])
+            self.killer.start()
+
+    def await_killer(self):
+        if self.killer:
+            self.killer.join()
+
+    def heal(self):
+        """Returns the nodes that were down, once they run and know each bucket's ttl."""
+        self.await_killer()
+        returned = self.cluster.heal()
+        for name, bucket in self.buckets.items() if returned else ():
+            self.await_ttl(name, bucket.ttl)
+        return returned
+
+    def problems(self):
+        return self.call("GET", "/v1/ring")["problems"]
+
+    def settle(self):
+        """Waits until all nodes run and have caught up."""
+        def matters(problem):
+            if problem["severity"] == "info":
+                return problem["kind"] in ("catching_up", "moves")
+            return problem["kind"] not in PROBLEMS_OF_COPIES
+
+        self.heal()
+        self.await_none(lambda: list(filter(matters, self.problems())))
