@@ -1,11 +1,15 @@
 #include "feed/services/backup/backup_passes.h"
 
 #include <algorithm>
+#include <set>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/model/bucket_edges.h"
 #include "feed/missed_seconds.h"
 #include "feed/services/backup/backup_side.h"
+#include "feed/services/backup/check.h"
 #include "feed/services/cluster/cluster_side.h"
 #include "feed/services/copy/copier.h"
 #include "ring/changes/bucket_change.h"
@@ -26,6 +30,8 @@ struct BackupPasses::BucketCopy {
   bool has_noted_pass = false;
   std::optional<Epoch> last_pass;  // when the last pass began that reached the bucket's end
   MissedSeconds missed;
+  // The cluster's finished deletions that were examined. nullopt: none was listed yet.
+  std::optional<std::set<std::string>> deletions;
 };
 
 namespace {
@@ -42,6 +48,48 @@ std::optional<Epoch> LastWriteBefore(Repository* repository, const BucketLife& b
     }
   }
   return last;
+}
+
+// Whether the backup has an hour in the part of `deletion` that the cluster does not list whole.
+StatusOr<bool> MayMissDeletion(Repository* repository, const BucketLife& bucket,
+                               const v1::Deletion& deletion) {
+  ASSIGN_OR_RETURN(const CheckedStates states, CheckStates(repository));
+  const std::uint64_t limit =
+      std::min(deletion.to(), states.EdgesOf(bucket, repository->Now()).whole.value());
+  if (deletion.from() >= limit) return false;
+  ASSIGN_OR_RETURN(const auto hours, repository->ListHours(bucket));
+  const auto hour = hours.lower_bound(deletion.from() / kHourSeconds);
+  return hour != hours.end() && hour->first * kHourSeconds < limit;
+}
+
+// Adds a sentence to `missed` for each new deletion that may not reach the backup. The cluster
+// cannot name a backup that does not report to it. `examined`: as BucketCopy::deletions.
+Status FindMissedDeletions(carillon::Catalog* catalog, Repository* repository,
+                           const BucketLife& bucket, std::uint64_t began,
+                           std::optional<std::set<std::string>>* examined,
+                           std::vector<std::string>* missed) {
+  constexpr std::uint64_t kClockSkewSeconds = 5;
+  ASSIGN_OR_RETURN(const auto listed, catalog->GetBucketRemoval(bucket.name));
+  std::uint64_t since = 0;  // an earlier process has examined the deletions before it
+  if (!*examined && !listed.deletions().empty()) {
+    since = LastWriteBefore(repository, bucket, began).value_or(Epoch(began)).value();
+  }
+  std::set<std::string> finished;
+  for (const v1::Deletion& deletion : listed.deletions()) {
+    if (deletion.finished_at() == 0) continue;
+    finished.insert(deletion.job());
+    const bool is_old = *examined ? (*examined)->contains(deletion.job())
+                                  : deletion.finished_at() + kClockSkewSeconds < since;
+    if (is_old) continue;
+    ASSIGN_OR_RETURN(const bool may_miss, MayMissDeletion(repository, bucket, deletion));
+    if (!may_miss) continue;
+    missed->push_back(fmt::format(
+        "this backup does not get the deletion of hidden or expired events of bucket {}: run "
+        "carillon erase with the filters of job {}",
+        bucket.name, deletion.job()));
+  }
+  *examined = std::move(finished);
+  return OkStatus();
 }
 
 }  // namespace
@@ -177,6 +225,11 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
 
   FindMissedSeconds(bucket, now, copy.get(), result);
   if (has_ended && status.ok()) copy->last_pass = Epoch(now);
+  if (has_ended && status.ok() && !bucket.is_system()) {
+    // After an error, the next pass examines these deletions.
+    (void)FindMissedDeletions(catalog_, repository_, bucket.life, now, &copy->deletions,
+                              &result->missed);
+  }
 
   const CopyTotals& totals = copy->copier.totals();
   result->chunks += totals.chunks - before.chunks;

@@ -120,8 +120,12 @@ class BackupTest(support.NodeTest):
         return (done.stdout + done.stderr).decode()
 
     def back_up(self, node, destination, *arguments):
-        return json.loads(self.run_on(node, destination, "backup", "--once", "--format", "json",
-                                      *arguments))
+        """Returns the summary. A pass may also warn of a recent deletion of hidden events."""
+        summary, *warnings = self.run_on(node, destination, "backup", "--once", "--format", "json",
+                                         *arguments).splitlines()
+        for warning in warnings:
+            self.assertIn("does not get the deletion of hidden or expired events", warning)
+        return json.loads(summary)
 
     def next_second(self):
         """Returns a time after all that has happened, and before all that follows."""

@@ -15,9 +15,9 @@ HOUR, DAY = 3600, 86400
 class TtlChangesTest(replication.ReplicationTest):
     def setUp(self):
         super().setUp()
-        self.clock = MovedClock.for_test(self)
+        self.time = MovedClock.for_test(self)
         self.node = self.start()
-        self.now = int(self.clock.now())
+        self.now = int(self.time.now())
 
     def hour(self, days_ago):
         return (self.now - days_ago * DAY) // HOUR * HOUR
@@ -37,7 +37,7 @@ class TtlChangesTest(replication.ReplicationTest):
     def restart(self, at=None):
         self.stop(self.node)
         if at:
-            self.clock.shift_wall_clock(at - int(self.clock.now()))
+            self.time.shift_wall_clock(at - int(self.time.now()))
         self.node = self.start()
 
     def exported(self, name):
@@ -127,8 +127,6 @@ class TtlChangesTest(replication.ReplicationTest):
         self.node.output("backup", backup, "--once")
         self.ttl("1d")
         self.node.output("backup", backup, "--once")
-        self.assertIn("does not get the deletion of", self.delete(9))
-        self.assertNotIn("does not get the deletion of", self.delete(9, first="-1h"))
         self.restart(at=self.now + 2 * DAY)
         for _ in range(2):  # the first one must leave the states that show the longer ttl
             self.node.output("backup", "prune", backup, "--keep", "1h")
@@ -138,6 +136,21 @@ class TtlChangesTest(replication.ReplicationTest):
                                               "old", "--yes"))
         self.assertIn(b"back 1 event older than the ttl", said.stderr)
         self.assertEqual(sorted(ids(self.node, "old")), [2])
+
+    def test_a_backup_that_misses_a_deletion_is_named_by_both_commands(self):
+        def back_up(name, *more):
+            done = self.node.cli("backup", os.path.join(self.root, name), "--once", *more)
+            return self.assert_done(done).stderr.decode()
+
+        missed = "does not get the deletion of"
+        self.load({1: self.hour(3), 2: self.now - 60})
+        back_up("watched", "--max-lag", "1h")
+        back_up("unwatched")
+        self.ttl("1d")
+        self.assertNotIn(missed, self.delete(2, first="-1h"))
+        self.assertNotIn(missed, back_up("unwatched"))
+        self.assertIn(missed, self.delete(1))
+        self.assertIn(missed, back_up("unwatched"))
 
     def replicate(self, target, code=0):
         done = target.cli("replicate", self.node.grpc, "--dc", "ams", "--once")
