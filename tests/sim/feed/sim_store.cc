@@ -27,20 +27,6 @@ struct SimValues final : ValueStream {
   Status end = Unavailable("no node answers");
 };
 
-// Adds those of `chunks` that are in `range`, if that is a single second.
-void AddToListOfOneSecond(const std::vector<ChunkInfo>& chunks, const EpochRange& range,
-                          SecondsAnswer* page) {
-  for (const ChunkInfo& chunk : chunks) {
-    const ChunkKey& key = chunk.key;
-    if (range.first != key.epoch || range.limit.value() != key.epoch.value() + 1) continue;
-    if (page->seconds.empty()) {
-      page->seconds.push_back({.epoch = key.epoch, .dc = key.dc, .chunks = {}});
-    }
-    std::vector<ChunkInfo>& listed = page->seconds.front().chunks;
-    if (!Contains(listed, chunk)) listed.push_back(chunk);
-  }
-}
-
 }  // namespace
 
 ClusterNode* SimStore::NodeToAsk() {
@@ -92,7 +78,6 @@ StatusOr<SecondsAnswer> SimStore::ListPage(const std::string& bucket, const Epoc
   ListSecondsInput input = ListInputOf(bucket, range, filter);
   input.max_chunks = kSmallPage;
   StatusOr<SecondsAnswer> page = Ask<SecondsAnswer>(std::move(input));
-  if (page.ok()) AddToListOfOneSecond(taken_for_lost_, range, &*page);
   if (!page.ok() || node_ != nullptr || !shared_->verbose) return page;
   for (const Second& second : page->seconds) {
     for (const ChunkInfo& chunk : second.chunks) {
@@ -129,7 +114,6 @@ std::unique_ptr<ValueStream> SimStore::GetChunks(const std::string& bucket,
     StatusOr<SharedBytes>& value = stream->values[i];
     if (mutations_.takes_expiry_for_loss && SaysExpired(value.status())) {
       value = DataLoss("a chunk is listed, and nobody stores it");
-      taken_for_lost_.push_back(chunks[i]);
     }
   }
   if (end && !end->ok()) stream->end = *end;

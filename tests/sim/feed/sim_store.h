@@ -28,7 +28,7 @@ class SimStore final : public BucketStore {
 
   // Rules that the store can break, to prove that a scenario notices.
   struct Mutations {
-    bool takes_expiry_for_loss = false;  // an expired chunk is DATA_LOSS, and stays listed
+    bool takes_expiry_for_loss = false;  // an expired chunk is DATA_LOSS
     bool trusts_lists = false;           // a commit is skipped if a list shows its chunks
   };
   void Mutate(const Mutations& mutations) { mutations_ = mutations; }
@@ -69,7 +69,6 @@ class SimStore final : public BucketStore {
   const std::uint64_t incarnation_ = 0;
   const MachineClock clock_;
   Mutations mutations_;
-  std::vector<ChunkInfo> taken_for_lost_;  // by takes_expiry_for_loss
 };
 
 // Groups events where it runs. A node has the members do that, which is no part of these worlds.
