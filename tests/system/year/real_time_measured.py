@@ -21,6 +21,7 @@ support.TEST_SECONDS = 60 * MINUTES + 1800
 
 
 class RealTimeTest(life.LifeTest):
+    config = ""  # the defaults
     patience_seconds = 900  # an export waits up to ten minutes for writers
 
     def live_a_minute(self, minute):
