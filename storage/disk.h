@@ -219,7 +219,6 @@ class Disk {
 
   // Merging (disk_merge.cc).
   struct Merging {
-    MergeClock clock;
     IndexVersion version = {};  // of the index that old_progress is taken from
     std::uint32_t unmeasured_partitions = 0;
     std::map<SegmentId, std::uint64_t> old_progress = {};
@@ -228,6 +227,7 @@ class Disk {
     std::uint64_t seals_checked_at = 0;
   };
   bool MergesProgress() const;
+  std::uint64_t MergeTime() const;
   std::uint32_t ClassWithoutTtl(const WriteRequest& request, const PlannedItem& item) const;
   // Whether a listing for other nodes leaves an entry out, because it is about to be forgotten.
   bool IsWithheld(const ParsedIndexKey& key, const ChunkEntry& entry) const;
@@ -335,9 +335,10 @@ class Disk {
   std::vector<SegmentEntry> fileless_;
   std::uint32_t tally_at_ = 0;  // the partition that was tallied last
 
-  Merging merging_;                           // of the caller of Expire
-  std::atomic<std::uint64_t> merge_time_{0};  // of its clock; 0: nothing is merged
-  std::atomic<bool> seals_class_0_{false};    // asks Maintain to seal the open segment
+  Merging merging_;                         // of the caller of Expire
+  std::atomic<bool> seals_class_0_{false};  // asks Maintain to seal the open segment
+  mutable std::mutex merge_clock_mutex_;
+  MergeClock merge_clock_;
 
   std::mutex unpunched_mutex_;
   std::deque<RecordLocation> unpunched_;  // chunks of dropped partitions

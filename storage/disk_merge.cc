@@ -45,6 +45,11 @@ bool Disk::MergesProgress() const {
   return options_.merges_progress && options_.merges_progress();
 }
 
+std::uint64_t Disk::MergeTime() const {
+  const std::scoped_lock lock(merge_clock_mutex_);
+  return merge_clock_.TimeAt(NowSeconds());
+}
+
 // Requires: `item` never expires.
 std::uint32_t Disk::ClassWithoutTtl(const WriteRequest& request, const PlannedItem& item) const {
   bool is_progress = false;
@@ -64,19 +69,20 @@ std::uint32_t Disk::ClassWithoutTtl(const WriteRequest& request, const PlannedIt
 }
 
 bool Disk::OffersRemovalsOf(SegmentId segment) const {
+  if (!MergesProgress()) return true;
   const std::optional<SegmentEntry> entry = segments_.Find(segment);
-  return entry && entry->created + kOfferRemovalsSeconds > merge_time_;
+  return entry && entry->created + kOfferRemovalsSeconds > MergeTime();
 }
 
 bool Disk::IsWithheld(const ParsedIndexKey& key, const ChunkEntry& entry) const {
-  return merge_time_ != 0 && entry.IsRemoval() && entry.expire_at == 0 &&
-         IsProgressKey(key.bucket, key.key) && !OffersRemovalsOf(entry.location.segment);
+  return entry.IsRemoval() && entry.expire_at == 0 && IsProgressKey(key.bucket, key.key) &&
+         !OffersRemovalsOf(entry.location.segment);
 }
 
 // An entry is withheld together with its removal: alone, it would bring the version back.
 StatusOr<bool> Disk::IsWithheld(const Index& index, const ParsedIndexKey& key,
                                 const ManifestEntry& entry) const {
-  if (merge_time_ == 0 || entry.expire_at != 0 || !IsProgressKey(key.bucket, key.key)) return false;
+  if (entry.expire_at != 0 || !IsProgressKey(key.bucket, key.key)) return false;
   if (IsRemoval(key.key)) return !OffersRemovalsOf(entry.segment);
   const IndexUpdate lookup(&index, nullptr, IndexUpdate::Purpose::kLookAhead);
   ASSIGN_OR_RETURN(const auto removal,
@@ -110,12 +116,16 @@ bool Disk::PlanMerging(bool knows_time) {
   const std::uint64_t now = NowSeconds();
   if (knows_time) ForgetSealsIfDue(now);
   if (!MergesProgress()) return false;
-  merge_time_ = merging_.clock.Advance(now, options_.is_node_down && options_.is_node_down());
+  {
+    const bool is_node_down = options_.is_node_down && options_.is_node_down();
+    const std::scoped_lock lock(merge_clock_mutex_);
+    merge_clock_.Advance(now, is_node_down);
+  }
   if (!knows_time || !expiry_.waiting.empty()) return false;
   if (MeasureOldProgress()) return true;
   const MergePlan plan = PlanMerge(
       segments_.Entries(),
-      {.now_seconds = now, .merge_time = merge_time_, .old_progress = merging_.old_progress});
+      {.now_seconds = now, .merge_time = MergeTime(), .old_progress = merging_.old_progress});
   seals_class_0_ = plan.seals_class_0;
   // The removal of a segment would also remove the record of a loss in it.
   if (!plan.merge || !Losses().empty()) return false;

@@ -30,7 +30,7 @@ Disk::Disk(const StoreOptions& options, DataDirectory directory, Random* random)
       partition_bits_(options.partition_bits),
       flushed_at_(options.clock->Now()),
       wall_(options.clock->Now(), options.clock->WallNow(), options.clock_settle),
-      merging_{.clock = MergeClock(WallSeconds(options.clock->WallNow()))} {
+      merge_clock_(WallSeconds(options.clock->WallNow())) {
   log_.files = options_.files;
   log_.directory = &directory_;
   log_.segments = &segments_;

@@ -49,11 +49,15 @@ MergePlan PlanMergeOfClass0(const std::vector<SegmentEntry>& segments, const Mer
 
 }  // namespace
 
-std::uint64_t MergeClock::Advance(std::uint64_t now_seconds, bool is_node_down) {
-  const std::uint64_t before = std::exchange(read_at_, now_seconds);
-  if (!is_node_down && now_seconds > before) time_ += 2 * (now_seconds - before);
-  time_ = std::min(time_, now_seconds);
-  return time_;
+void MergeClock::Advance(std::uint64_t now_seconds, bool is_node_down) {
+  time_ = TimeAt(now_seconds);
+  read_at_ = now_seconds;
+  stands_still_ = is_node_down;
+}
+
+std::uint64_t MergeClock::TimeAt(std::uint64_t now_seconds) const {
+  const bool has_run = !stands_still_ && now_seconds > read_at_;
+  return std::min(time_ + (has_run ? 2 * (now_seconds - read_at_) : 0), now_seconds);
 }
 
 MergePlan PlanMerge(const std::vector<SegmentEntry>& segments, const MergeRules& rules) {

@@ -28,11 +28,14 @@ class MergeClock {
  public:
   explicit MergeClock(std::uint64_t now_seconds) : time_(now_seconds), read_at_(now_seconds) {}
 
-  std::uint64_t Advance(std::uint64_t now_seconds, bool is_node_down);
+  // `is_node_down` counts until the next call.
+  void Advance(std::uint64_t now_seconds, bool is_node_down);
+  std::uint64_t TimeAt(std::uint64_t now_seconds) const;
 
  private:
   std::uint64_t time_;
   std::uint64_t read_at_;
+  bool stands_still_ = false;
 };
 
 struct MergeRules {

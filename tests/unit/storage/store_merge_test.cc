@@ -126,7 +126,7 @@ TEST_P(StoreMergeTest, ReplacedProgressIsOfferedThenWithheldThenForgotten) {
   AddVersions();
   Pass(kOfferRemovalsSeconds - 1);
   EXPECT_EQ(Offered(), kAllEntries);
-  Pass(1);
+  clock_.Advance(1);  // a pull may come before the upkeep
   EXPECT_EQ(Offered(), 2U);
   EXPECT_EQ(Stored(), kAllEntries);
   const std::uint64_t appended = store_->stats().appended_bytes;
@@ -185,6 +185,7 @@ TEST_P(SimulatedMergeTest, ANodeThatWasDownFindsTheRemovalsThatItMissed) {
   Open();
   AddVersions();
   is_node_down_ = true;
+  Upkeep();
   Pass(10 * kMergeAfterSeconds);
   is_node_down_ = false;
   Pass(3600);
