@@ -1,6 +1,7 @@
 #include <chrono>
 #include <memory>
 
+#include "base/time/backoff.h"
 #include "ring/report/advice.h"
 #include "ring/report/ring_json.h"
 #include "tools/carillon/ring/ring_status.h"
@@ -76,12 +77,15 @@ Outcome RunTransfers(Session* session, bool watch) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   if (!watch) return PrintTransfers(session, admin, false);
   StopSignal stop;
-  Outcome outcome = ExitCode::kDone;
   const bool clear = IsTerminal(1) && !session->json();
-  do {
+  Outcome outcome = PrintTransfers(session, admin, clear);
+  if (!outcome.status.ok()) return outcome;  // such as a wrong address
+  while (!stop.WaitUntil(SystemClock().Now() + kWatchInterval)) {
     outcome = PrintTransfers(session, admin, clear);
-    if (!outcome.status.ok()) return outcome;
-  } while (!stop.WaitUntil(SystemClock().Now() + kWatchInterval));
+    if (outcome.status.ok()) continue;
+    if (!IsAway(outcome.status)) return outcome;
+    if (!stop.IsRaised()) PrintWarning(session->ExplainFailure(outcome.status));
+  }
   return outcome;
 }
 
