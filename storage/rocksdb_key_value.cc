@@ -241,6 +241,7 @@ class RocksdbFactory final : public KeyValueFactory {
     db_options_.db_write_buffer_size = options.write_buffer_bytes;
     db_options_.keep_log_file_num = 2;
     db_options_.max_log_file_size = 1 << 20;
+    db_options_.max_manifest_file_size = 1 << 20;  // it gains a record at each flush
     db_options_.info_log_level = rocksdb::WARN_LEVEL;
     db_options_.stats_dump_period_sec = 0;
     db_options_.stats_persist_period_sec = 0;

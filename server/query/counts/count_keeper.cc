@@ -214,7 +214,7 @@ void CountKeeper::Load() {
     const std::string path = fmt::format("{}/{}", folder_, name);
     const StatusOr<Bytes> bytes = ReadWholeFile(files, path, 2 * CountCache::kMaxBytes);
     auto day = bytes.ok() ? DecodeCountFile(*bytes) : bytes.status();
-    if (day.ok() && !name.ends_with(".tmp")) {
+    if (day.ok() && !name.ends_with(".tmp") && !HasDefinitions(day->first)) {
       buckets_.insert(day->first);
       parts_.counts->cache()->Restore(day->first, std::move(day->second));
     } else if (bytes.ok()) {
@@ -260,12 +260,13 @@ CountIndex::Progress CountKeeper::KeepAll() {
   return progress;
 }
 
+// A bucket of definitions is counted again at once. It has no ttl, so its files would pile up.
 void CountKeeper::Save(const std::string& bucket) {
   FileSystem* const files = MachineFileSystem();
   for (const auto& [day, hours] : parts_.counts->cache()->TakeChangedDays(bucket)) {
     if (folder_.empty()) continue;
     const std::string name = fmt::format("{}-{}.counts", bucket, day);
-    if (hours.empty() || store_->stats().disk_full) {
+    if (hours.empty() || HasDefinitions(bucket) || store_->stats().disk_full) {
       (void)files->Remove(fmt::format("{}/{}", folder_, name));  // there may be none
       continue;
     }
