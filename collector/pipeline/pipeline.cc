@@ -120,6 +120,7 @@ class SpoolPipeline final : public Pipeline {
   void MakeSealer();
   Status Admit(const IntakeRequest& request);
   Status Reserve(const IntakeRequest& request, std::size_t bytes);
+  std::uint64_t MaxWaitingBytes() const;
   Status ReserveAck(AckLevel level, std::size_t events);
   void UnreserveAck(AckLevel level, std::size_t events);
   void HandleKept(const PendingRequest& request, const Status& kept, std::uint64_t number);
@@ -128,8 +129,7 @@ class SpoolPipeline final : public Pipeline {
 
   const PipelineOptions options_;
   std::unique_ptr<FileLock> lock_;
-  TenantCounts counts_{
-      {.total_bytes = options_.max_waiting_bytes, .tenant_bytes = options_.max_waiting_bytes / 2}};
+  TenantCounts counts_;
   std::atomic<bool> draining_{false};
   std::atomic<bool> full_{false};            // the last refusal was for want of space
   std::atomic<std::uint64_t> unwritten_{0};  // bytes on their way to the intake log
@@ -401,9 +401,16 @@ void SpoolPipeline::Keep(const IntakeRequest& request, std::function<void(Status
                 });
 }
 
+// A long backlog needs memory of its own, so requests get less then.
+std::uint64_t SpoolPipeline::MaxWaitingBytes() const {
+  constexpr std::uint64_t kBesideBacklog = std::uint64_t{64} << 20;
+  if (outbox_->waiting() <= options_.window.chunks) return options_.max_waiting_bytes;
+  return std::min(options_.max_waiting_bytes, kBesideBacklog);
+}
+
 // Memory for what waits.
 Status SpoolPipeline::Reserve(const IntakeRequest& request, std::size_t bytes) {
-  RETURN_IF_ERROR(counts_.Reserve(request.tenant, bytes));
+  RETURN_IF_ERROR(counts_.Reserve(request.tenant, bytes, MaxWaitingBytes()));
   const Status reserved = ReserveAck(request.ack.level, request.events.size());
   if (!reserved.ok()) {
     counts_.Release(request.tenant, bytes);
@@ -467,7 +474,7 @@ Status SpoolPipeline::AdmitChunk(const PackedChunk& chunk) {
                            chunk.value.size(), options_.max_chunk_bytes);
   }
   RETURN_IF_ERROR(CheckSpace(chunk.value.size()));
-  RETURN_IF_ERROR(counts_.Reserve(chunk.tenant, chunk.value.size()));
+  RETURN_IF_ERROR(counts_.Reserve(chunk.tenant, chunk.value.size(), MaxWaitingBytes()));
   const Status reserved = ReserveAck(chunk.ack.level, 1);
   if (!reserved.ok()) counts_.Release(chunk.tenant, chunk.value.size());
   return reserved;

@@ -12,12 +12,13 @@ TenantIntake* TenantCounts::Find(std::string_view tenant) {
   return &tenants_[room ? std::string(tenant) : std::string(kOtherTenants)];
 }
 
-Status TenantCounts::Reserve(std::string_view tenant, std::uint64_t bytes) {
+Status TenantCounts::Reserve(std::string_view tenant, std::uint64_t bytes,
+                             std::uint64_t max_bytes) {
   const std::lock_guard lock(mutex_);
   const auto found = waiting_.find(tenant);
   const std::uint64_t before = found == waiting_.end() ? 0 : found->second;
-  const bool fits = waiting_bytes_ + bytes <= limits_.total_bytes;
-  if (waiting_bytes_ > 0 && (!fits || before + bytes > limits_.tenant_bytes)) {
+  const bool fits = waiting_bytes_ + bytes <= max_bytes;
+  if (waiting_bytes_ > 0 && (!fits || before + bytes > max_bytes / 2)) {
     ++all_.refused;
     ++Find(tenant)->refused;
     return ResourceExhausted(

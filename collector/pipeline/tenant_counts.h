@@ -13,21 +13,15 @@
 
 namespace carillon {
 
-struct WaitingLimits {
-  std::uint64_t total_bytes = 0;
-  std::uint64_t tenant_bytes = 0;  // so that one does not take it all
-};
-
 // What each tenant has had taken, and how much of it waits in memory for the disk or the packer.
 //
 // Threads: any, at once. Memory: kMaxTenantStats names, and those that have something waiting.
 class TenantCounts {
  public:
-  explicit TenantCounts(WaitingLimits limits) : limits_(limits) {}
-
-  // Takes memory for a request. RESOURCE_EXHAUSTED: too much waits; counted as refused.
-  // While nothing waits, a request of any size fits.
-  Status Reserve(std::string_view tenant, std::uint64_t bytes);
+  // Takes memory for a request. All tenants may have `max_bytes` together, and each has half, so
+  // that one does not take it all. While nothing waits, a request of any size fits.
+  // RESOURCE_EXHAUSTED: too much waits; counted as refused.
+  Status Reserve(std::string_view tenant, std::uint64_t bytes, std::uint64_t max_bytes);
   void Release(std::string_view tenant, std::uint64_t bytes);
   // Returns when at most `bytes` of the tenant wait, or after `timeout`.
   void AwaitAtMost(std::string_view tenant, std::uint64_t bytes, Duration timeout);
@@ -41,7 +35,6 @@ class TenantCounts {
  private:
   TenantIntake* Find(std::string_view tenant);
 
-  const WaitingLimits limits_;
   mutable std::mutex mutex_;
   std::condition_variable released_;
   std::map<std::string, TenantIntake, std::less<>> tenants_;

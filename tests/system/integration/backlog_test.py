@@ -66,7 +66,8 @@ class BacklogTest(support.NodeTest):
         running = self.start_collector()
         for first in range(0, count, at_once):
             body = self.lines(first, first + at_once)
-            self.wait_until(lambda: running.post(body).status == 200, running.log)
+            self.wait_until(lambda: running.post(body).status == 200, running.log,
+                            support.TEST_SECONDS)
         self.await_waiting(running, count)
         peaks = {"outage": self.peak_mib(running)}
         running.kill()
