@@ -132,6 +132,10 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
                      if (!status.ok() && attempt->is_abandoned) {
                        return self->HandleAnswer(DeadlineExceeded("the node does not answer"));
                      }
+                     // A node cancels the call of a waiting client only when it stops.
+                     if (status.error_code() == grpc::StatusCode::CANCELLED) {
+                       return self->HandleAnswer(Unavailable("the node is shutting down"));
+                     }
                      if (!status.ok()) return self->HandleAnswer(ToStatus(status));
                      self->HandleAnswer(ToRope(self->incoming_));
                    });
