@@ -151,15 +151,17 @@ class DirectoryTest(Scenarios):
 
     def test_keep_removes_only_hours_that_the_cluster_has_dropped(self):
         node, destination = self.start(), self.directory_destination()
+        node.output("bucket", "set", "events", "--ttl", "32h")
         lines = self.load(node, visits(past_hour(30), 3, step=12 * HOUR))
         self.back_up(node, destination)
         self.run_on(None, destination, "backup prune", "--keep", "1h")
         self.assertEqual(len(destination.names("packs/")), 3)
-        node.output("bucket", "set", "events", "--ttl", "10h")
-        self.back_up(node, destination)
-        self.run_on(None, destination, "backup prune", "--keep", "1d")
+        self.stop(node)
+        self.live_at(int(time.time()) + 16 * HOUR)
+        node = self.start()
+        self.run_on(None, destination, "backup prune", "--keep", "40h")
         said = self.run_on(node, destination, "restore", "--from", 0, code=1)
-        self.assertIn("keeps only 10h", said)
+        self.assertIn("keeps only 32h", said)
         self.run_on(node, destination, "restore", "--from", 0, "--into", "old", "--ttl", "forever")
         self.assert_events(node, lines[4:], "old")
 

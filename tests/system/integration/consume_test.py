@@ -102,7 +102,7 @@ class ConsumeTest(support.NodeTest):
         self.assertIn("exited with 7", self.cli("group", "list"))
 
     def test_records_of_expired_events_go_and_nothing_comes_again(self):
-        self.cli("bucket", "set", "events", "--ttl", "forever")
+        self.cli("bucket", "set", "events", "--ttl", "20d")
         long_ago = 15 * 86400
         self.since -= long_ago
         self.load(range(3))
@@ -116,8 +116,8 @@ class ConsumeTest(support.NodeTest):
             return json.loads(listed)["total"]["chunks"]
 
         self.assertEqual(records(), 3)
-        self.cli("bucket", "set", "events", "--ttl", "8d", "--yes")
         self.stop(self.node)
+        self.live_at(int(time.time()) + 6 * 86400)
         self.node = self.start()
         self.assertEqual(support.poll(records, lambda count: count <= 1), 1)
         self.assertEqual(self.consume(), [])

@@ -57,6 +57,7 @@ class TtlChangesTest(replication.ReplicationTest):
         self.load({1: hour + 60, 2: hour + 3000, 3: hour + 3000})
         self.export("keyed", hour, "--with-key")
         self.export("plain", hour)
+        self.export("table", hour, "--table")
         self.restart(at=hour + 8 * DAY + 600)
         self.ttl("30d")
         self.load({4: older, 5: older})
@@ -67,6 +68,9 @@ class TtlChangesTest(replication.ReplicationTest):
         self.assertEqual(self.exported("keyed"), [1, 3, 5])
         self.assertIn("loses its events before", self.export("plain", hour))
         self.assertEqual(self.exported("plain"), [3])
+        self.export("table", hour, "--table")
+        said = self.node.cli("erase", f"{self.root}/table", "--where", "id <> 2", "--dry-run")
+        self.assertIn(b"2 of 2 events match", said.stdout + said.stderr)
 
     def test_followers_remember_hidden_events(self):
         def consume(group):
