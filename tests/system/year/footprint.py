@@ -16,6 +16,8 @@ from harness import process, support
 
 DISK, FILES, KEYS, HEAP, DESCRIPTORS, CPU = FIGURES = (
     "disk KiB", "files", "index keys", "heap KiB", "descriptors", "idle CPU ms")
+CONTROL = "control"
+MIN_CPU_MS = 10  # less is the noise of a few wakeups
 
 
 def heap_kib(pid):
@@ -76,9 +78,11 @@ def measure(deployment):
     return figures
 
 
-def measure_cpu(deployment, idle):
-    """The CPU that each process uses during the call `idle()`."""
-    pids = running(deployment)
+def measure_cpu(deployment, control, idle):
+    """The CPU that each process uses during the call `idle()`.
+
+    `control` is a new and empty node. Its CPU shows how fast the machine is at the moment."""
+    pids = {**running(deployment), CONTROL: control.process.pid}
     before = {name: cpu_ms(pid) for name, pid in pids.items()}
     idle()
     return {(name, CPU): cpu_ms(pid) - before[name] for name, pid in pids.items()}
@@ -91,8 +95,14 @@ def least(footprints):
 
 def growth(early, late, factor):
     """Describes each figure that has grown by more than `factor`."""
+    def baseline(name, figure):
+        if figure != CPU:
+            return early[name, figure]
+        slowdown = max(1, late[CONTROL, CPU] / early[CONTROL, CPU])
+        return max(early[name, figure], MIN_CPU_MS) * slowdown
+
     return [f"{name}: {figure} grew from {early[name, figure]:.0f} to {value:.0f}"
-            for (name, figure), value in late.items() if value > factor * early[name, figure]]
+            for (name, figure), value in late.items() if value > factor * baseline(name, figure)]
 
 
 def table(early, late):

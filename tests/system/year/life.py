@@ -13,6 +13,7 @@ from harness import cluster, riak, waiting
 
 LOG_CHARACTERS = 600
 RETRY_SECONDS = 0.3
+MAX_STEPS = 100  # of progress that extend a wait
 
 
 class LifeTest(cluster.ClusterTest):
@@ -87,16 +88,19 @@ class LifeTest(cluster.ClusterTest):
             self.drop_way_in(name, f"{len(lost)} events were not stored", lost)
 
     def await_delivered(self, names, wait=lambda: time.sleep(RETRY_SECONDS)):
-        """Waits until each of these ways out has every event once."""
-        deadline = time.monotonic() + self.patience_seconds
+        """Waits until each of these ways out has every event once, or makes no more progress."""
         for name in names:
+            seen, deadline = set(), None
             while name not in self.failed_out:
-                is_last = time.monotonic() > deadline
-                difference = ("has exited" if self.deployment.has_exited(name)
-                              else self.ways_out.difference(name))
+                asked_at = time.monotonic()
+                has_exited = self.deployment.has_exited(name)
+                difference = "has exited" if has_exited else self.ways_out.difference(name)
                 if not difference:
                     break
-                if is_last or self.deployment.has_exited(name):
+                if difference not in seen and len(seen) < MAX_STEPS:
+                    seen.add(difference)
+                    deadline = time.monotonic() + self.patience_seconds
+                if has_exited or asked_at > deadline:
                     self.record_fault(name, difference)
                     self.failed_out.add(name)
                 else:

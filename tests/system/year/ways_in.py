@@ -74,7 +74,8 @@ class WaysIn:
 
     def _by_riak(self, events):
         second = events[0]["timestamp"]
-        key = f"{second}:1:cell0:app:riak:chunk{events[0]['n']}"
+        values = {f"{second}:1:cell0:app:riak:chunk{event['n']}": [event] for event in events}
         with riak.Client(self.deployment.processes["riak"].protobuf) as client:
-            client.put("data", key, json.dumps(events))
-            client.put("metadata", f"{second}-1", key)
+            for key, value in values.items():
+                client.put("data", key, json.dumps(value))
+            client.put("metadata", f"{second}-1", "|".join(values))

@@ -113,14 +113,17 @@ class WaysOut:
         return unequal((carbon.total("c"), carbon.total("s")), (len(kept), sum(kept)))
 
     def _of_riak(self):
-        """Reads the newest second."""
-        newest = max(entry.second for entry in self.ledger.entries.values())
+        """Reads the seconds of the last round."""
+        entries = self.ledger.entries.values()
+        last = next(reversed(entries)).round
+        seconds = {entry.second for entry in entries if entry.round == last}
         with riak.Client(self.deployment.processes["riak"].protobuf) as client:
-            keys = (client.get("metadata", f"{newest}-1") or b"").decode().split("|")
-            values = [client.get("data", key) or "[]" for key in keys if key]
+            lists = [client.get("metadata", f"{second}-1") for second in seconds]
+            values = [client.get("data", key) or "[]"
+                      for keys in lists if keys for key in keys.split(b"|")]
         return self.ledger.difference(
             numbers_of(event for value in values for event in json.loads(value)),
-            self.ledger.numbers(lambda entry: entry.second == newest and not entry.is_deleted))
+            self.ledger.numbers(lambda entry: entry.second in seconds and not entry.is_deleted))
 
     def _of_export(self):
         return self.ledger.difference(numbers_in_files(self.root.glob("export.files/**/*.zst")),

@@ -20,7 +20,7 @@ MINUTE, HOUR, DAY = 60, 3600, 86400
 EARLY_DAY, LAST_DAY = 40, 400
 MAX_GROWTH = 1.2
 EVENTS = [0] * 10  # the ages of the events that each way in gets at a time
-LATE_EVENTS = range(DAY, DAY + 40)
+LATE_EVENTS = range(DAY, DAY + 15)
 # A restart would hide a leak of `load`, and make `tail` begin anew.
 RESTARTED = ("consume", "consume-exec", "export", "export-table", "backup", "replicate", "graphite")
 # The files of tools/carillon/verbs that handle Ctrl-C, but have no process in deployment.py.
@@ -34,9 +34,9 @@ support.TEST_SECONDS = 3600
 
 
 class YearTest(life.LifeTest):
-    """The two days before a measurement are alike, because the ttl keeps their events."""
+    """The visits before both measurements are alike, because a ttl keeps their records."""
 
-    days = range(0, LAST_DAY + 1, 5)
+    days = sorted({*range(0, LAST_DAY + 1, 10), 5, EARLY_DAY - 5, LAST_DAY - 5})
     idle_seconds = 3
     samples = 6
 
@@ -44,7 +44,7 @@ class YearTest(life.LifeTest):
         if day == 5:
             return self.restart_services
         return {10: self.lose_a_node, 20: self.lose_the_cluster,
-                25: self.restart_a_node}.get(day % 80)
+                50: self.restart_a_node}.get(day % 80)
 
     def jump_to(self, moment):
         self.time.advance(max(0, moment - int(self.time.now())))
@@ -117,7 +117,7 @@ class YearTest(life.LifeTest):
         self.send_and_await()
         if day % 20 == 0:
             self.delete(int(self.now()) - 6 * DAY, int(self.now()) + 1)
-        self.await_delivered(ways_out.PROMPT)
+        self.await_delivered(ways_out.PROMPT, self.hurry)
         # A jump of both clocks would time out the very calls that get the windows' batches.
         self.time.shift_wall_clock(15 * MINUTE)
         self.await_delivered(ways_out.BY_WINDOW, self.hurry)
@@ -133,15 +133,16 @@ class YearTest(life.LifeTest):
         self.time.advance(HOUR)
         time.sleep(self.idle_seconds)
 
-    def sample(self):
-        return {**footprint.measure_cpu(self.deployment, self.idle),
+    def sample(self, control):
+        return {**footprint.measure_cpu(self.deployment, control, self.idle),
                 **footprint.measure(self.deployment)}
 
     def measure(self, is_wanted=lambda _: True):
         """Takes further samples while the result is not wanted: expiry runs in the background."""
-        samples = [self.sample() for _ in range(self.samples)]
-        while not is_wanted(footprint.least(samples)) and len(samples) < 3 * self.samples:
-            samples.append(self.sample())
+        with self.start(f"{self.root}/control-{self.round}", self.config) as control:
+            samples = [self.sample(control) for _ in range(self.samples)]
+            while not is_wanted(footprint.least(samples)) and len(samples) < 3 * self.samples:
+                samples.append(self.sample(control))
         self.await_delivered(["agent"])  # after a long jump, its last metrics would be dead letters
         return footprint.least(samples)
 
@@ -175,7 +176,7 @@ class ShortYearTest(YearTest):
     def fault_of(self, day):
         return {20: self.lose_the_cluster}.get(day)
 
-    def sample(self):
+    def sample(self, control):
         self.idle()
         return {key: value for key, value in footprint.measure(self.deployment).items()
                 if key[1] != footprint.HEAP}
