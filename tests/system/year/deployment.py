@@ -87,7 +87,7 @@ class Deployment:
             "export": command("export", self.root / "export.files", *windows),
             "export-table": command("export", self.root / "table.files", *windows, "--table",
                                     "--column", "n:integer"),
-            "backup": command("backup", self.root / "backup.files", "--every", "10s",
+            "backup": command("backup", self.root / "backup.files", "--every", "5s",
                               "--max-lag", "15m"),
             "replicate": command("replicate", self.endpoints, "--dc", 1,
                                  endpoint=self.replica.grpc),

@@ -12,13 +12,13 @@ import ways_out
 from harness import cluster, riak, waiting
 
 LOG_CHARACTERS = 600
-RETRY_SECONDS = 0.3
 MAX_STEPS = 100  # of progress that extend a wait
 
 
 class LifeTest(cluster.ClusterTest):
     config = deployment.NODE_CONFIG
-    patience_seconds = waiting.WAIT_SECONDS
+    patience_seconds = 120  # a batch that went to a call that has timed out waits for 30 s
+    retry_seconds = 0.3
 
     def deploy(self, now):
         """`now` returns the time of the processes."""
@@ -87,7 +87,7 @@ class LifeTest(cluster.ClusterTest):
                 map(self.deployment.has_exited, by_way)), self.patience_seconds).items():
             self.drop_way_in(name, f"{len(lost)} events were not stored", lost)
 
-    def await_delivered(self, names, wait=lambda: time.sleep(RETRY_SECONDS)):
+    def await_delivered(self, names):
         """Waits until each of these ways out has every event once, or makes no more progress."""
         for name in names:
             seen, deadline = set(), None
@@ -104,7 +104,7 @@ class LifeTest(cluster.ClusterTest):
                     self.record_fault(name, difference)
                     self.failed_out.add(name)
                 else:
-                    wait()
+                    time.sleep(self.retry_seconds)
 
     def assert_no_fault(self):
         for name, one in self.deployment.all_processes().items():

@@ -23,6 +23,7 @@ support.TEST_SECONDS = 60 * MINUTES + 1800
 class RealTimeTest(life.LifeTest):
     config = ""  # the defaults
     patience_seconds = 900  # an export waits up to ten minutes for writers
+    retry_seconds = 2
 
     def live_a_minute(self, minute):
         self.begin_round(f"minute{minute}")
@@ -55,7 +56,7 @@ class RealTimeTest(life.LifeTest):
             if end > MAX_GROWTH * middle:
                 self.faults.append(f"{name}: its heap is not level")
         self.await_stored()
-        self.await_delivered(ways_out.ALL, wait=lambda: time.sleep(2))
+        self.await_delivered(ways_out.ALL)
         self.assert_no_fault()
 
 

@@ -102,11 +102,6 @@ class YearTest(life.LifeTest):
         for node in others:
             node.node.await_ready()
 
-    def hurry(self):
-        """Lets leases and pauses end sooner, in steps that time no call out."""
-        time.sleep(life.RETRY_SECONDS)
-        self.time.advance(1)
-
     def live(self, day, fault):
         began = time.monotonic()
         self.jump_to(self.first_second + day * DAY)
@@ -117,12 +112,12 @@ class YearTest(life.LifeTest):
         self.send_and_await()
         if day % 20 == 0:
             self.delete(int(self.now()) - 6 * DAY, int(self.now()) + 1)
-        self.await_delivered(ways_out.PROMPT, self.hurry)
+        self.await_delivered(ways_out.PROMPT)
         # A jump of both clocks would time out the very calls that get the windows' batches.
         self.time.shift_wall_clock(15 * MINUTE)
-        self.await_delivered(ways_out.BY_WINDOW, self.hurry)
+        self.await_delivered(ways_out.BY_WINDOW)
         self.time.advance(HOUR)
-        self.await_delivered(ways_out.PERIODIC, self.hurry)
+        self.await_delivered(ways_out.PERIODIC)
         if day % EARLY_DAY == 30:  # as a daily job would
             self.assert_done(support.run_cli("backup", "prune", f"{self.root}/backup.files",
                                              "--keep", "10d"))
