@@ -45,7 +45,8 @@ class Webhook(Server):
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self):  # noqa: N802 (named by http.server)
             for one in json.loads(self.rfile.read(int(self.headers["Content-Length"])))["changes"]:
-                self.server.changes[one["id"], one["state"]] = one["labels"]["round"]
+                if "round" in one["labels"]:  # not a report that the query fails
+                    self.server.changes[one["id"], one["state"]] = one["labels"]["round"]
             self.send_response(204)
             self.end_headers()
 
