@@ -15,7 +15,7 @@ namespace carillon {
 namespace {
 
 constexpr char kCollectorsFile[] = "COLLECTORS";
-constexpr std::string_view kCollectorsMagic = "CRLNCOL1";
+constexpr std::string_view kCollectorsMagic = "CRLNREP1";
 constexpr std::size_t kMaxSavedBytes = std::size_t{4} << 20;
 // After a crash, the saved reports are at most so much older than the last ones.
 constexpr Duration kSaveCollectorsEvery = std::chrono::minutes(5);
