@@ -4,9 +4,9 @@
 
 #include "base/model/chunk_key.h"
 
-// Recognizes the documents in which views, hooks, and consumer groups store their progress. Their
-// replaced versions are the only removed chunks that a cluster forgets without a ttl. Pure. Design:
-// docs/design/0029-merging-progress.md.
+// Recognizes the documents in which views, hooks, consumer groups, and jobs store their progress.
+// Their replaced versions are the only removed chunks that a cluster forgets without a ttl. Pure.
+// Design: docs/design/0029-merging-progress.md.
 namespace carillon {
 
 struct ProgressKind {
@@ -16,6 +16,7 @@ struct ProgressKind {
 inline constexpr std::string_view kProgressCheckpointType = "checkpoint";
 inline constexpr ProgressKind kProgressKinds[] = {{.bucket = "groups", .record_type = "window"},
                                                   {.bucket = "hooks", .record_type = "delivered"},
+                                                  {.bucket = "jobs", .record_type = "job"},
                                                   {.bucket = "views", .record_type = ""}};
 
 constexpr bool IsProgressType(std::string_view bucket, std::string_view type) {
@@ -31,9 +32,10 @@ constexpr bool HoldsProgress(std::string_view bucket) {
 }
 
 // Whether `key` names a version of a progress document, or the removal of one. Second 0 holds the
-// definitions.
+// definitions. The cell tells the cluster's jobs from events in a user's bucket `jobs`.
 inline bool IsProgressKey(std::string_view bucket, const ChunkKey& key) {
-  return IsProgressType(bucket, key.type) && key.dc == "1" && key.epoch != Epoch(0);
+  return IsProgressType(bucket, key.type) && key.dc == "1" && key.epoch != Epoch(0) &&
+         (bucket != "jobs" || key.cell == "jobs");
 }
 
 // Whether two keys differ at most in their numbers, which count the versions of a document.

@@ -1,6 +1,7 @@
 #include "feed/jobs/job.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include <simdjson.h>
@@ -8,6 +9,7 @@
 #include "base/model/system_buckets.h"
 #include "base/text/json_writer.h"
 #include "feed/documents.h"
+#include "feed/jobs/job_floor.h"
 #include "query/plan/versions.h"
 
 namespace carillon {
@@ -22,7 +24,42 @@ Status NoSuchJob(std::string_view name) {
   return NotFound("no job '{}'", name);
 }
 
-// Several versions are listed only while a replica is behind.
+// Only the jobs of earlier seconds can have been removed.
+Epoch LimitOfRemovableJobs(const BucketStore& store) {
+  return Epoch(std::max(store.NowSeconds(), kFinishedJobSeconds) - kFinishedJobSeconds);
+}
+
+// Whether `job` is an old version of a job that has finished and was removed.
+StatusOr<bool> HasReturned(BucketStore* store, const Job& job, const ChunkKey& version) {
+  if (job.is_finished() || version.epoch >= LimitOfRemovableJobs(*store)) return false;
+  ASSIGN_OR_RETURN(const JobFloor floor, ReadJobFloor(store));
+  return floor.Covers(version);
+}
+
+// Removes the jobs that are named in `expired`, and the versions of removed jobs that have
+// returned. `versions`: a complete list of all jobs.
+Status RemoveOldJobs(BucketStore* store, const std::vector<ChunkInfo>& versions,
+                     const std::set<std::string>& expired, bool keeps_floor) {
+  std::vector<ChunkKey> leaving;
+  std::vector<ChunkKey> staying;
+  for (const ChunkInfo& version : versions) {
+    (expired.contains(version.key.subtype) ? leaving : staying).push_back(version.key);
+  }
+  if (keeps_floor) {
+    const BucketStore::IsOwner is_owner = store->Ownership();
+    const Epoch limit = LimitOfRemovableJobs(*store);
+    ASSIGN_OR_RETURN(JobFloor floor, ReadJobFloor(store));
+    // The first floor covers the jobs that were removed below level 6.
+    if (!leaving.empty() || (floor.versions.empty() && is_owner(kJobsBucket, JobFloorKey()))) {
+      RETURN_IF_ERROR(RaiseJobFloor(store, limit, staying, &floor));
+    }
+    std::ranges::copy_if(staying, std::back_inserter(leaving), [&](const ChunkKey& key) {
+      return key.epoch < limit && floor.Covers(key);
+    });
+  }
+  return RemoveChunks(store, kJobsBucket, leaving);
+}
+
 StatusOr<std::vector<Job>> ReadJobsIn(BucketStore* store, const EpochRange& range,
                                       std::optional<std::string> name) {
   ASSIGN_OR_RETURN(const std::vector<StoredLine> lines,
@@ -32,11 +69,9 @@ StatusOr<std::vector<Job>> ReadJobsIn(BucketStore* store, const EpochRange& rang
   for (const StoredLine& stored : lines) {
     StatusOr<Job> job = DecodeJob(stored.line);
     if (!job.ok() || job->name != stored.key.subtype) continue;
-    if (!jobs.empty() && jobs.back().name == job->name) {
-      job->versions = std::move(jobs.back().versions);
-      jobs.pop_back();
-    }
-    job->versions.push_back(stored.key);
+    ASSIGN_OR_RETURN(const bool has_returned, HasReturned(store, *job, stored.key));
+    if (has_returned) continue;
+    job->versions = {stored.key};
     jobs.push_back(*std::move(job));
   }
   return jobs;
@@ -159,7 +194,7 @@ StatusOr<std::vector<Job>> ReadJobs(BucketStore* store) {
   return ReadJobsIn(store, kSecondsOfJobs, std::nullopt);
 }
 
-StatusOr<std::vector<Job>> JobScan::Next() {
+StatusOr<std::vector<Job>> JobScan::Next(bool keeps_floor) {
   constexpr auto kScanAllEvery = std::chrono::hours(1);
   constexpr std::uint64_t kClockSlackSeconds = 600;  // of the node that names a job
   std::vector<Job> ours;
@@ -178,6 +213,7 @@ StatusOr<std::vector<Job>> JobScan::Next() {
   Epoch first(std::max(now_seconds, kClockSlackSeconds + 1) - kClockSlackSeconds);
   const BucketStore::IsOwner is_owner = store_->Ownership();
   has_unfinished_ = false;
+  std::set<std::string> expired;
   for (const ChunkInfo& version : versions) {
     if (finished_.contains(version.key)) continue;
     StatusOr<Job> job = ReadJob(store_, version.key.subtype);
@@ -191,13 +227,15 @@ StatusOr<std::vector<Job>> JobScan::Next() {
     if (!job->is_finished()) {
       if (is_ours) ours.push_back(*std::move(job));
     } else if (is_ours && job->finished_at + kFinishedJobSeconds < now_seconds) {
-      (void)RemoveChunks(store_, kJobsBucket, job->versions);  // or in an hour
+      expired.insert(job->name);
     } else {
       finished_.insert(version.key);
     }
   }
   first_ = first;
-  if (scans_all) scanned_all_at_ = now;
+  if (!scans_all) return ours;
+  scanned_all_at_ = now;
+  (void)RemoveOldJobs(store_, versions, expired, keeps_floor);  // or in an hour
   return ours;
 }
 

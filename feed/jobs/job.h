@@ -56,7 +56,7 @@ StatusOr<Job> DecodeJob(std::string_view line);
 StatusOr<bool> HasJobsBucket(BucketStore* store);
 Status MarkJobsBucket(BucketStore* store);
 
-// NOT_FOUND: no such job is stored.
+// NOT_FOUND: no such job is stored, or only a version that has returned after its removal.
 StatusOr<Job> ReadJob(BucketStore* store, std::string_view name);
 // Returns all stored jobs, oldest first, except those that cannot be decoded. Cost: reads each job.
 StatusOr<std::vector<Job>> ReadJobs(BucketStore* store);
@@ -69,9 +69,10 @@ class JobScan {
 
   // Returns the unfinished jobs that this node must run, because it is the first live replica of
   // their keys (JobKeyOf). Once an hour it also removes this node's jobs that finished over 7 days
-  // ago. Cost: nothing without kJobsBucket; otherwise a list of the last minutes, and a read of
-  // each job that is new or unfinished.
-  StatusOr<std::vector<Job>> Next();
+  // ago. `keeps_floor`: the cluster has level 6, so a JobFloor must cover those jobs first.
+  // Cost: nothing without kJobsBucket; otherwise a list of the last minutes, and a read of each job
+  // that is new or unfinished.
+  StatusOr<std::vector<Job>> Next(bool keeps_floor = true);
   // Whether the last call of Next() found a job that is unfinished or unreadable, no matter which
   // node runs that job.
   bool has_unfinished() const { return has_unfinished_; }

@@ -121,7 +121,7 @@ std::uint64_t OverheadOf(const Store& store, const ClusterState& state, const No
     of_commits += std::min(count * partitions, 2 * sampled * kHourSeconds);
   }
   // Nearly all progress is replaced, and each such version has three entries.
-  if (HoldsProgress(bucket) && state.buckets.at(bucket).ttl_seconds == 0) {
+  if (HoldsProgress(bucket) && IsSystemBucket(bucket, state.buckets.at(bucket))) {
     return all / (3 * sampled) * BytesPerReplacedVersion(store, bucket);
   }
   return EstimateOverhead({.chunks = all / (2 * sampled), .commits = of_commits / (2 * sampled)});

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/model/system_buckets.h"
+#include "feed/jobs/job_floor.h"
 #include "tests/effort.h"
 #include "tests/unit/feed/jobs/shared_bucket.h"
 
@@ -171,6 +172,40 @@ TEST_F(JobRunTest, AScanFindsOldJobsThatBecomeOursAndRemovesFinishedOnes) {
   store_.now_seconds += kFinishedJobSeconds + 1;
   EXPECT_TRUE(scan.Next()->empty());
   EXPECT_TRUE(ReadJobs(&store_)->empty());
+}
+
+// As after a disk was restored from a copy, when all other disks have forgotten the removals.
+TEST_F(JobRunTest, AnOldVersionOfARemovedJobNeverRunsButAnOlderJobStillDoes) {
+  const Job stalled = Store(Job::Kind::kRemoveBucket);
+  store_.now_seconds += 10;
+  const Job job = Store(Job::Kind::kDeleteEvents);
+  Finish(job);
+  const auto names_to_run = [&] {
+    std::vector<std::string> names;
+    const std::vector<Job> jobs = JobScan(&store_).Next().value();
+    for (const Job& one : jobs) names.push_back(one.name);
+    return names;
+  };
+  for (std::uint64_t number = 10; number < 13; ++number) {
+    store_.now_seconds += kFinishedJobSeconds + 1;
+    Finish(Store(Job::Kind::kDeleteEvents));  // its removal moves the floor in the next round
+    EXPECT_THAT(names_to_run(), testing::ElementsAre(stalled.name));
+    ChunkKey returned = job.versions.back();
+    returned.number = number;
+    ASSERT_EQ(StoreLine(&store_, kJobsBucket, returned, EncodeJob(job)), OkStatus());
+    EXPECT_EQ(ReadJob(&store_, job.name).status().code(), StatusCode::kNotFound);
+    EXPECT_THAT(names_to_run(), testing::ElementsAre(stalled.name));
+    EXPECT_THAT(ListChunks(&store_, kJobsBucket, kEveryEpoch, {.subtype = job.name}).value(),
+                testing::IsEmpty());
+  }
+}
+
+TEST_F(JobRunTest, BelowLevel6AScanRemovesJobsWithoutAFloor) {
+  Finish(Store(Job::Kind::kDeleteEvents));
+  store_.now_seconds += kFinishedJobSeconds + 1;
+  EXPECT_TRUE(JobScan(&store_).Next(/*keeps_floor=*/false)->empty());
+  EXPECT_TRUE(ReadJobs(&store_)->empty());
+  EXPECT_THAT(ReadJobFloor(&store_)->versions, testing::IsEmpty());
 }
 
 TEST_F(JobRunTest, AScanMakesNoCallWithoutTheBucket) {
