@@ -8,6 +8,7 @@
 #include "base/model/bucket_edges.h"
 #include "base/model/event_origin.h"
 #include "base/model/expiry.h"
+#include "base/model/progress_key.h"
 #include "base/model/removed_chunk.h"
 #include "base/reason.h"
 #include "feed/services/copy/difference.h"
@@ -19,6 +20,8 @@ namespace {
 
 // One list costs a round trip, so it may include so many equal seconds between two that differ.
 constexpr std::size_t kMaxEqualSecondsInList = 16;
+// A busy group replaces its progress twice a second, and a comparison takes milliseconds.
+constexpr int kMaxComparisonsAgain = 8;
 
 Status SourceRemoved(const std::string& bucket, std::string_view state) {
   return WithReason(
@@ -110,9 +113,11 @@ bool IsSourceRemoved(const Status& status) {
 
 struct Copier::Batch {
   std::vector<Commit> commits;
+  const std::map<Epoch, int>* comparisons_again = nullptr;  // of its plan
+  std::set<Epoch> outdated = {};  // seconds of which the source has removed a listed chunk
   bool is_whole = true;
   // The target's. They are listed for each batch, because a target may lose its data.
-  std::optional<std::set<ChunkKey>> dictionaries;
+  std::optional<std::set<ChunkKey>> dictionaries = {};
 };
 
 Copier::Copier(CopySide* source, CopySide* target, const Clock* clock, CopyOptions options)
@@ -283,11 +288,23 @@ void Copier::NoteConflict(const ChunkKey& chunk) {
 Status Copier::Apply(PendingCopy* plan, std::uint64_t max_bytes) {
   const auto [taken, bytes] = NextBatch(plan->commits, max_bytes);
   if (taken == 0) return OkStatus();
-  Batch batch{.commits = {plan->commits.begin(), plan->commits.begin() + taken}};
+  Batch batch{.commits = {plan->commits.begin(), plan->commits.begin() + taken},
+              .comparisons_again = &plan->comparisons_again};
   if (options_.before_batch) RETURN_IF_ERROR(options_.before_batch(bytes));
   RETURN_IF_ERROR(MoveValues(&batch));
   RETURN_IF_ERROR(CommitBatch(&batch));
+  std::vector<Commit> renewed;
+  for (const Epoch second : batch.outdated) {
+    ASSIGN_OR_RETURN(PendingCopy again, Compare(OnlySecond(second)));
+    std::ranges::move(again.commits, std::back_inserter(renewed));
+    ++plan->comparisons_again[second];
+  }
   plan->commits.erase(plan->commits.begin(), plan->commits.begin() + taken);
+  if (!batch.outdated.empty()) {
+    std::erase_if(plan->commits,
+                  [&](const Commit& commit) { return batch.outdated.contains(commit.epoch); });
+    plan->commits.insert(plan->commits.begin(), renewed.begin(), renewed.end());
+  }
   plan->is_whole = plan->is_whole && batch.is_whole;
   return OkStatus();
 }
@@ -344,6 +361,16 @@ Status Copier::MoveValues(Batch* batch) {
     const ChunkKey& key = chunks[i].key;
     if (SaysExpired(value.status())) {  // a later list would not have shown it
       WithholdChain(key, commit_of[i]);
+      return OkStatus();
+    }
+    const auto again = batch->comparisons_again->find(key.epoch);
+    // A merge may have forgotten the removal of progress already.
+    const bool may_be_merged =
+        value.status().code() == StatusCode::kDataLoss && IsProgressKey(source_->bucket(), key);
+    if ((SaysRemoved(value.status()) || may_be_merged) &&
+        (again == batch->comparisons_again->end() || again->second < kMaxComparisonsAgain)) {
+      Withhold(key, commit_of[i]);
+      batch->outdated.insert(key.epoch);
       return OkStatus();
     }
     const Status ready =

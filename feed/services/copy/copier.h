@@ -63,6 +63,8 @@ struct PendingCopy {
   // comparison has seen every commit in `range` that the watermark covers.
   std::map<std::string, Epoch> watermarks = {};
   std::vector<std::string> idle_dcs = {};
+  // How often a second was compared again, because the source had replaced a listed chunk.
+  std::map<Epoch, int> comparisons_again = {};
 };
 
 // The compressed size of the chunks that the next Copier::Apply(plan, max_bytes) would copy.
@@ -106,7 +108,8 @@ class Copier {
   StatusOr<PendingCopy> Compare(const EpochRange& range);
   // Makes the first commits of `plan` in the target, and removes them from `plan`: as many as have
   // at most `max_bytes` of chunks together, but at least one. It copies dictionaries first, then
-  // the chunks, and then commits their manifest entries. After an error, `plan` still has the
+  // the chunks, and then commits their manifest entries. If the source has removed a chunk since
+  // the list, `plan` gets new commits for that second. After an error, `plan` still has the
   // commits.
   Status Apply(PendingCopy* plan, std::uint64_t max_bytes);
   // Copies everything that the target lacks in `range`, by calling Compare and Apply repeatedly.

@@ -89,6 +89,22 @@ TEST_F(CopierTest, AChunkThatExpiresAfterTheListIsNoFailure) {
   EXPECT_EQ(hours_.CountIncomplete(), 0);
 }
 
+TEST_F(CopierTest, AChunkThatIsReplacedAfterTheListIsNoFailureUnlessThatNeverEnds) {
+  for (const int replacements : {1, 5, 1000}) {
+    ChunkKey newest = source_.Add(kNow - static_cast<std::uint64_t>(replacements), 1);
+    int left = replacements;
+    source_.reads_as_removed = [&](const ChunkKey& key) {
+      if (key != newest || left-- <= 0) return false;
+      newest = Replace(newest);
+      return true;
+    };
+    ASSERT_EQ(Pass(), OkStatus());
+    const bool ends = replacements < 1000;
+    EXPECT_EQ(target_.Visible() == source_.Visible(), ends) << replacements;
+    EXPECT_EQ(copier_.totals().left_out, ends ? 0 : 1) << replacements;
+  }
+}
+
 TEST_F(CopierTest, ADamagedChunkIsLeftOutAndNamed) {
   const ChunkKey kept = source_.Add(kNow - 1, 1);
   const ChunkKey lost = source_.Add(kNow, 1);

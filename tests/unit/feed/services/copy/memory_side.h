@@ -35,6 +35,7 @@ class MemorySide final : public CopySide {
   std::map<ChunkKey, Bytes> values;
   std::set<ChunkKey> expired;     // still listed
   std::set<ChunkKey> unreadable;  // a read reports DATA_LOSS
+  std::function<bool(const ChunkKey&)> reads_as_removed = [](const ChunkKey&) { return false; };
   std::map<ChunkKey, Bytes> dictionaries;
   std::map<std::string, Epoch> watermarks;
   int seals = 0;
@@ -121,6 +122,10 @@ class MemorySide final : public CopySide {
       RETURN_IF_ERROR(before_call());
       if (expired.contains(chunks[i].key)) {
         RETURN_IF_ERROR(take(i, ChunkHasExpired(chunks[i].key)));
+        continue;
+      }
+      if (reads_as_removed(chunks[i].key)) {
+        RETURN_IF_ERROR(take(i, IsRemoved(chunks[i].key)));
         continue;
       }
       if (unreadable.contains(chunks[i].key)) {
