@@ -115,30 +115,38 @@ Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
       options_.bucket, TimeText(removed_at), removed_at + 1);
 }
 
-// The limit of the seconds in `range` in which the target has a chunk that the source lists neither
-// as stored nor as removed. 0: there is none.
-StatusOr<Epoch> ReplicationLink::FindLimitOfExpired(EpochRange range) {
+// The limit of the seconds in `range` in which the target has a chunk that no deletion of the
+// source reaches. Such a chunk has expired in the source, or a deletion in the target has given it
+// other bytes than the source has under its key. 0: there is none.
+StatusOr<Epoch> ReplicationLink::FindLimitOfUnreached(EpochRange range) {
   ClientBucketStore source(source_.client);
   ClientBucketStore target(target_.client);
   const ListFilter filter{.dc = options_.dc};
   Epoch limit;
   const auto compare = [&](const SecondsAnswer& copied) -> Status {
     if (copied.seconds.empty()) return OkStatus();
-    std::set<ChunkKey> unknown;
+    std::map<ChunkKey, std::uint32_t> unknown;  // with their CRCs
     for (const Second& second : copied.seconds) {
-      for (const ChunkInfo& chunk : second.chunks) unknown.insert(chunk.key);
+      for (const ChunkInfo& chunk : second.chunks) unknown[chunk.key] = chunk.value_crc;
     }
+    const auto erase_same = [&](const ChunkKey& key, std::uint32_t crc) {
+      const auto found = unknown.find(key);
+      if (found != unknown.end() && found->second == crc) unknown.erase(found);
+    };
     const auto erase_known = [&](const SecondsAnswer& page) {
       for (const Second& second : page.seconds) {
-        for (const ChunkInfo& chunk : second.chunks) unknown.erase(chunk.key);
+        for (const ChunkInfo& chunk : second.chunks) erase_same(chunk.key, chunk.value_crc);
       }
-      for (const ChunkKey& key : page.removed) unknown.erase(key);
+      for (const auto& [key, crc] : page.removed_crcs) erase_same(key, crc);
+      for (const ChunkKey& key : page.removed) {
+        if (!page.removed_crcs.contains(key)) unknown.erase(key);
+      }
       return OkStatus();
     };
     const EpochRange seconds =
         EpochsFrom(copied.seconds.front().epoch.value(), copied.seconds.back().epoch.value() + 1);
     RETURN_IF_ERROR(ForEachPage(&source, options_.bucket, seconds, filter, erase_known));
-    if (!unknown.empty()) limit = Epoch(unknown.rbegin()->epoch.value() + 1);
+    if (!unknown.empty()) limit = Epoch(unknown.rbegin()->first.epoch.value() + 1);
     return OkStatus();
   };
   if (range.first < range.limit) {
@@ -169,15 +177,16 @@ Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
   std::map<std::string, Epoch> limits;
   clusters.find_missed = [&](const v1::Deletion& deletion) -> StatusOr<Epoch> {
     if (!source_edges.ShowsExpiredSeconds()) return Epoch();
-    const std::string name =
-        fmt::format("{} {} {}", deletion.job(), deletion.finished_at(), source_edges.ttl_seconds);
+    // A new conflict may be a chunk that the deletion did not reach.
+    const std::string name = fmt::format("{} {} {} {}", deletion.job(), deletion.finished_at(),
+                                         source_edges.ttl_seconds, status->conflicts());
     if (const auto known = missed_limits_.find(name); known != missed_limits_.end()) {
       return limits[name] = known->second;
     }
     ASSIGN_OR_RETURN(
         limits[name],
-        FindLimitOfExpired({.first = std::max(Epoch(deletion.from()), only.limit),
-                            .limit = std::min(Epoch(deletion.to()), source_edges.whole)}));
+        FindLimitOfUnreached({.first = std::max(Epoch(deletion.from()), only.limit),
+                              .limit = std::min(Epoch(deletion.to()), source_edges.whole)}));
     return limits[name];
   };
   const bool has_open = !status->replication().deletions_to_repeat().empty();

@@ -88,7 +88,7 @@ class ReplicationLink {
   }
   StatusOr<std::optional<v1::Copy>> FindReplication(const End& end) const;
   StatusOr<bool> TargetHasEvents(EpochRange range);
-  StatusOr<Epoch> FindLimitOfExpired(EpochRange range);
+  StatusOr<Epoch> FindLimitOfUnreached(EpochRange range);
   Status EraseReplicatedDcs(std::set<std::string>* dcs);
   Status CheckRemovalIsHarmless(std::uint64_t removed_at);
 
@@ -96,7 +96,7 @@ class ReplicationLink {
   const LinkOptions options_;
   End source_;
   End target_;
-  // The results of FindLimitOfExpired in the last search for deletions, which may be repeated.
+  // The results of FindLimitOfUnreached in the last search for deletions, which may be repeated.
   std::map<std::string, Epoch> missed_limits_;
 };
 

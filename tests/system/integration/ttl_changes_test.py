@@ -184,6 +184,33 @@ class TtlChangesTest(replication.ReplicationTest):
         self.await_events(target, [4], service)
         self.wait_until(lambda: statuses(target)[0]["deletions_to_repeat"] == 0, service.log)
 
+    def test_a_replication_names_a_deletion_from_a_chunk_that_a_repeated_one_has_changed(self):
+        (target,) = self.cluster("target")
+        self.ttl("400d", target)
+        self.load({1: self.hour(7) + 60})
+        self.replicate(target)
+        self.stop(target)
+        self.restart(at=self.now + 2 * DAY)
+        target = self.start(target.directory)
+        self.ttl("30d")
+        self.delete("1 OR id = 2")
+        self.load({2: self.hour(7), 3: self.hour(7), 4: self.hour(7)})  # after that deletion
+        service = self.serve([self.node], [target], "ams", "--max-lag", "4s")
+
+        def repeat(condition, remaining):
+            self.wait_until(lambda: [one for one in statuses(target) if one["deletions_to_repeat"]],
+                            service.log)
+            advice = target.cli("replicate", "status").stdout.decode()
+            options = advice.split("repeat it here, with ")[1].splitlines()[0].split()
+            target.output("delete", "--where", condition, *options)
+            self.await_events(target, remaining, service)
+            self.wait_until(lambda: statuses(target)[0]["deletions_to_repeat"] == 0, service.log)
+
+        self.await_events(target, [1, 2, 3, 4], service)
+        repeat("id = 1 OR id = 2", [3, 4])
+        self.delete(3)  # both clusters now have a remainder of one chunk under one key
+        repeat("id = 3", [4])
+
     def test_a_replication_names_a_deletion_of_events_that_its_target_hides(self):
         (target,) = self.cluster("target")
         self.load({1: self.hour(3), 2: self.hour(3)})
