@@ -1,4 +1,5 @@
 // carillond: a node of a Carillon cluster.
+#include <malloc.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -211,6 +212,17 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
     return kCheckEvery;
   };
   return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
+}
+
+// The allocator keeps freed memory (TuneProcess), so a node would stay as large as in its busiest
+// moment, and its heaps would fragment for months.
+TaskGroup::Task ReleaseOfFreeMemory() {
+  static constexpr Duration kReleaseEvery = std::chrono::minutes(2);
+  const auto step = [] {
+    (void)::malloc_trim(0);
+    return kReleaseEvery;
+  };
+  return {.name = "release of free memory", .first_pause = kReleaseEvery, .step = step};
 }
 
 int Fail(const Status& status) {
@@ -439,6 +451,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
   checks.Add(SeedSearchOf(config, core_options.address, core.get(), network.peers()));
   checks.Add({.name = "list of collectors", .step = [&collectors] { return collectors.Step(); }});
+  checks.Add(ReleaseOfFreeMemory());
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();
   collectors.Save();

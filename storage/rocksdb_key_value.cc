@@ -99,7 +99,8 @@ using Handles = std::vector<rocksdb::ColumnFamilyHandle*>;
 
 class RocksdbStore final : public KeyValueStore {
  public:
-  RocksdbStore(rocksdb::DB* db, Handles handles) : db_(db), handles_(std::move(handles)) {}
+  RocksdbStore(rocksdb::DB* db, Handles handles, std::shared_ptr<rocksdb::Cache> cache)
+      : db_(db), handles_(std::move(handles)), cache_(std::move(cache)) {}
   ~RocksdbStore() override {
     for (rocksdb::ColumnFamilyHandle* handle : handles_) {
       (void)db_->DestroyColumnFamilyHandle(handle);  // frees memory only
@@ -220,11 +221,16 @@ class RocksdbStore final : public KeyValueStore {
     rocksdb::FlushOptions options;
     options.wait = wait;
     options.allow_write_stall = true;
-    return FromRocksdb(db_->Flush(options, handles_));
+    const Status flushed = FromRocksdb(db_->Flush(options, handles_));
+    // RocksDB evicts blocks only from a full cache, also those of the files that it has deleted. A
+    // quiet node's memory would grow for weeks. The blocks in use are read again.
+    if (cache_->GetUsage() < cache_->GetCapacity() / 2) cache_->EraseUnRefEntries();
+    return flushed;
   }
 
   const std::unique_ptr<rocksdb::DB> db_;
   const Handles handles_;
+  const std::shared_ptr<rocksdb::Cache> cache_;  // of all stores
   const rocksdb::ReadOptions reads_;
   std::unordered_map<Bytes, Digest> sums_;  // of recently changed digests; only Write uses them
 };
@@ -286,7 +292,7 @@ class RocksdbFactory final : public KeyValueFactory {
     if (MayPass(status)) return Annotate(FromRocksdb(status), directory);
     // Anything else that keeps an index from opening is damage: it can be rebuilt.
     if (!status.ok()) return DataLoss("index {}: {}", directory, status.ToString());
-    auto store = std::make_unique<RocksdbStore>(db, std::move(handles));
+    auto store = std::make_unique<RocksdbStore>(db, std::move(handles), cache_);
     RETURN_IF_ERROR(VerifySmall(db));
     return store;
   }

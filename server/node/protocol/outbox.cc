@@ -83,7 +83,11 @@ std::vector<PartitionId> LentOf(const Scene& scene, const std::string& bucket) {
 }  // namespace
 
 void Operations::Remember(const Owner& owner, Instant now) {
-  if (long_.size() == kRemembered) long_.pop_front();
+  constexpr auto kLongestRequest = std::chrono::minutes(10);
+  while (!long_.empty() &&
+         (long_.size() == kRemembered || long_.front().ended < now - kLongestRequest)) {
+    long_.pop_front();
+  }
   long_.push_back(
       {.request = owner.request, .peer = owner.peer, .began = owner.began, .ended = now});
 }

@@ -44,6 +44,14 @@ TEST_F(LongWaitsTest, LeaveOutWhatIsQuick) {
   EXPECT_TRUE(WaitsOf(kRequest, milliseconds(100)).empty());
 }
 
+TEST_F(LongWaitsTest, AreForgottenWhenTheyAreOld) {
+  const milliseconds later = std::chrono::minutes(11);
+  operations_.End(Begin(RequestId(1), peer_, milliseconds(0)), start_ + milliseconds(20));
+  operations_.End(Begin(RequestId(2), peer_, milliseconds(0)), start_ + later);
+  EXPECT_TRUE(WaitsOf(RequestId(1), later).empty());
+  EXPECT_EQ(WaitsOf(RequestId(2), later).size(), 1u);
+}
+
 TEST_F(LongWaitsTest, AreForgottenWhenThereAreTooMany) {
   for (std::size_t i = 0; i <= Operations::kRemembered; ++i) {
     const OperationId slow = Begin(RequestId(i), peer_, milliseconds(0));
