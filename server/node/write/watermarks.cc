@@ -10,6 +10,25 @@ namespace {
 // versions take it for a writer that has been gone for long.
 constexpr std::uint64_t kSaysComplete = std::numeric_limits<std::uint64_t>::max();
 
+// Each list looks at every writer, and each run of a short program is a new one. A writer that has
+// left stays until no node repeats its seals, or as long as it has the greatest seal.
+// `whole` returns a writer with what it has said for all its buckets.
+template <typename Writers, typename Whole>
+void ForgetDeparted(Writers* writers, const Whole& whole) {
+  const auto greatest = [&](const auto& key) {
+    return std::ranges::max_element(*writers, {}, key)->first;
+  };
+  const std::uint64_t own = greatest([](const auto& one) { return one.second.sealed; });
+  const std::uint64_t any = greatest([&](const auto& one) { return whole(one).sealed; });
+  const std::uint64_t newest =
+      writers->at(greatest([](const auto& one) { return one.second.heard_at; })).heard_at;
+  std::erase_if(*writers, [&](const auto& one) {
+    const auto writer = whole(one);
+    return writer.has_left && writer.heard_at + 2 * Watermarks::kWriterLifeSeconds < newest &&
+           one.first != own && one.first != any;
+  });
+}
+
 }  // namespace
 
 void Watermarks::Writer::Hear(const Seal& seal, std::uint64_t heard) {
@@ -24,7 +43,13 @@ void Watermarks::Hear(const HeardSeal& heard) {
   }
   Writers& writers =
       heard.seal.of_all_buckets() ? of_all_buckets_[heard.dc] : writers_[{heard.bucket, heard.dc}];
-  writers[heard.seal.number()].Hear(heard.seal, heard.heard_at);
+  Writer& writer = writers[heard.seal.number()];
+  const bool leaves = heard.seal.leaves() && !writer.has_left;
+  writer.Hear(heard.seal, heard.heard_at);
+  if (leaves && !heard.seal.of_all_buckets()) {
+    ForgetDeparted(&writers,
+                   [&](const auto& one) { return Find(heard.dc, one.first, one.second); });
+  }
   if (writers.size() > kMaxWriters) ForgetOldest(heard.dc, &writers);
 }
 

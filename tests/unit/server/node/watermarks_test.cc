@@ -33,6 +33,20 @@ TEST_F(WatermarksTest, AreTheLeastSealOfLiveWriters) {
   EXPECT_THAT(marks_.MarksOf("other", 100), IsEmpty());
 }
 
+// As a piped load, which is a new writer after each pause.
+TEST_F(WatermarksTest, ForgetWritersThatHaveLeftButNeitherASilentOneNorTheGreatestSeal) {
+  Hear(1, 50);
+  Hear(2 | Seal::kLeaves, 9000);
+  for (std::uint64_t second = 100; second < 4000; ++second) {
+    Hear(second, second - 1, second);
+    Hear(second | Seal::kLeaves, second, second);
+  }
+  EXPECT_LT(marks_.KnownOf("e").seals.size(), 3 * Watermarks::kWriterLifeSeconds);
+  EXPECT_EQ(MarkAt(4000), 9000u);
+  Hear(1, 10, 4000);
+  EXPECT_EQ(MarkAt(4000), 50u);
+}
+
 TEST_F(WatermarksTest, TellWhetherAWriterLives) {
   EXPECT_FALSE(marks_.HasLiveWriter("e", "1", 100));
   Hear(1, 90);
