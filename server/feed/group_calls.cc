@@ -137,7 +137,9 @@ bool GroupSink::Answer(const Waiting& waiting, bool is_over) {
   const v1::TakeBatchesRequest& request = waiting.call.request;
   v1::TakeBatchesResponse response;
   const bool wants = !request.member().empty() && !request.leaves() && request.max_batches() > 0;
-  if (wants) HandOut(request, &response);
+  // After a pause of this node, the caller has timed out. Its batch would wait for a whole lease.
+  const bool is_abandoned = store_->clock().Now() > waiting.until + BatchLeases::kLease;
+  if (wants && !is_abandoned) HandOut(request, &response);
   if (wants && response.batches().empty() && waiting.lost.empty() && !is_over) return false;
   for (const std::string& id : waiting.lost) response.add_lost(id);
   response.set_lease_ms(static_cast<std::uint32_t>(
