@@ -19,6 +19,7 @@ from harness import cluster, moved_clock, support
 MINUTE, HOUR, DAY = 60, 3600, 86400
 EARLY_DAY, LAST_DAY = 40, 400
 MAX_GROWTH = 1.2
+MERGED_AFTER = 2 * DAY + 3 * HOUR
 EVENTS = [0] * 10  # the ages of the events that each way in gets at a time
 LATE_EVENTS = range(DAY, DAY + 15)
 # A restart would hide a leak of `load`, and make `tail` begin anew.
@@ -134,6 +135,8 @@ class YearTest(life.LifeTest):
 
     def measure(self, is_wanted=lambda _: True):
         """Takes further samples while the result is not wanted: expiry runs in the background."""
+        # Until it is merged, the day's progress shows how many real seconds the visit has taken.
+        self.time.advance(MERGED_AFTER)
         with self.start(f"{self.root}/control-{self.round}", self.config) as control:
             samples = [self.sample(control) for _ in range(self.samples)]
             while not is_wanted(footprint.least(samples)) and len(samples) < 3 * self.samples:
