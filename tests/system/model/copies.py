@@ -187,7 +187,8 @@ class Replica(Copy):
                                if deletion.matches(event) and deletion not in event.deletions)
 
     def read(self):
-        self._repeat_deletions()
+        if self.world.is_upgraded:  # after a raise, the last release refuses what it has advised
+            self._repeat_deletions()
         return reads.get_events(self.node, to="now+1m", **{"from": 0})
 
 
