@@ -123,20 +123,26 @@ class SearchTest(support.NodeTest):
              lambda one: one["timestamp"] == event["timestamp"] and one["n"] % 9 == n % 9)])
 
     def test_deletions_miss_no_event_beside_late_events(self):
-        """Each deletion has an hour of its own, so that it meets column files."""
-        hours = max(4, int(os.environ.get("CARILLON_EFFORT", "100")) // 10)
+        """The deletions take turns among the hours, so that they meet column files."""
+        deletions = max(4, int(os.environ.get("CARILLON_EFFORT", "100")) // 10)
+        hours = min(deletions, 100)
         self.first -= hours * HOUR
         self.nodes = self.start_ring(3)
         events = [[self.event(n, hour * HOUR + n // 50) for n in range(2000)]
                   for hour in range(hours)]
         self.load(one for some in events for one in some)
-        self.await_columns(hours)
-        for hour, old in enumerate(events):
-            late = [self.event(5000 + n, hour * HOUR + n * 2 + 5) for n in range(20)]
+        for deletion in range(deletions):
+            round_, hour = divmod(deletion, hours)
+            if hour == 0:
+                self.await_columns(hours)
+            old = events[hour]
+            late = [self.event(5000 + round_ * 20 + n, hour * HOUR + n * 2 + 5) for n in range(20)]
             self.load(late)
-            where, matches = self.some_condition(self.random.choice(late if hour % 2 else old))
+            chosen = self.random.choice(late if (hour + round_) % 2 else old)
+            where, matches = self.some_condition(chosen)
             self.delete(where, hour)
-            kept = [one["n"] for one in old + late if not matches(one)]
+            events[hour] = [one for one in old + late if not matches(one)]
+            kept = [one["n"] for one in events[hour]]
             self.assertLess(len(kept), len(old + late), where)
             first = self.first + hour * HOUR
             left = self.query("SELECT count(*), sum(n)", f"epoch BETWEEN {first} AND {first + 99}")
