@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 """What searches in application logs cost Carillon, and VictoriaLogs beside it.
 
-    tests/bench/search_cost.py [--victoria PROGRAM] [--events 5000000] [--hours 24] [--nodes 3]
-                               [--cold]
+    tests/bench/search_cost.py [--victoria PROGRAM] [--earlier CARILLOND] [--events 5000000]
+                               [--hours 24] [--nodes 3] [--only TEXT]
 
 Each engine gets the same generated events by HTTP, and finishes its background work. Each search
 then runs with three values, so that no cache of results answers it. The table has the median CPU
-time of the servers, and marks the searches whose answers differ. Carillon gets the SQL of the
-dashboard. --cold drops the engines' files from the page cache before each search.
+time of the servers, with the wall time in parentheses, and marks the searches whose answers differ.
+Carillon gets the SQL of the dashboard. A cold search begins with none of the engine's files in the
+page cache.
 """
 
 import argparse
 import contextlib
+import dataclasses
 import functools
 import glob
 import json
@@ -23,8 +25,8 @@ import time
 import urllib.parse
 from typing import Callable, Iterator
 
-from harness import http_client, ports, process, waiting
-from harness.node import Node, commit_ring, start_member
+from harness import http_client, ports, process, programs, waiting
+from harness.node import Node, commit_ring, start_at_free_port, start_member
 from nodes import come_to_rest, cpu_seconds, metric
 
 NOUNS = "order cart invoice shipment coupon review product address refund parcel".split()
@@ -40,6 +42,8 @@ MESSAGES = [  # with their level and weight
     ("WARN", 2, "client {user} is throttled"),
     ("ERROR", 1, "could not save {noun} {number}\n\tat com.example.{noun}.Store.save(Store.java)")]
 RARE = ["OutOfMemoryError", "deadlock", "quarantined"]
+KEPT_IDS = 12  # three for each search of an id
+PAGE = 100  # rows
 STRINGS = ["_msg", "level", "service", "pod", "logger", "trace_id", "span_id", "user_id",
            "http.route"]
 
@@ -54,31 +58,38 @@ class Logs:
         self.traces: list[str] = []
         self.users: list[str] = []
         with open(path, "w", encoding="utf-8") as file:
-            file.writelines(json.dumps(one, separators=(",", ":")) + "\n" for one in self.make())
+            file.writelines(self.make())
 
-    def make(self) -> Iterator[dict[str, object]]:
+    def make(self) -> Iterator[str]:
         some = random.Random(1)
-        weights = [weight for _, weight, _ in MESSAGES]
+        forms = [(level, json.dumps(form)) for level, weight, form in MESSAGES
+                 for _ in range(weight)]
+        durations = [str(round(some.lognormvariate(2.6, 1.1), 1)) for _ in range(100_000)]
+        stamp, stamped = "", -1
         for n in range(self.events):
             if n % 5 == 0:
                 trace, user = f"{some.getrandbits(128):032x}", f"u{some.randrange(40_000):08}"
-            if n % (self.events // 4) == self.events // 8:
+            if n % (self.events // KEPT_IDS) == self.events // KEPT_IDS // 2:
                 self.traces.append(trace)
                 self.users.append(user)
-            level, _, form = some.choices(MESSAGES, weights)[0]
+            bits = some.getrandbits(160)
+            level, form = forms[(bits >> 136 & 0x3fffff) % len(forms)]
             if n % 30_000 == 77:
-                level, form = "ERROR", RARE[n // 30_000 % 3] + " in {noun} {number}"
-            noun, service = some.choice(NOUNS), some.choice(SERVICES)
-            span, ms = f"{some.getrandbits(64):016x}", round(some.lognormvariate(2.6, 1.1), 1)
+                level, form = "ERROR", f'"{RARE[n // 30_000 % 3]} in {{noun}} {{number}}"'
+            noun = NOUNS[(bits >> 120 & 0xffff) % len(NOUNS)]
+            service = SERVICES[(bits >> 112 & 0xff) % len(SERVICES)]
+            span, ms = f"{bits & 2**64 - 1:016x}", durations[(bits >> 88 & 0xffffff) % 100_000]
+            message = form.format(noun=noun, number=(bits >> 64 & 0xffffff) % 10**7, user=user,
+                                  ms=ms, trace=trace, span=span)
             second, milli = divmod((self.end - self.first) * 1000 * n // self.events, 1000)
-            stamp = time.strftime("%FT%T", time.gmtime(self.first + second))
-            yield {"timestamp": f"{stamp}.{milli:03}Z", "level": level, "service": service,
-                   "pod": f"{service}-5f7c9d-{some.randrange(4)}",
-                   "logger": f"com.example.{service}.{noun}.{noun.title()}Service",
-                   "message": form.format(noun=noun, number=some.randrange(10**7), user=user, ms=ms,
-                                          trace=trace, span=span),
-                   "trace_id": trace, "span_id": span, "user_id": user,
-                   "http": {"route": f"/api/v2/{noun}s/{{id}}", "duration_ms": ms}}
+            if second != stamped:
+                stamp, stamped = time.strftime("%FT%T", time.gmtime(self.first + second)), second
+            yield (f'{{"timestamp":"{stamp}.{milli:03}Z","level":"{level}","service":"{service}",'
+                   f'"pod":"{service}-5f7c9d-{bits >> 158}",'
+                   f'"logger":"com.example.{service}.{noun}.{noun.title()}Service",'
+                   f'"message":{message},"trace_id":"{trace}","span_id":"{span}",'
+                   f'"user_id":"{user}",'
+                   f'"http":{{"route":"/api/v2/{noun}s/{{id}}","duration_ms":{ms}}}}}\n')
 
 
 def post(address: str, path: str, body: bytes | str, content_type: str) -> bytes:
@@ -91,11 +102,13 @@ def post(address: str, path: str, body: bytes | str, content_type: str) -> bytes
 class Carillon:
     insert_path = "/v1/events"
 
-    def __init__(self, stack: contextlib.ExitStack, root: str, logs: Logs, count: int) -> None:
+    def __init__(self, stack: contextlib.ExitStack, root: str, logs: Logs, count: int,
+                 program: str = programs.DAEMON) -> None:
         self.logs, self.root = logs, root
         self.servers: list[Node] = []
         for _ in range(count):
-            stack.enter_context(start_member(root, self.servers, "ballast_mib = 0\n"))
+            stack.enter_context(start_member(root, self.servers, "ballast_mib = 0\n",
+                                             functools.partial(start_at_free_port, program=program)))
         if count > 1:
             commit_ring(self.servers)
         self.address = self.servers[0].http
@@ -116,11 +129,17 @@ class Carillon:
         return f"any_element({field}, {field}::text = '{value}')"
 
     def newest(self, where: str) -> int:
-        return len(self.rows("time, event", f"{where} ORDER BY time DESC, random() DESC LIMIT 100"))
+        order = f"ORDER BY time DESC, random() DESC LIMIT {PAGE}"
+        return len(self.rows("time, event", f"{where} {order}"))
 
     def by_level(self, where: str) -> int:
-        rows = self.rows("epoch - epoch % 600, level, count(*)", f"{where} GROUP BY 1, 2")
+        rows = self.rows("epoch - epoch % 600, _level, count(*)", f"{where} GROUP BY 1, 2")
         return sum(row[2] for row in rows)
+
+    def page(self, where: str) -> int:
+        """The page Search computes its chart from the list if that has all matches."""
+        listed = self.newest(where)
+        return listed if listed < PAGE else self.by_level(where)
 
 
 class Victoria:
@@ -153,14 +172,31 @@ class Victoria:
         return f'"{field}":="{value}"'
 
     def newest(self, where: str) -> int:
-        return len(self.rows(where, limit=100))
+        return len(self.rows(where, limit=PAGE))
 
     def by_level(self, where: str) -> int:
         rows = self.rows(f"{where} | stats by (_time:600s, level) count() n")
         return sum(int(row["n"]) for row in rows)
 
+    def page(self, where: str) -> int:
+        """Its own page asks for a list and a chart."""
+        self.newest(where)
+        return self.by_level(where)
+
 
 Engine = Carillon | Victoria
+NEWEST, COLD = "a common word, the newest 100", "a trace id anywhere, cold"
+ERASURE = "erasing a user, with the rebuild"
+
+
+@dataclasses.dataclass
+class Figure:
+    value: float  # CPU milliseconds, or bytes
+    wall_ms: float | None = None
+    answers: list[int] | None = None
+
+    def __str__(self) -> str:
+        return f"{self.value:.1f}" + ("" if self.wall_ms is None else f" ({self.wall_ms:.0f})")
 
 
 def searches(engine: Engine) -> dict[str, tuple[list[str], Callable[[str], int]]]:
@@ -168,15 +204,21 @@ def searches(engine: Engine) -> dict[str, tuple[list[str], Callable[[str], int]]
     def newest(text: str, is_word: bool = True) -> int:
         return engine.newest(engine.anywhere(text, is_word))
 
-    traces, common = engine.logs.traces[:3], ["retrying", "declined", "throttled"]
+    def page(text: str) -> int:
+        return engine.page(engine.anywhere(text))
+
+    traces, common = engine.logs.traces, ["retrying", "declined", "throttled"]
     return {
-        "a trace id anywhere": (traces, newest),
-        "trace_id:ID": (traces, lambda one: engine.newest(engine.term("trace_id", one))),
+        "a trace id anywhere": (traces[0::4], newest),
+        "trace_id:ID": (traces[1::4], lambda one: engine.newest(engine.term("trace_id", one))),
         "an absent word": (["ETXTBSY", "corrupted", "rollback"], newest),
         "a rare word": (RARE, newest),
         "part of a word": ([one[1:-1] for one in RARE], functools.partial(newest, is_word=False)),
-        "a common word, the newest 100": (common, newest),
-        "a common word, by level": (common, lambda one: engine.by_level(engine.anywhere(one)))}
+        NEWEST: (common, newest),
+        "a common word, by level": (common, lambda one: engine.by_level(engine.anywhere(one))),
+        "the page for a trace id": (traces[2::4], page),
+        "the page for a common word": (["peer", "client", "save"], page),
+        COLD: (traces[3::4], newest)}
 
 
 def settled_cost(engine: Engine, work: Callable[[], object], rest: int = 7) -> float:
@@ -202,57 +244,74 @@ def drop_from_page_cache(root: str) -> None:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def measure(engine: Engine, is_cold: bool) -> dict[str, tuple[float, list[int]]]:
-    """By name: the CPU milliseconds, and the answers."""
-    results: dict[str, tuple[float, list[int]]] = {
-        "ingest": (settled_cost(engine, lambda: load(engine)), [])}
+def measure(engine: Engine, is_wanted: Callable[[str], bool]) -> dict[str, Figure]:
+    figures = {"ingest": Figure(settled_cost(engine, lambda: load(engine)))}
     for name, (values, search) in searches(engine).items():
-        costs, answers = [], []
+        if not is_wanted(name):
+            continue
+        costs, walls, answers = [], [], []
         for value in values:
-            if is_cold:
+            if name == COLD:
                 drop_from_page_cache(engine.root)
-            before = cpu_seconds(*engine.servers)
+            before, began = cpu_seconds(*engine.servers), time.monotonic()
             answers.append(search(value))
+            walls.append((time.monotonic() - began) * 1000)
             costs.append((cpu_seconds(*engine.servers) - before) * 1000)
-        results[name] = (statistics.median(costs), answers)
+        figures[name] = Figure(statistics.median(costs), statistics.median(walls), answers)
     if isinstance(engine, Carillon):
         logs, nodes = engine.logs, engine.servers
         size = sum(metric(node, "column_bytes") for node in nodes)
-        print(f"Carillon's columns take {size / logs.events:.1f} bytes an event")
+        figures["bytes of columns, an event"] = Figure(size / logs.events)
         erase = functools.partial(nodes[0].output, "delete", "--from", logs.first, "--to", logs.end,
                                   "--where", f"user_id = '{logs.users[0]}'", "--yes", seconds=3600)
-        # A node waits 15 seconds before it rebuilds blocks.
-        results["erasing a user, with the rebuild"] = (settled_cost(engine, erase, rest=25), [])
-    return results
+        if is_wanted(ERASURE):  # a node waits 15 seconds before it rebuilds blocks
+            figures[ERASURE] = Figure(settled_cost(engine, erase, rest=25))
+    return figures
+
+
+def print_table(results: dict[str, dict[str, Figure]]) -> None:
+    """The first engine has all figures. A ratio compares it with the engine to the ratio's left."""
+    (first, ours), *others = results.items()
+    print(f"{'CPU ms (wall ms)':34}{first:>16}" + "".join(f"{one:>18}  ratio" for one, _ in others))
+    for name, figure in ours.items():
+        line, difference = f"{name:34}{figure!s:>16}", ""
+        for _, theirs in others:
+            if (other := theirs.get(name)) is None:
+                line += " " * 25
+                continue
+            line += f"{other!s:>18}{figure.value / other.value:7.2f}"
+            if other.answers != figure.answers:
+                difference = f"  DIFFERENT: {figure.answers}, {other.answers}"
+        print(line.rstrip() + difference)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--victoria", metavar="PROGRAM", help="the path of victoria-logs")
+    parser.add_argument("--earlier", metavar="CARILLOND",
+                        help="a node of an earlier release, for what must not get worse")
     parser.add_argument("--events", type=int, default=5_000_000)
     parser.add_argument("--hours", type=int, default=24)
     parser.add_argument("--nodes", type=int, default=1, help="of Carillon")
-    parser.add_argument("--cold", action="store_true")
+    parser.add_argument("--only", metavar="TEXT", default="", help="the rows whose name has TEXT")
     options = parser.parse_args()
+    results: dict[str, dict[str, Figure]] = {}
     with tempfile.TemporaryDirectory(dir="/var/tmp") as root:
         logs = Logs(f"{root}/logs.ndjson", options.events, options.hours)
-        os.mkdir(f"{root}/carillon")
-        os.mkdir(f"{root}/victoria")
-        with contextlib.ExitStack() as stack:
-            ours = measure(Carillon(stack, f"{root}/carillon", logs, options.nodes), options.cold)
-        theirs = {}
+
+        def run(name: str, start: Callable[[contextlib.ExitStack, str], Engine],
+                rows: tuple[str, ...] = ()) -> None:
+            with tempfile.TemporaryDirectory(dir=root) as data, contextlib.ExitStack() as stack:
+                results[name] = measure(start(stack, data), lambda row: options.only in row
+                                        and (not rows or row in rows))
+
+        run("Carillon", lambda stack, data: Carillon(stack, data, logs, options.nodes))
         if options.victoria:
-            with contextlib.ExitStack() as stack:
-                peer = Victoria(stack, f"{root}/victoria", logs, options.victoria)
-                theirs = measure(peer, options.cold)
-    print(f"{'CPU ms':34}{'Carillon':>10}" + (f"{'VictoriaLogs':>14}  ratio" if theirs else ""))
-    for name, (cost, answers) in ours.items():
-        line = f"{name:34}{cost:10.1f}"
-        if name in theirs:
-            other, expected = theirs[name]
-            line += f"{other:14.1f}{cost / other:7.2f}"
-            line += "" if answers == expected else f"  DIFFERENT: {answers}, {expected}"
-        print(line)
+            run("VictoriaLogs", lambda stack, data: Victoria(stack, data, logs, options.victoria))
+        if options.earlier:
+            run("earlier release", lambda stack, data: Carillon(
+                stack, data, logs, options.nodes, options.earlier), (NEWEST, ERASURE))
+    print_table(results)
 
 
 if __name__ == "__main__":
