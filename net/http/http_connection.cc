@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "net/http/http2_session.h"
+
 namespace carillon {
 namespace {
 
@@ -28,13 +30,16 @@ void ShrinkEmpty(std::string* text) {
 
 }  // namespace
 
-HttpConnection::HttpConnection(int descriptor, HttpService* service)
+HttpConnection::HttpConnection(int descriptor, HttpService* service, bool takes_http2)
     : service_(service),
       loop_(service->loop()),
       host_(service->host()),
       socket_(descriptor, host_->tls(), host_->takes_plain()),
       reader_(host_->limits()),
-      active_(SystemClock().Now()) {}
+      takes_http2_(takes_http2),
+      active_(SystemClock().Now()) {
+  if (takes_http2_) socket_.AllowHttp2();
+}
 
 HttpConnection::~HttpConnection() {
   host_->GiveBodyBytes(answers_bytes_);
@@ -58,7 +63,8 @@ bool HttpConnection::HasRoom() const {
 }
 
 bool HttpConnection::IsIdle() const {
-  return queue_.empty() && current_ == nullptr && in_.empty() && unwritten() == 0;
+  return queue_.empty() && current_ == nullptr && in_.empty() && unwritten() == 0 &&
+         (http2_ == nullptr || http2_->is_idle());
 }
 
 bool HttpConnection::IsStreaming() const {
@@ -124,11 +130,21 @@ void HttpConnection::Feed(std::string_view bytes) {
 std::size_t HttpConnection::Consume(std::string_view bytes) {
   std::size_t at = 0;
   while (at < bytes.size() && !last_ && HasRoom()) {
+    if (http2_ != nullptr) {
+      http2_->Feed(bytes.substr(at));
+      return bytes.size();
+    }
     if (current_ == nullptr) {
       // Some clients send an empty line after a body (RFC 9112, 2.2). It begins no request.
       at = bytes.find_first_not_of("\r\n", at);
       if (at == std::string_view::npos) return bytes.size();
       Begin();
+    }
+    // The reader takes nothing of an incomplete first line.
+    if (takes_http2_ && requests_ == 1 && current_->request.method().empty() &&
+        bytes.substr(at).starts_with(kHttp2Start)) {
+      BeginHttp2();
+      continue;
     }
     std::size_t taken = 0;
     const auto progress = reader_.Feed(bytes.substr(at), &taken);
@@ -137,8 +153,8 @@ std::size_t HttpConnection::Consume(std::string_view bytes) {
       Refuse(reader_.refusal().status, reader_.refusal().text);
     } else if (progress == RequestReader::Progress::kHead) {
       LookAtHead();
-    } else if (!AccountBody()) {
-      Refuse(503, "too much request data in progress; retry later");
+    } else if (!AccountBody(current_)) {
+      Refuse(503, kNoRoomForBody);
     } else if (progress == RequestReader::Progress::kMore) {
       break;
     } else {
@@ -151,11 +167,21 @@ std::size_t HttpConnection::Consume(std::string_view bytes) {
   return last_ ? bytes.size() : at;
 }
 
+HttpExchange* HttpConnection::NewExchange() {
+  HttpExchange* const exchange = service_->TakeExchange();
+  exchange->connection = shared_from_this();
+  exchange->number = ++requests_;
+  exchange->began = SystemClock().Now();
+  return exchange;
+}
+
+void HttpConnection::BeginHttp2() {
+  service_->GiveExchange(std::exchange(current_, nullptr));
+  http2_ = std::make_unique<Http2Session>(this);
+}
+
 void HttpConnection::Begin() {
-  current_ = service_->TakeExchange();
-  current_->connection = shared_from_this();
-  current_->number = ++requests_;
-  current_->began = SystemClock().Now();
+  current_ = NewExchange();
   continued_ = false;
   reader_.Begin(&current_->request, true);
 }
@@ -173,12 +199,12 @@ void HttpConnection::LookAtHead() {
   }
 }
 
-bool HttpConnection::AccountBody() {
-  const std::size_t bytes = current_->request.body_bytes();
-  const std::size_t more = bytes - std::min(bytes, current_->taken_bytes);
+bool HttpConnection::AccountBody(HttpExchange* exchange) {
+  const std::size_t bytes = exchange->request.body_bytes();
+  const std::size_t more = bytes - std::min(bytes, exchange->taken_bytes);
   if (more == 0) return true;
   if (!host_->TakeBodyBytes(more)) return false;
-  current_->taken_bytes += more;
+  exchange->taken_bytes += more;
   return true;
 }
 
@@ -205,15 +231,18 @@ void HttpConnection::Continue() {
   }
 }
 
-// Those whose time has come, or whose client has gone. False: there are none.
-bool HttpConnection::TryWaiting(Instant now) {
+// Continues a postponed request if its time has come, or its client has gone.
+bool HttpConnection::TryIfDue(HttpExchange* exchange, Instant now) {
   const bool ends = client_ended_ || draining();
+  if (!exchange->waits || (now < exchange->try_at && !ends)) return false;
+  service_->TryAgain(exchange, !client_ended_);
+  return true;
+}
+
+// False: no request was due.
+bool HttpConnection::TryWaiting(Instant now) {
   bool tried = false;
-  for (HttpExchange* exchange : queue_) {
-    if (!exchange->waits || (now < exchange->try_at && !ends)) continue;
-    service_->TryAgain(exchange, !client_ended_);
-    tried = true;
-  }
+  for (HttpExchange* exchange : queue_) tried = TryIfDue(exchange, now) || tried;
   return tried;
 }
 
@@ -227,6 +256,11 @@ void HttpConnection::Release(const Status& status) {
 }
 
 void HttpConnection::CollectAnswers() {
+  if (http2_ != nullptr) {
+    http2_->Collect(&out_);
+    last_ = http2_->is_over();
+    return;
+  }
   if (!queue_.empty() && queue_.front()->answered_) active_ = SystemClock().Now();
   while (!queue_.empty() && queue_.front()->answered_ && !IsStreaming() && body_.size() == 0) {
     HttpExchange* exchange = queue_.front();
@@ -366,14 +400,14 @@ void HttpConnection::Linger() {
   socket_.EndSending();
 }
 
-// Whether the request that is being read comes too slowly.
-bool HttpConnection::IsSlow(Instant now) const {
+// Whether a request that is being read comes too slowly.
+bool HttpConnection::IsSlow(const HttpExchange& exchange, bool has_head, Instant now) const {
   const ServerLimits& limits = host_->limits();
-  const Duration passed = now - current_->began;
-  if (!reader_.header_done()) return passed > limits.header_timeout;
+  const Duration passed = now - exchange.began;
+  if (!has_head) return passed > limits.header_timeout;
   const auto seconds = std::chrono::floor<std::chrono::seconds>(passed).count();
   const auto least = static_cast<std::size_t>(seconds) * limits.min_body_bytes_per_second;
-  return passed > limits.body_timeout && current_->request.body_bytes() < least;
+  return passed > limits.body_timeout && exchange.request.body_bytes() < least;
 }
 
 void HttpConnection::Tick(Instant now) {
@@ -382,6 +416,14 @@ void HttpConnection::Tick(Instant now) {
   if (lingering_) {
     if (now - lingers_since_ > kLingerTimeout) Close();
     return;
+  }
+  if (http2_ != nullptr && !http2_->is_idle()) {
+    if (!http2_->Tick(now)) {
+      host_->CountTimeout();
+      return Close();
+    }
+    Continue();
+    if (closed_) return;
   }
   if (TryWaiting(now)) return Continue();
   if (draining()) {
@@ -394,19 +436,23 @@ void HttpConnection::Tick(Instant now) {
     return Close();
   }
   if (current_ != nullptr) {
-    if (!IsSlow(now)) return;
+    if (!IsSlow(*current_, reader_.header_done(), now)) return;
     host_->CountTimeout();
-    Refuse(408, "timed out reading the request");
+    Refuse(408, kRequestIsSlow);
     return Continue();
   }
   ShrinkEmpty(&in_);
   ShrinkEmpty(&out_);
   const Duration patience =
       requests_ == 0 ? limits.header_timeout : IdlePatience(limits, host_->connections());
-  if (IsIdle() && now - active_ > patience) Close();
+  if (IsIdle() && now - active_ > patience) Drain();
 }
 
 void HttpConnection::Drain() {
+  if (http2_ != nullptr) {
+    http2_->GoAway();
+    return Continue();
+  }
   if (IsIdle() || (IsStreaming() && queue_.front()->is_endless_)) Close();
 }
 
@@ -415,6 +461,7 @@ void HttpConnection::Close() {
   const auto self = shared_from_this();
   loop_->Remove(this);
   socket_.Close();
+  if (http2_ != nullptr) http2_->Abandon();
   if (current_ != nullptr) service_->GiveExchange(std::exchange(current_, nullptr));
   for (HttpExchange* exchange : std::exchange(queue_, {})) {
     if (exchange->held_) continue;  // it comes back by HttpService::Complete

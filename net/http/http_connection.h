@@ -12,6 +12,11 @@
 
 namespace carillon {
 
+class Http2Session;
+
+inline constexpr std::string_view kNoRoomForBody = "too much request data in progress; retry later";
+inline constexpr std::string_view kRequestIsSlow = "timed out reading the request";
+
 // One HTTP connection. Each request goes to the service as soon as it is read. Responses are
 // written in the order of the requests, and those that are ready share one write.
 //
@@ -23,13 +28,16 @@ namespace carillon {
 // pipelined requests are in progress, it buffers the bytes of at most one more recv. It asks a
 // streamed body (BodyStream) for more bytes only when all earlier output is written.
 //
+// With `takes_http2`, a client may begin with the preface of HTTP/2. An Http2Session then takes the
+// place of the reader and of the queue.
+//
 // Threads: its loop's.
 class HttpConnection final : public Connection,
                              public std::enable_shared_from_this<HttpConnection> {
  public:
   // Takes ownership of the descriptor. Requires: ServerHost::TakeConnection has counted this
   // connection against the server's limit. The connection itself calls GiveConnection.
-  HttpConnection(int descriptor, HttpService* service);
+  HttpConnection(int descriptor, HttpService* service, bool takes_http2 = false);
   ~HttpConnection() override;
 
   void Start() override;
@@ -48,24 +56,28 @@ class HttpConnection final : public Connection,
   void Close() override;
 
  private:
+  friend class Http2Session;
   void Watch();
   void Read();
   void Feed(std::string_view bytes);
   std::size_t Consume(std::string_view bytes);
+  HttpExchange* NewExchange();
   void Begin();
+  void BeginHttp2();
   void LookAtHead();
-  bool AccountBody();
+  bool AccountBody(HttpExchange* exchange);
   void Refuse(int status, std::string_view text);
   void Flush();
   void CollectAnswers();
   bool Write();
+  bool TryIfDue(HttpExchange* exchange, Instant now);
   bool TryWaiting(Instant now);
   void Pull();
   bool TakePiece(HttpExchange* exchange, BodyStream::Piece piece);
   void PutPiece(SharedBytes bytes, bool chunked);
   void Release(const Status& status);
   void Linger();
-  bool IsSlow(Instant now) const;
+  bool IsSlow(const HttpExchange& exchange, bool has_head, Instant now) const;
   bool IsStreaming() const;
   bool HasRoom() const;
   bool IsIdle() const;
@@ -76,6 +88,9 @@ class HttpConnection final : public Connection,
   ServerHost* const host_;
   PeerSocket socket_;
   RequestReader reader_;
+  const bool takes_http2_;
+  std::unique_ptr<Http2Session> http2_;  // null: HTTP/1.1
+
   std::string in_;                   // read, and not parsed yet
   HttpExchange* current_ = nullptr;  // being read
   std::deque<HttpExchange*> queue_;  // read, in order, not written yet

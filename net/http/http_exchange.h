@@ -56,6 +56,7 @@ class HttpExchange {
   Instant try_at{};
 
  private:
+  friend class Http2Session;
   friend class HttpConnection;
   friend class HttpService;
   void EndHead(std::size_t body_bytes);

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "net/http/socket_address.h"
+#include "net/tls/alpn.h"
 
 namespace carillon {
 namespace {
@@ -39,6 +40,10 @@ PeerSocket::PeerSocket(int descriptor, std::shared_ptr<const TlsContext> tls, bo
 
 PeerSocket::~PeerSocket() {
   Close();
+}
+
+void PeerSocket::AllowHttp2() {
+  if (ssl_ != nullptr) carillon::AllowHttp2(ssl_);
 }
 
 // What OpenSSL's result means as that of recv or send.

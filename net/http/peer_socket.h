@@ -32,6 +32,9 @@ class PeerSocket {
   // The name in the client's certificate; empty: it presented none that is trusted.
   std::string certificate() const { return ssl_ == nullptr ? "" : PeerNameOf(ssl_); }
 
+  // Lets the TLS handshake select HTTP/2 (net/tls/alpn.h). Requires: no `takes_plain`.
+  void AllowHttp2();
+
   // As recv and send: returns the number of bytes, or 0 if the client has closed the connection. -1
   // with errno EAGAIN: the call would block; with EPROTO: the client's bytes are not valid TLS.
   ssize_t Receive(char* into, std::size_t size);

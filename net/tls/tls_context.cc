@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdlib>
 
+#include "net/tls/alpn.h"
 #include "net/tls/quiet_socket.h"
 #include "net/tls/system_authorities.h"
 #include "net/tls/x509.h"
@@ -38,6 +39,7 @@ StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Parse(PemFiles files) {
       context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
   ::SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  EnableAlpn(context);
   if (!loaded->files_.paths.certificate.empty()) RETURN_IF_ERROR(loaded->Show());
   RETURN_IF_ERROR(loaded->Believe());
   return std::shared_ptr<const TlsContext>(loaded);
