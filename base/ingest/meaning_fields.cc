@@ -65,6 +65,7 @@ class MeaningNames {
            .is_outermost = true,
            .scale = scale});
     };
+    Add({.path = "span_status", .role = kLevelName, .beside = "span_kind", .is_outermost = true});
     add_number("severity_number", LevelScale::kOpenTelemetry);
     AddAll({"level_name", "level", "severity", "log.level", "lvl", "@l", "@level", "severity_text",
             "error_severity", "record.level.name", "labels.level", "metadata.level",
@@ -80,6 +81,7 @@ class MeaningNames {
     add_number("PRIORITY", LevelScale::kSyslog);  // journald
     Add({.path = "priority", .role = kPriority, .beside = "program", .is_outermost = true});
     AddAll({"@m", "@mt"}, {.path = {}, .role = kImpliedLevel, .beside = "@t"});  // Serilog
+    Add({.path = "span_kind", .role = kImpliedLevel, .beside = "span_id", .is_outermost = true});
   }
 
   void AddMessages() {
@@ -88,6 +90,7 @@ class MeaningNames {
          "RenderedMessage", "MessageTemplate", "textPayload", "fields.message", "record.message"},
         {.path = {}, .role = kMessage, .is_outermost = true});
     Add({.path = "event", .role = kMessage, .beside = "level", .is_outermost = true});  // structlog
+    Add({.path = "name", .role = kMessage, .beside = "span_kind", .is_outermost = true});
     AddAll({"error", "error.message", "err.message"},
            {.path = {}, .role = kMessage, .is_outermost = true});
     AddAll(

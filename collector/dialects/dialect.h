@@ -83,6 +83,9 @@ class Dialect {
   // Whose the request is, by its unpacked body: families may have paths in common. nullptr:
   // nobody's.
   virtual const Dialect* OfBody(const EdgeRequest& /*request*/) const { return this; }
+  // Whether the body is framed as a message of gRPC (grpc_call.h). The edge then takes the frame
+  // off, as it does a content encoding.
+  virtual bool IsGrpc(const EdgeRequest& /*request*/) const { return false; }
   // False: it is answered whatever key it shows, and has no events. The outcome that Answer gets
   // says whether the collector takes events: OK or UNAVAILABLE.
   virtual bool NeedsKey(const EdgeRequest& /*request*/) const { return true; }

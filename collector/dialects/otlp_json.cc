@@ -1,8 +1,11 @@
 // OTLP/JSON: opentelemetry.io/docs/specs/otlp, "JSON Protobuf Encoding".
 #include <algorithm>
 #include <charconv>
+#include <span>
 
+#include "base/text/ascii.h"
 #include "collector/dialects/otlp_event.h"
+#include "collector/dialects/otlp_span.h"
 #include "collector/dialects/time_values.h"
 
 namespace carillon {
@@ -155,35 +158,100 @@ StatusOr<JsonValue> List(JsonValue parent, std::string_view name) {
   return list;
 }
 
-}  // namespace
+// The protocol wants a number, but protobuf's own JSON has a name such as SPAN_KIND_SERVER.
+std::size_t EnumOf(JsonValue value, std::span<const std::string_view> names) {
+  std::string name(value.Written().substr(value.Written().rfind('_') + 1));
+  for (char& c : name) c = AsciiLower(c);
+  const auto found = std::find(names.begin(), names.end(), name);
+  return found == names.end() ? Unsigned<std::size_t>(value)
+                              : static_cast<std::size_t>(found - names.begin());
+}
 
-Status DecodeOtlpJson(std::string_view body, SentEvents* events) {
+// Raises `levels` to how deep its attributes are, which have `above` further levels above them.
+OtlpSpanPart ReadSpanPart(JsonValue json, std::size_t above, std::size_t* levels) {
+  OtlpSpanPart part{.name = json["name"].Text(),
+                    .time_ns = Unsigned<std::uint64_t>(json["timeUnixNano"]),
+                    .trace_id = HexId(json["traceId"]),
+                    .span_id = HexId(json["spanId"]),
+                    .trace_state = json["traceState"].Text()};
+  *levels = std::max(*levels, above + AppendPairs(json["attributes"], above + 1, &part.attributes));
+  return part;
+}
+
+OtlpSpan ReadSpan(JsonValue json) {
+  OtlpSpan span{.end_ns = Unsigned<std::uint64_t>(json["endTimeUnixNano"]),
+                .parent_span_id = HexId(json["parentSpanId"]),
+                .kind = EnumOf(json["kind"], kOtlpSpanKinds),
+                .status = EnumOf(json["status"]["code"], kOtlpSpanStatuses),
+                .status_message = json["status"]["message"].Text(),
+                .flags = Unsigned<std::uint32_t>(json["flags"]),
+                .dropped_attributes = Unsigned<std::uint32_t>(json["droppedAttributesCount"]),
+                .dropped_events = Unsigned<std::uint32_t>(json["droppedEventsCount"]),
+                .dropped_links = Unsigned<std::uint32_t>(json["droppedLinksCount"])};
+  span.own = ReadSpanPart(json, 0, &span.levels);
+  span.own.time_ns = Unsigned<std::uint64_t>(json["startTimeUnixNano"]);
+  for (const JsonValue event : json["events"].items()) {
+    span.events.push_back(ReadSpanPart(event, kLevelsAboveSpanPart, &span.levels));
+  }
+  for (const JsonValue link : json["links"].items()) {
+    span.links.push_back(ReadSpanPart(link, kLevelsAboveSpanPart, &span.levels));
+  }
+  return span;
+}
+
+// The lists of a request, from the outermost to the innermost, and what the last one holds.
+struct ExportNames {
+  std::string_view resources;
+  std::string_view scopes;
+  std::string_view records;
+  std::string_view record;
+};
+
+// Calls `add(origin, record, writer)` for each record.
+template <typename Add>
+Status DecodeExport(std::string_view body, const ExportNames& names, SentEvents* events, Add add) {
   JsonDocument document;
   RETURN_IF_ERROR(document.Parse(body));
   if (!document.root().IsObject()) return InvalidArgument("body: not a JSON object");
-  ASSIGN_OR_RETURN(const JsonValue resources, List(document.root(), "resourceLogs"));
-  EventWriter writer("logRecords", events);
-  OtlpRecord record;
-  for (const JsonValue resource_logs : resources.items()) {
-    const JsonValue attributes = resource_logs["resource"]["attributes"];
+  ASSIGN_OR_RETURN(const JsonValue resources, List(document.root(), names.resources));
+  EventWriter writer(names.records, events);
+  for (const JsonValue resource : resources.items()) {
+    const JsonValue attributes = resource["resource"]["attributes"];
     OtlpOrigin origin{.service = TextAttribute(attributes, "service.name")};
     const std::size_t levels = AppendPairs(attributes, 1, &origin.resource);
-    ASSIGN_OR_RETURN(const JsonValue scopes, List(resource_logs, "scopeLogs"));
-    for (const JsonValue scope_logs : scopes.items()) {
+    ASSIGN_OR_RETURN(const JsonValue scopes, List(resource, names.scopes));
+    for (const JsonValue scope : scopes.items()) {
       origin.levels = levels;
-      origin.scope = ScopeOf(scope_logs["scope"], &origin.levels);
-      ASSIGN_OR_RETURN(const JsonValue records, List(scope_logs, "logRecords"));
+      origin.scope = ScopeOf(scope["scope"], &origin.levels);
+      ASSIGN_OR_RETURN(const JsonValue records, List(scope, names.records));
       for (const JsonValue json : records.items()) {
         if (!json.IsObject()) {
-          RETURN_IF_ERROR(writer.Reject("the log record is not a JSON object"));
+          RETURN_IF_ERROR(writer.Reject(fmt::format("the {} is not a JSON object", names.record)));
           continue;
         }
-        ReadRecord(json, &record);
-        RETURN_IF_ERROR(AddOtlpRecord(origin, record, &writer));
+        RETURN_IF_ERROR(add(origin, json, &writer));
       }
     }
   }
   return OkStatus();
+}
+
+}  // namespace
+
+Status DecodeOtlpJson(std::string_view body, SentEvents* events) {
+  OtlpRecord record;
+  return DecodeExport(body, {"resourceLogs", "scopeLogs", "logRecords", "log record"}, events,
+                      [&record](const OtlpOrigin& origin, JsonValue json, EventWriter* writer) {
+                        ReadRecord(json, &record);
+                        return AddOtlpRecord(origin, record, writer);
+                      });
+}
+
+Status DecodeOtlpSpansJson(std::string_view body, SentEvents* events) {
+  return DecodeExport(body, {"resourceSpans", "scopeSpans", "spans", "span"}, events,
+                      [](const OtlpOrigin& origin, JsonValue json, EventWriter* writer) {
+                        return AddOtlpSpan(origin, ReadSpan(json), writer);
+                      });
 }
 
 }  // namespace carillon

@@ -1,10 +1,12 @@
 #include <algorithm>
 
 #include <otlp_logs.pb.h>
+#include <otlp_traces.pb.h>
 
 #include "base/text/base64.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/otlp_event.h"
+#include "collector/dialects/otlp_span.h"
 #include "collector/dialects/time_values.h"
 
 namespace carillon {
@@ -112,15 +114,75 @@ void ReadRecord(const otlp::LogRecord& log, OtlpRecord* record) {
   record->id = TextAttribute(log.attributes(), "log.record.uid");
 }
 
+OtlpSpan ReadSpan(const otlp::Span& sent) {
+  OtlpSpan span{.own = {.name = sent.name(),
+                        .time_ns = sent.start_time_unix_nano(),
+                        .trace_id = Hex(sent.trace_id()),
+                        .span_id = Hex(sent.span_id()),
+                        .trace_state = sent.trace_state()},
+                .end_ns = sent.end_time_unix_nano(),
+                .parent_span_id = Hex(sent.parent_span_id()),
+                .kind = static_cast<std::size_t>(sent.kind()),
+                .status = static_cast<std::size_t>(sent.status().code()),
+                .status_message = sent.status().message(),
+                .flags = sent.flags(),
+                .dropped_attributes = sent.dropped_attributes_count(),
+                .dropped_events = sent.dropped_events_count(),
+                .dropped_links = sent.dropped_links_count()};
+  span.levels = AppendPairs(sent.attributes(), 1, &span.own.attributes);
+  const auto add = [&span](OtlpSpanPart part, const Pairs& attributes,
+                           std::vector<OtlpSpanPart>* parts) {
+    const std::size_t levels = AppendPairs(attributes, 1, &part.attributes);
+    span.levels = std::max(span.levels, kLevelsAboveSpanPart + levels);
+    parts->push_back(std::move(part));
+  };
+  for (const otlp::Span::Event& event : sent.events()) {
+    add({.name = event.name(), .time_ns = event.time_unix_nano()}, event.attributes(),
+        &span.events);
+  }
+  for (const otlp::Span::Link& link : sent.links()) {
+    add({.trace_id = Hex(link.trace_id()),
+         .span_id = Hex(link.span_id()),
+         .trace_state = link.trace_state()},
+        link.attributes(), &span.links);
+  }
+  return span;
+}
+
+Status ParseExport(std::string_view body, std::string_view name,
+                   google::protobuf::MessageLite* request) {
+  if (body.size() > kMaxBatchBytes)
+    return OutOfRange("body: {} bytes is too large; send smaller requests", body.size());
+  if (!request->ParseFromArray(body.data(), static_cast<int>(body.size()))) {
+    return InvalidArgument("body: not a valid protobuf {}", name);
+  }
+  return OkStatus();
+}
+
 }  // namespace
+
+Status DecodeOtlpSpansProtobuf(std::string_view body, SentEvents* events) {
+  otlp::ExportTraceServiceRequest request;
+  RETURN_IF_ERROR(ParseExport(body, "ExportTraceServiceRequest", &request));
+  EventWriter writer("spans", events);
+  for (const otlp::ResourceSpans& resource_spans : request.resource_spans()) {
+    const Pairs& attributes = resource_spans.resource().attributes();
+    OtlpOrigin origin{.service = TextAttribute(attributes, "service.name")};
+    const std::size_t levels = AppendPairs(attributes, 1, &origin.resource);
+    for (const otlp::ScopeSpans& scope_spans : resource_spans.scope_spans()) {
+      origin.levels = levels;
+      origin.scope = ScopeOf(scope_spans.scope(), &origin.levels);
+      for (const otlp::Span& span : scope_spans.spans()) {
+        RETURN_IF_ERROR(AddOtlpSpan(origin, ReadSpan(span), &writer));
+      }
+    }
+  }
+  return OkStatus();
+}
 
 Status DecodeOtlpProtobuf(std::string_view body, SentEvents* events) {
   otlp::ExportLogsServiceRequest request;
-  if (body.size() > kMaxBatchBytes)
-    return OutOfRange("body: {} bytes is too large; send smaller requests", body.size());
-  if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return InvalidArgument("body: not a valid protobuf ExportLogsServiceRequest");
-  }
+  RETURN_IF_ERROR(ParseExport(body, "ExportLogsServiceRequest", &request));
   EventWriter writer("logRecords", events);
   OtlpRecord record;
   for (const otlp::ResourceLogs& resource_logs : request.resource_logs()) {

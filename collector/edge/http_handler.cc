@@ -5,7 +5,9 @@
 
 #include "base/hash.h"
 #include "collector/copies/copy_service.h"
+#include "collector/dialects/grpc_call.h"
 #include "collector/dialects/native_chunk.h"
+#include "collector/dialects/otlp.h"
 #include "collector/edge/answer_text.h"
 #include "collector/edge/http_caller.h"
 #include "collector/edge/mirror.h"
@@ -64,6 +66,10 @@ bool IsReadyPage(std::string_view path) {
 }
 
 }  // namespace
+
+std::shared_ptr<Connection> HttpHandler::NewConnection(int descriptor) {
+  return std::make_shared<HttpConnection>(descriptor, this, /*takes_http2=*/true);
+}
 
 void HttpHandler::Receive(HttpExchange* received) {
   auto* exchange = static_cast<Exchange*>(received);
@@ -130,7 +136,16 @@ void HttpHandler::ServeCopies(Exchange* exchange) {
 
 // False: it could not be unpacked, and is answered.
 bool HttpHandler::Unpack(Exchange* exchange) {
-  const std::string_view header = exchange->Header("Content-Encoding");
+  std::string_view header = exchange->Header("Content-Encoding");
+  if (exchange->dialect->IsGrpc(*exchange)) {
+    const StatusOr<GrpcMessage> message = GrpcMessageOf(*exchange);
+    if (!message.ok()) {
+      AnswerWith(exchange, message.status());
+      return false;
+    }
+    exchange->body = message->bytes;
+    header = message->coding;
+  }
   if (header.empty()) return true;
   const auto coding = ParseContentCoding(header);
   if (!coding.ok()) {
@@ -161,7 +176,7 @@ bool HttpHandler::TakeMemory(Exchange* exchange, std::size_t bytes) {
     return true;
   }
   exchange->events.Clear();
-  AnswerWith(exchange, Unavailable("too much request data in progress; retry later"));
+  AnswerWith(exchange, Unavailable("{}", kNoRoomForBody));
   return false;
 }
 
@@ -172,6 +187,7 @@ void HttpHandler::AnswerWith(Exchange* exchange, Status status) {
 
 void HttpHandler::SayWhatIsHere(Exchange* exchange) {
   host_->metrics()->CountRequest(CollectorMetrics::kNoDialect, StatusCode::kNotFound);
+  if (const auto refusal = RefuseOtherOtlp(*exchange)) return Write(exchange, *refusal);
   const std::string methods = MethodsOf(exchange);
   if (methods.empty()) return Write(exchange, ProblemAnswer(404, NothingHere(*exchange)));
   EdgeAnswer answer = ProblemAnswer(405, fmt::format("want {}", methods));

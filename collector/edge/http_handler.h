@@ -18,6 +18,8 @@ class HttpHandler final : public HttpService {
  public:
   HttpHandler(SocketLoop* loop, EdgeHost* host) : HttpService(loop, host), host_(host) {}
 
+  // Its connections also take HTTP/2, which gRPC needs.
+  std::shared_ptr<Connection> NewConnection(int descriptor) override;
   void Receive(HttpExchange* exchange) override;
   // Retries a request whose response was postponed. If its client has disconnected, refuses the
   // request instead; the client will resend it.

@@ -27,6 +27,8 @@ std::vector<Shape> Shapes() {
       {"POST /_bulk", "{\"index\":{}}\n", "\n", {}},
       {"POST /v1/logs", R"({"resourceLogs":[{"scopeLogs":[{"logRecords":[)", "]}]}]}", {}},
       {"POST /v1/logs", "", "", {{"Content-Type", "application/x-protobuf"}}},
+      {"POST /v1/traces", R"({"resourceSpans":[{"scopeSpans":[{"spans":[)", "]}]}]}", {}},
+      {"POST /v1/traces", "", "", {{"Content-Type", "application/x-protobuf"}}},
       {"POST /loki/api/v1/push", "", "", {{"Content-Type", "application/x-protobuf"}}},
       {"POST /logs/_doc", "", "", {}},
       {"POST /loki/api/v1/push", R"({"streams":[{"values":[["1","x",)", "]]}]}", {}},
