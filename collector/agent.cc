@@ -125,7 +125,7 @@ StatusOr<std::unique_ptr<Agent>> Agent::Open(AgentConfig config, const std::stri
     const auto now_us = static_cast<std::uint64_t>(now.time_since_epoch().count());
     ASSIGN_OR_RETURN(
         agent->journal_position_,
-        JournalStore::Open(MachineFileSystem(), spool, journal && journal->from_end ? now_us : 0));
+        JournalStore::Open(MachineFileSystem(), spool, now_us, journal && journal->from_end));
   }
   return agent;
 }

@@ -17,7 +17,7 @@ namespace carillon {
 enum class TimeOrigin : std::uint8_t {
   kStated,  // by the client, whose clock may be wrong: if it is too old, the time of arrival counts
   kGuessed,  // the same, and it was found in a field such as `ts`, which may mean something else
-  kHistory,  // it was recorded when the line was written: if it is too old, the event is left out
+  kHistory,  // of a line from before its source's first read: if too old, the event is left out
 };
 
 // One event as its client sent it, before any rule of its tenant. The views belong to whoever gave

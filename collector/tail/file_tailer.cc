@@ -58,6 +58,7 @@ FileTailer::FileTailer(std::vector<TailOptions> tails, std::string host, TailSto
       files_(store->state(), NamesOf(tails_, false), NamesOf(tails_, true)),
       packed_(store->directory()) {
   for (const TailOptions& tail : tails_) {
+    if (!tail.from_end && IsFirstRead(files_.state(), tail.name)) first_reads_.insert(tail.name);
     for (const std::string& paths : tail.paths) {
       patterns_.push_back({tail.name, paths, tail.excluded});
     }
@@ -101,6 +102,7 @@ Duration FileTailer::Poll() {
     if (!saved) return kMostRetry;
   }
   const bool more = Round();
+  if (!first_reads_.empty()) EndFirstReads();
   const Duration retry = std::exchange(retry_, Duration(0));
   return more && retry == Duration(0) ? Duration(0) : std::max(kPollEvery, retry);
 }
@@ -169,8 +171,7 @@ bool FileTailer::Look(bool siblings) {
       files_.HandleNotOpen(open.number, clock_->Now());
       continue;
     }
-    const bool is_history = !has_looked_ && files_.Find(open.number)->offset == 0 &&
-                            !FindTail(tails_, files_.Find(open.number)->tail)->from_end;
+    const bool is_history = !has_looked_ && first_reads_.contains(files_.Find(open.number)->tail);
     const std::uint64_t history_end = is_history ? SizeOf(*file).value_or(0) : 0;
     open_.emplace(open.number, Open{.file = *std::move(file), .history_end = history_end});
   }
@@ -248,8 +249,24 @@ void FileTailer::TellErrors(ScanNotes notes) {
   errors_.Set(std::move(all));
 }
 
+// A tail that has found no file yet, perhaps for lack of a permission, has not begun its first
+// read.
+void FileTailer::EndFirstReads() {
+  std::map<std::string_view, bool> is_read;  // by tail
+  for (const auto& [number, open] : open_) {
+    const TailFile& file = *files_.Find(number);
+    bool& all = is_read.try_emplace(file.tail, true).first->second;
+    all = all && (file.offset >= open.history_end || open.is_quiet);
+  }
+  for (const auto& [tail, all] : is_read) {
+    if (all && first_reads_.erase(std::string(tail)) > 0) save_at_ = clock_->Now();
+  }
+}
+
 bool FileTailer::Save() {
-  store_->Set(files_.state());
+  TailState state = files_.state();
+  state.first_reads = first_reads_;
+  store_->Set(std::move(state));
   const Status saved = store_->Save();
   if (!saved.ok()) LogWarning("tail: the read positions are not saved: {}", ToString(saved));
   return saved.ok();
@@ -461,14 +478,13 @@ FileTailer::Taken FileTailer::AddLines(std::uint64_t number, const std::vector<S
     origin.local_times = times.has_value() ? &*times : &times.emplace(tail.log.time_format);
     origin.local_times->set_written(static_cast<std::int64_t>(WallSeconds(clock_->WallNow())));
   }
-  const std::uint64_t history_end = open_.at(number).history_end;
   const JoinedLines joined =
       JoinTraces(lines, {.max_bytes = tail.max_line_bytes, .flush = flush, .rule = tail.join});
   Taken taken{.end = file.offset, .in_cut_line = file.in_cut_line, .wait = joined.wait};
   for (const StreamLine& event : joined.events) {
     const std::string id = IdOf(number, event.end, event.rest_is_left_out);
     origin.id = id;
-    origin.is_history = event.end <= history_end;
+    origin.is_history = event.end <= open_.at(number).history_end;
     const LineResult result = reader_.Add(event, origin, &batch->events);
     if (result == LineResult::kNoJson) ++counts_.no_json;
     if (result == LineResult::kGuessedZone) WarnOfZone(file);
@@ -485,7 +501,6 @@ FileTailer::Taken FileTailer::AddLog(std::uint64_t number, const std::vector<Fil
   std::optional<LogJoiner>& joiner = open_.at(number).log;
   if (!joiner.has_value()) joiner.emplace(tail.log);
   const auto now = static_cast<std::int64_t>(WallSeconds(clock_->WallNow()));
-  const std::uint64_t history_end = open_.at(number).history_end;
   JoinedLog joined = joiner->Join(
       lines, {.max_bytes = tail.max_line_bytes, .flush = flush, .rule = tail.join}, now);
   Taken taken{.end = file.offset, .in_cut_line = file.in_cut_line, .wait = joined.wait};
@@ -496,7 +511,7 @@ FileTailer::Taken FileTailer::AddLog(std::uint64_t number, const std::vector<Fil
                  .path = file.path,
                  .host = host_,
                  .id = id,
-                 .is_history = event.end <= history_end},
+                 .is_history = event.end <= open_.at(number).history_end},
                 &batch->events);
     if (!event.time_us.has_value()) ++counts_.no_json;
     if (event.is_local && !tail.log.time_format.zone.has_value()) WarnOfZone(file);

@@ -132,7 +132,7 @@ class FileTailer {
     std::optional<TimeReader> times;  // of JSON with a configured zone, once it is read
     ContainerJoiner pieces;
     std::optional<Held> held;
-    std::uint64_t history_end = 0;  // the lines up to here are older than the agent's first start
+    std::uint64_t history_end = 0;  // the lines up to here precede the tail's first read
     Instant changed_at;
     bool is_quiet = false;  // it was read after kUnendedLineWait without a change
   };
@@ -154,6 +154,7 @@ class FileTailer {
   bool ReadChecked(std::uint64_t number, std::size_t wanted);
   void TellNotes();
   void TellErrors(ScanNotes notes);
+  void EndFirstReads();
   bool Save();
   bool Round();
   bool ReadAll(std::vector<Batch>* batches);
@@ -191,6 +192,7 @@ class FileTailer {
   std::map<std::string, std::size_t> careful_;     // by tail: lines to be kept one by one
   std::map<std::string, LogPace> retry_warnings_;  // by tail
   std::set<std::string> warned_of_zone_;           // tails
+  std::set<std::string> first_reads_;              // as in TailState
   LineReader reader_;
   std::string block_;
   std::uint64_t next_ = 0;  // the file to begin with

@@ -25,16 +25,19 @@ Bytes EncodeJournalPosition(const JournalPosition& position) {
 
 }  // namespace
 
-JournalStore::JournalStore(FileSystem* files, std::string directory, JournalPosition position)
+JournalStore::JournalStore(FileSystem* files, std::string directory, JournalPosition position,
+                           std::uint64_t now_us)
     : files_(files),
       directory_(std::move(directory)),
       id_prefix_(fmt::format("journal-{:016x}-", position.salt)),
+      history_end_us_(position.cursor.empty() && position.since_us == 0 ? now_us
+                                                                        : position.since_us),
       position_(std::move(position)) {}
 
 StatusOr<std::unique_ptr<JournalStore>> JournalStore::Open(FileSystem* files, std::string directory,
-                                                           std::uint64_t since_us) {
+                                                           std::uint64_t now_us, bool from_end) {
   const std::string path = directory + "/" + kJournalFileName;
-  JournalPosition position{.salt = RandomSeed(), .since_us = since_us};
+  JournalPosition position{.salt = RandomSeed(), .since_us = from_end ? now_us : 0};
   if (files->Exists(path)) {
     ASSIGN_OR_RETURN(const Bytes bytes, ReadWholeFile(files, path, kMaxJournalFileBytes));
     Decoder decoder(bytes);
@@ -48,7 +51,7 @@ StatusOr<std::unique_ptr<JournalStore>> JournalStore::Open(FileSystem* files, st
     }
   }
   return std::unique_ptr<JournalStore>(
-      new JournalStore(files, std::move(directory), std::move(position)));
+      new JournalStore(files, std::move(directory), std::move(position), now_us));
 }
 
 JournalPosition JournalStore::position() const {
@@ -67,6 +70,7 @@ void JournalStore::Believe(std::string_view id) {
   if (!absl::SimpleAtoi(std::string(TakeUntil(&id, '-')), &entries)) return;
   const std::lock_guard lock(mutex_);
   if (entries <= position_.entries) return;
+  position_.since_us = history_end_us_;
   position_.entries = entries;
   position_.cursor = id;
 }

@@ -25,17 +25,25 @@ struct LineTime {
   TimeOrigin origin = TimeOrigin::kStated;
 };
 
+// `us` is known to be the time at which the line was written.
+LineTime TimeOfWriting(std::optional<std::int64_t> us, const LineOrigin& origin) {
+  const bool is_history = origin.is_history && us >= kLeastLineTimeUs;
+  return {us, is_history ? TimeOrigin::kHistory : TimeOrigin::kStated};
+}
+
+// Any other field, such as `date`, may mean something else, and a guess must not cost a line.
+bool NamesTimeOfWriting(const TimeField& field, JsonValue event) {
+  const std::string_view name = field.member.name.Written();
+  return IsStatedTime(field) || ((name == "ts" || name == "@t") && IsLogLine(event));
+}
+
 // Chooses between the time in a line and the time that a container's runtime has recorded.
-LineTime ChooseTime(std::optional<std::int64_t> own_us, bool is_stated,
-                    std::optional<std::int64_t> recorded_us, const LineOrigin& origin) {
-  if (!recorded_us.has_value()) {
-    const bool is_history = origin.is_history && own_us >= kLeastLineTimeUs;
-    return {own_us, is_history ? TimeOrigin::kHistory : TimeOrigin::kStated};
+LineTime ChooseTime(std::optional<std::int64_t> own_us, bool is_stated, std::int64_t recorded_us,
+                    const LineOrigin& origin) {
+  if (own_us.has_value() && std::abs(*own_us - recorded_us) <= kMaxLineDelayUs) {
+    return TimeOfWriting(own_us, origin);
   }
-  if (own_us.has_value() && std::abs(*own_us - *recorded_us) <= kMaxLineDelayUs) {
-    return {own_us, TimeOrigin::kHistory};
-  }
-  return is_stated ? LineTime{own_us} : LineTime{recorded_us, TimeOrigin::kHistory};
+  return is_stated ? LineTime{own_us} : TimeOfWriting(recorded_us, origin);
 }
 
 }  // namespace
@@ -68,7 +76,12 @@ LineResult LineReader::AddJson(const StreamLine& line, const LineOrigin& origin,
     result = LineResult::kGuessedZone;
   }
   const bool is_stated = field.has_value() && IsStatedTime(*field) && own_us >= kLeastLineTimeUs;
-  const LineTime time = ChooseTime(own_us, is_stated, line.time_us, origin);
+  LineTime time{own_us};
+  if (line.time_us.has_value()) {
+    time = ChooseTime(own_us, is_stated, *line.time_us, origin);
+  } else if (origin.is_history && field.has_value() && NamesTimeOfWriting(*field, event)) {
+    time = TimeOfWriting(own_us, origin);
+  }
   json_.clear();
   JsonObjectWriter writer(&json_);
   writer.AddMembersOf(event);
@@ -106,7 +119,7 @@ LineResult LineReader::Add(const StreamLine& line, const LineOrigin& origin, Sen
                .id = origin.id,
                .time_us = line.time_us,
                .json = json_,
-               .time_origin = TimeOrigin::kHistory});
+               .time_origin = TimeOfWriting(line.time_us, origin).origin});
   return is_json ? LineResult::kNoJson : LineResult::kRead;
 }
 
@@ -117,7 +130,7 @@ void LineReader::Add(LogEvent* event, const LineOrigin& origin, SentEvents* even
   if (event->cut) entry.fields += ",\"cut\":true";
   json_.clear();
   entry.AppendJson(&json_);
-  const LineTime time = ChooseTime(event->time_us, /*is_stated=*/true, std::nullopt, origin);
+  const LineTime time = TimeOfWriting(event->time_us, origin);
   events->Add({.stream = origin.stream,
                .id = origin.id,
                .time_us = time.us,

@@ -80,8 +80,10 @@ Bytes EncodeTailState(const TailState& state) {
   PutFixed(&bytes, kVersion);
   PutFixed(&bytes, state.salt);
   PutVarint(&bytes, state.next_number);
-  PutVarint(&bytes, state.started.size());
+  PutVarint(&bytes, state.started.size() + state.first_reads.size());
   for (const std::string& tail : state.started) PutString(&bytes, tail);
+  // To earlier releases, these are the names of tails that are not configured.
+  for (const std::string& tail : state.first_reads) PutString(&bytes, tail + '\0');
   PutVarint(&bytes, state.files.size());
   for (const auto& [number, file] : state.files) PutFile(file, &bytes);
   PutFixed(&bytes, Crc32c(bytes));
@@ -110,7 +112,12 @@ StatusOr<TailState> DecodeTailState(ByteSpan bytes) {
   state.next_number = decoder.Varint();
   const std::uint64_t started = decoder.Varint();
   for (std::uint64_t i = 0; i < started && !decoder.failed(); ++i) {
-    state.started.emplace(decoder.String());
+    const std::string_view tail = decoder.String();
+    if (tail.ends_with('\0')) {
+      state.first_reads.emplace(tail.substr(0, tail.size() - 1));
+    } else {
+      state.started.emplace(tail);
+    }
   }
   const std::uint64_t files = decoder.Varint();
   for (std::uint64_t i = 0; i < files && !decoder.failed(); ++i) {

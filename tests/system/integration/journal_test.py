@@ -9,6 +9,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import time
 import uuid
 
 from harness import collector, namespaces, process, support
@@ -111,6 +112,20 @@ class JournalTest(WithCollector):
         self.assertRegex(pay["message"], r"(?s)^ERROR:root:no payment\nTraceback.*by zero$")
         self.assertEqual([shop[name] for name in ("message", "severity", "host")],
                          ["no stock", "err", os.uname().nodename])
+
+    def test_only_entries_from_before_the_first_read_are_left_out_for_their_age(self) -> None:
+        def start_agent_after(line: str) -> collector.Collector:
+            self.log(line)
+            too_old_at = time.time() + 2
+            self.wait_until(lambda: time.time() > too_old_at, "the entry is too old")
+            return self.start_agent('start = "beginning"\n[tenants.acme]\nmax_age_seconds = 1')
+
+        running = start_agent_after("history")
+        running.await_metric("journal_entries_total", sum(self.journal().values()))
+        self.assertEqual(running.stop(), 0)
+        start_agent_after("during an outage")
+        self.wait_until(lambda: "during an outage" in self.stored(), running.log)
+        self.assertNotIn("history", self.stored())
 
     def test_journalctl_is_started_again(self) -> None:
         self.log("too early")

@@ -167,7 +167,9 @@ EdgeOutcome PolledTailer::Keep(const SentEvents& events) {
   for (std::size_t i = 0; i < events.size(); ++i) {
     const EventFields event = events.event(i);
     const std::string_view line = event.json.substr(event.json.find(kKey) + kKey.size());
-    ++stored_[std::string(line.substr(0, line.find('"')))];
+    const std::string message(line.substr(0, line.find('"')));
+    ++stored_[message];
+    if (event.time_origin == TimeOrigin::kHistory) history_.push_back(message);
     intake_.emplace_back(event.id);
   }
   return {};

@@ -82,12 +82,14 @@ TEST(JournalParserTest, AContainersLineIsAPrintedLineAndMayBeJson) {
 TEST(JournalStoreTest, TheLatestOfItsOwnIdsMovesTheSavedPosition) {
   SimulatedFileSystem files;
   ASSERT_TRUE(files.MakeDirectory("/spool").ok());
-  const auto first = *JournalStore::Open(&files, "/spool", 5);
-  const auto other = *JournalStore::Open(&files, "/spool", 5);
+  const auto first = *JournalStore::Open(&files, "/spool", 5, /*from_end=*/false);
+  EXPECT_EQ(first->position().since_us, 0U);
+  const auto other = *JournalStore::Open(&files, "/spool", 5, /*from_end=*/true);
+  EXPECT_EQ(other->position().since_us, 5U);
   first->Believe(first->IdOf(1, "s=a"));
   ASSERT_TRUE(first->Save().ok());
-  const auto second = *JournalStore::Open(&files, "/spool", 6);
-  EXPECT_EQ(second->position().since_us, 5U);
+  const auto second = *JournalStore::Open(&files, "/spool", 6, /*from_end=*/false);
+  EXPECT_EQ(second->history_end_us(), 5U);
   EXPECT_EQ(second->position().cursor, "s=a");
   for (const std::string& id :
        {first->IdOf(3, "s=c"), first->IdOf(2, "s=b"), other->IdOf(4, "x")}) {
@@ -95,7 +97,8 @@ TEST(JournalStoreTest, TheLatestOfItsOwnIdsMovesTheSavedPosition) {
   }
   EXPECT_EQ(second->position().cursor, "s=c");
   ASSERT_TRUE(ReplaceFile(&files, "/spool", kJournalFileName, "CRLNJRN1 damaged").ok());
-  EXPECT_EQ(JournalStore::Open(&files, "/spool", 6).status().code(), StatusCode::kDataLoss);
+  EXPECT_EQ(JournalStore::Open(&files, "/spool", 6, /*from_end=*/false).status().code(),
+            StatusCode::kDataLoss);
 }
 
 }  // namespace
