@@ -94,7 +94,9 @@ void AppendMember(std::string_view name, std::string_view value, std::string* js
 }
 
 // Finds every value that a rule to redact, hash, or remove means: also in each item of an array,
-// and in JSON that a string holds. A field of a log line in JSON needs no `message.` before it.
+// and in JSON that a string holds. To redact or hash a field of a log line in JSON, a rule needs no
+// `message.` before it: a secret that is missed is the greater harm. A rule to remove does need it,
+// because such a rule often tidies what a shipper has put around the line.
 class Concealer {
  public:
   Concealer(const EventRule& rule, std::string_view salt) : rule_(rule), salt_(salt) {}
@@ -102,7 +104,8 @@ class Concealer {
   // `json` is the text of `root`'s document.
   std::vector<Edit> EditsOf(JsonValue root, std::string_view json, std::string_view field) const {
     std::vector<Edit> edits;
-    Find(root, {.json = json, .edits = &edits}, field, /*is_event=*/true);
+    Find(root, {.json = json, .edits = &edits}, field,
+         /*is_event=*/rule_.action != EventRule::Action::kRemove);
     return edits;
   }
 

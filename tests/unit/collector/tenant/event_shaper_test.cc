@@ -71,6 +71,12 @@ TEST_F(EventShaperTest, RedactsInArraysAndInJsonWithinStrings) {
               HasSubstr(R"({"extra":"{\n\"n\":1\n}","log":"{\"card\" is no JSON",)"));
 }
 
+TEST_F(EventShaperTest, RemovesFromAMessageOnlyWhatARuleNamesThere) {
+  Configure("[[tenants.t.rules]]\ndo = 'remove'\nfields = ['host', 'log.pin']\n");
+  EXPECT_THAT(Json(R"({"host":"node1","log":"{\"host\":\"db\",\"pin\":1}"})"),
+              HasSubstr(R"({"log":"{\"host\":\"db\"}",)"));
+}
+
 TEST_F(EventShaperTest, PlacesByStreamOrByItsOwnFields) {
   auto shaped = Shape(R"({"type":"own"})", "shop.buys.now");
   EXPECT_EQ(shaped[0].type, "shop");
