@@ -1,15 +1,13 @@
 #include "query/events/log_columns.h"
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
+
+#include "query/events/log_column_names.h"
 
 namespace carillon::sql {
 namespace {
 
-// In the order of LogColumn.
-constexpr auto kLogColumnNames = std::to_array<std::string_view>(
-    {"_level", "_message", "_duration_ms", "_trace_id", "_http_status"});
 // A node does not know the names of other rules, so a new rule also needs a new SQL version.
 // SearchEvents must then still skip the columns of this rule, which older column files have.
 constexpr std::string_view kLogRuleSuffix = " (rule 1)";
@@ -21,9 +19,7 @@ Value TextOrNull(const std::optional<std::string>& text) {
 }  // namespace
 
 FieldPath ResolveLogColumn(FieldPath written) {
-  if (written.parts.size() != 1 || std::ranges::count(kLogColumnNames, written.parts[0]) == 0) {
-    return written;
-  }
+  if (written.parts.size() != 1 || !IsLogColumnName(written.parts[0])) return written;
   return {.parts = {written.parts[0].append(kLogRuleSuffix)}, .folds = false};
 }
 
@@ -31,15 +27,15 @@ std::optional<LogColumn> LogColumnAt(std::span<const std::string> parts) {
   if (parts.size() != 1 || !parts[0].ends_with(kLogRuleSuffix)) return std::nullopt;
   std::string_view name = parts[0];
   name.remove_suffix(kLogRuleSuffix.size());
-  const auto* const found = std::ranges::find(kLogColumnNames, name);
-  if (found == kLogColumnNames.end()) return std::nullopt;
-  return static_cast<LogColumn>(found - kLogColumnNames.begin());
+  const auto* const found = std::ranges::find(kLogColumns, name, &LogColumnName::name);
+  if (found == kLogColumns.end()) return std::nullopt;
+  return static_cast<LogColumn>(found - kLogColumns.begin());
 }
 
 FieldPath OwnFieldOf(FieldPath path) {
   const std::optional<LogColumn> column = LogColumnAt(path.parts);
   if (!column.has_value()) return path;
-  return {.parts = {std::string(kLogColumnNames[static_cast<std::size_t>(*column)])}};
+  return {.parts = {std::string(kLogColumns[static_cast<std::size_t>(*column)].name)}};
 }
 
 Value LogColumnReader::Get(LogColumn column) {

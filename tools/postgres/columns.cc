@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "query/events/log_column_names.h"
 #include "tools/postgres/options.h"
 
 namespace carillon::postgres {
@@ -105,8 +106,13 @@ void AppendColumn(StringInfo sql, Oid table, AttrNumber column) {
     if (known->type != type) appendStringInfoString(sql, CastTo(type));
     return;
   }
-  appendStringInfoString(sql, "\"event\"");
-  AppendPath(sql, field == nullptr ? quote_identifier(name) : field);
+  const char* path = field == nullptr ? quote_identifier(name) : field;
+  if (carillon::sql::IsLogColumnName(path)) {
+    appendStringInfoString(sql, path);
+  } else {
+    appendStringInfoString(sql, "\"event\"");
+    AppendPath(sql, path);
+  }
   appendStringInfoString(sql, CastTo(type));
 }
 

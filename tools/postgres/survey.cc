@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "query/events/log_column_names.h"
 #include "tools/postgres/rows/answer_text.h"
 #include "tools/postgres/rows/cells.h"
 #include "tools/postgres/rows/node_rows.h"
@@ -40,22 +41,32 @@ struct Survey {
 struct Column {
   std::string_view type;
   std::string_view field;
-  const FieldSurvey::Field* seen;
+  std::string_view data_type;
+  std::size_t events = 0;  // that have the field
 };
 
-// The most frequent ones come first.
+// The most frequent ones come first, and those that the nodes compute come last.
 std::vector<Column> ColumnsOf(const Survey& survey) {
   std::vector<Column> columns;
   for (const auto& [type, fields] : survey.types) {
     const std::size_t first = columns.size();
     for (const auto& [path, field] : fields.fields()) {
       const bool is_column = !ColumnNameOf(path).empty() && !ColumnTypeOf(field).empty();
-      if (is_column) columns.push_back({.type = type, .field = path, .seen = &field});
+      if (is_column)
+        columns.push_back({.type = type,
+                           .field = path,
+                           .data_type = ColumnTypeOf(field),
+                           .events = field.events});
     }
-    std::stable_sort(
-        columns.begin() + static_cast<std::ptrdiff_t>(first), columns.end(),
-        [](const Column& a, const Column& b) { return a.seen->events > b.seen->events; });
+    std::stable_sort(columns.begin() + static_cast<std::ptrdiff_t>(first), columns.end(),
+                     [](const Column& a, const Column& b) { return a.events > b.events; });
     columns.resize(std::min(columns.size(), first + kMaxColumns));
+    for (const auto& [name, data_type] : sql::kLogColumns) {
+      const bool is_own =
+          std::any_of(columns.begin() + static_cast<std::ptrdiff_t>(first), columns.end(),
+                      [wanted = name](const Column& one) { return one.field == wanted; });
+      if (!is_own) columns.push_back({.type = type, .field = name, .data_type = data_type});
+    }
   }
   return columns;
 }
@@ -138,8 +149,7 @@ Datum carillon_survey(PG_FUNCTION_ARGS) {
   for (const Column& column : *columns) {
     char name[NAMEDATALEN];
     Protected([&] { strlcpy(name, ColumnNameOf(column.field).c_str(), sizeof(name)); });
-    AddRow(result, Copy(column.type), nullptr, name, Copy(ColumnTypeOf(*column.seen)),
-           Copy(column.field));
+    AddRow(result, Copy(column.type), nullptr, name, Copy(column.data_type), Copy(column.field));
   }
   return 0;
 }

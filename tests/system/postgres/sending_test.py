@@ -97,11 +97,28 @@ class SendingTest(postgres.PostgresTest):
         self.assert_done(self.node.cli("load", "-", stdin=json.dumps(event).encode() + b"\n"))
         self.assertEqual({row[0] for row in database.execute("SELECT carillon_refresh()")},
                          {"api", "api.who_userid", "web.who_userid", "web.event_time",
-                          "events.who_userid", "events.event_time"})
+                          "events.who_userid", "events.event_time", "api._level", "api._message",
+                          "api._duration_ms", "api._trace_id", "api._http_status"})
         self.assertEqual(database.execute("SELECT who_userid FROM api").fetchall(), [("ann",)])
         self.assertEqual(database.execute("SELECT event_time FROM web WHERE who_userid = 'bob'")
                          .fetchall(), [("noon",)])
         self.assertEqual(database.execute("SELECT count(*) FROM slow").fetchall(), before)
+        self.assertEqual(database.execute("SELECT carillon_refresh()").fetchall(), [])
+
+    def test_the_nodes_compute_the_columns_of_log_lines(self):
+        events = [{"type": "APP", "level": 50, "msg": "no stock", "trace_id": "t1",
+                   "took": "2.5ms"}, {"type": "OWN", "_level": 7}]
+        self.assert_done(self.node.cli("load", "--time", "now", "-", stdin="".join(
+            json.dumps(event) + "\n" for event in events).encode()))
+        database = self.serve(self.node)
+        self.assertEqual(
+            database.execute("SELECT _level, _message, _duration_ms, _trace_id, _http_status "
+                             "FROM app").fetchall(), [("error", "no stock", 2.5, "t1", None)])
+        self.assertEqual(database.execute("SELECT _level FROM own").fetchall(), [(7,)])
+        errors = "SELECT _http_status, count(*) FROM web WHERE _level = 'error' GROUP BY 1"
+        self.assertEqual(database.execute(errors).fetchall(), [(500, EVENTS // 50)])
+        plan = [line for (line,) in database.execute("EXPLAIN " + errors)]
+        self.assertTrue(plan[0].startswith("Foreign Scan"), plan)
         self.assertEqual(database.execute("SELECT carillon_refresh()").fetchall(), [])
 
     def test_a_field_of_another_kind_gets_another_column(self):
