@@ -291,7 +291,7 @@ exec setpriv --pdeathsig KILL {program} "$@"
 
     def test_examples_of_sending_in_python_and_javascript(self):
         python, _ = blocks(SENDING, "python")
-        (script,) = blocks(SENDING, "js")
+        (script,) = blocks(SENDING, "js", "fetch")
         self.assert_orders_arrive(f"python3 - <<'END'\n{python}END",
                                   f"node --input-type=module - <<'END'\n{script}END")
 
