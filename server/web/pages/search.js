@@ -96,10 +96,12 @@ export function open(main, params) {
     draw(chart);
     if (found && !isSearch) countBy(levelField).then(draw, () => {});
     bar.check([], end.signal, chart.partial ? undefined : found);
-    // A random sample would cost one more search of all fields.
-    const sample = page?.isAll || fields.includes('') ? page?.events : undefined;
+    // To count the fields of all matches would be one more scan.
+    const sample = (await list.firstPage)?.events;
+    if (!sample) return;
+    const title = found > sample.length ? 'in the seconds of the listed events' : '';
     fieldsView(fieldsPlace, { only: onlyOf(filter) })
-      .read({ these, others: null, sample }, filter, () => true, end.signal)
+      .read({ these: inSecondsOf(sample, events), others: null, sample, title }, filter, () => true, end.signal)
       .catch((error) => patch(fieldsPlace, h('p', { class: 'wrong' }, messageOf(error))));
   }
   count().catch((error) => {

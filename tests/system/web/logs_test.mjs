@@ -102,12 +102,12 @@ test('Search counts the events of each level, and a level leads to its events', 
   await reads('.notes', /_level:error matches 53 events/);
 });
 
-test('a search reads the range once if its matches fit a page', async () => {
+test('a search reads the range once if its matches fit a page, and otherwise twice', async () => {
   for (const [q, headline, last, expected] of [
     ['sku-17', /^1 event matches/, ['.fields', /ERROR/], 1],
     ['sku-99', /^0 events match/, ['.notes', /No event in the chosen range matches sku-99/], 1],
-    // The list, which ends at its last match; the counts by level; and those of the fields.
-    ['request', /^603 events match/, ['.fields', /request/], 3],
+    // The list, which ends at its last match; and the counts by level.
+    ['request', /^603 events match/, ['.fields', /request/], 2],
   ]) {
     const searches = [];
     const note = (request) => {
