@@ -176,6 +176,10 @@ std::optional<std::string> WebhookBody(const Alert& alert, const AlertState& sta
     text += (i > 0 ? "\n" : "") + ChatLineOf(alert, shown[i]->instance);
   }
   if (shown.size() > kMaxLines) text += fmt::format("\nand {} more", shown.size() - kMaxLines);
+  // These characters would end the link in a chat, and begin markup.
+  if (IsPlainUrl(alert.link) && alert.link.find_first_of(" <>`") == std::string::npos) {
+    text += "\n" + alert.link;
+  }
   return json.EndArray().Field("text", text).EndObject().Take();
 }
 

@@ -145,6 +145,19 @@ TEST_F(AlertStateTest, TextOfEventsStaysTextInAChat) {
               HasSubstr(R"("text":"a firing `k='&lt;!channel&gt; \"&amp;`")"));
 }
 
+TEST_F(AlertStateTest, AChatGetsTheLinkIfItIsAPlainUrl) {
+  alert_.for_seconds = 0;
+  Round("x");
+  alert_.link = "https://a.test/#/alerts?name=a";
+  EXPECT_THAT(NotificationOf(alert_, state_).value_or(""),
+              HasSubstr(R"("text":"a firing `k=x`\nhttps://a.test/#/alerts?name=a")"));
+  for (const char* link : {"#/boards/a", "https://a.test/<!channel>"}) {
+    alert_.link = link;
+    EXPECT_THAT(NotificationOf(alert_, state_).value_or(""),
+                HasSubstr(R"("text":"a firing `k=x`")"));
+  }
+}
+
 TEST_F(AlertStateTest, AChatGetsAnAnomalyInWords) {
   alert_.for_seconds = 0;
   alert_.anomalies = AnomalySource{.bucket = "shop"};
