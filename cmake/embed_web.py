@@ -41,9 +41,9 @@ def source_of(text: str) -> str:
 
 
 def bundle(path: Path, esbuild: str) -> str:
-    """A script or a style sheet with all that it imports. Names are kept, for stack traces."""
+    """A script or a style sheet with all that it imports."""
     command = [esbuild, path.name, "--bundle", "--format=esm", "--charset=utf8",
-               "--minify-whitespace", "--log-level=warning"]
+               "--minify", "--log-level=warning"]
     return subprocess.check_output(command, cwd=path.parent).decode()
 
 

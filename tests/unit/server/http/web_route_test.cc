@@ -47,7 +47,7 @@ TEST_F(HttpTest, ServesEachFileOfTheDashboardWithItsType) {
 TEST_F(HttpTest, ServesThePageWithItsScriptAndStyles) {
   RawClient client(port());
   const auto page = client.Ask("GET", "/", "", kBrowser);
-  EXPECT_THAT(page.body, HasSubstr("pages/tail.js"));  // a module that is imported late
+  EXPECT_THAT(page.body, HasSubstr("Waiting for the first event"));  // of a page imported late
   EXPECT_THAT(page.body, Not(HasSubstr("import{")));
   EXPECT_THAT(page.body, Not(HasSubstr("import(")));
   EXPECT_THAT(page.body, HasSubstr("--ground:"));
