@@ -26,6 +26,25 @@ HttpResponse BucketResponse(const Answer& answer, int http_status,
   return response;
 }
 
+// The members "user" and "admin": the caller's name, and the buckets of which it is an admin.
+std::string CallerMembers(const AccessGate& gate, const Caller& caller, const ClusterState& state) {
+  // A node that is cut off refuses changes for a while, but the caller has the permission.
+  const auto has = [&](Need need, const std::string& bucket) {
+    const Status status = gate.CheckNeed(caller, need, bucket);
+    return status.ok() || status.code() == StatusCode::kUnavailable;
+  };
+  std::vector<std::string> names;
+  if (has(Need::kAdminAll, {})) {
+    names.push_back(JsonString("*"));
+  } else {
+    for (const auto& bucket : state.buckets) {
+      if (has(Need::kAdmin, bucket.first)) names.push_back(JsonString(bucket.first));
+    }
+  }
+  return fmt::format(R"("user":{},"admin":[{}])",
+                     caller.name.empty() ? "null" : JsonString(caller.name), fmt::join(names, ","));
+}
+
 }  // namespace
 
 void HandleListBuckets(const RouteContext& context, HttpRequest request, Reply reply) {
@@ -39,7 +58,7 @@ void HandleListBuckets(const RouteContext& context, HttpRequest request, Reply r
     if (out.back() == '}') out.push_back(',');
     out.append(BucketJson(name, properties));
   }
-  out.append("]}\n");
+  out += "]," + CallerMembers(*context.core->gate(), *request.visit.caller, state) + "}\n";
   reply(TextResponse(kJsonType, std::move(out)));
 }
 
