@@ -85,10 +85,11 @@ class MeaningNames {
   }
 
   void AddMessages() {
-    AddAll(
-        {"message", "msg", "body", "log", "@m", "@mt", "@message", "short_message",
-         "RenderedMessage", "MessageTemplate", "textPayload", "fields.message", "record.message"},
-        {.path = {}, .role = kMessage, .is_outermost = true});
+    for (const std::string_view path : kMessageMembers) {
+      Add({.path = path, .role = kMessage, .is_outermost = true});
+    }
+    AddAll({"fields.message", "record.message"},
+           {.path = {}, .role = kMessage, .is_outermost = true});
     Add({.path = "event", .role = kMessage, .beside = "level", .is_outermost = true});  // structlog
     Add({.path = "name", .role = kMessage, .beside = "span_kind", .is_outermost = true});
     AddAll({"error", "error.message", "err.message"},

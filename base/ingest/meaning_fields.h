@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -10,6 +11,11 @@
 
 // The names under which loggers write the parts of an EventMeaning. Pure. Threads: any.
 namespace carillon {
+
+// The members of an event that hold its message, the best first. A message may be a line of JSON.
+inline constexpr auto kMessageMembers = std::to_array<std::string_view>(
+    {"message", "msg", "body", "log", "@m", "@mt", "@message", "short_message", "RenderedMessage",
+     "MessageTemplate", "textPayload"});
 
 enum class FieldRole : std::uint8_t {
   kLevelName,

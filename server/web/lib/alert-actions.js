@@ -2,9 +2,11 @@
 
 import { alertPath, isMuted } from './alerts.js';
 import { post, reach, send } from './api.js';
+import { readBuckets } from './buckets.js';
 import { choice, confirmRemoval, labelled, openDialog, textInput } from './dialog.js';
 import { h } from './dom.js';
 import { lasting } from './numbers.js';
+import { thresholdOf } from './threshold.js';
 import { address, refresh } from './view.js';
 
 /** A menu of times that also has the present one. @param {number[]} offered seconds @param {number} chosen @param {string} [word] before each */
@@ -15,11 +17,33 @@ function secondsChoice(offered, chosen, word = 'after') {
   return menu;
 }
 
+/**
+ * Whether the user may manage alerts on these buckets, and name their receivers. If not, a dialog says so. In case
+ * of doubt, the node decides later.
+ * @param {string[]} buckets @returns {Promise<{notify: boolean} | null>}
+ */
+export async function mayAlert(buckets) {
+  const found = await readBuckets().catch(() => null);
+  if (!found || found.admin.includes('*')) return { notify: true };
+  const { admin, user, views } = found;
+  // The permission on the bucket of all alerts covers each.
+  if (admin.includes('alert-rules')) return { notify: true };
+  const lacking = buckets.filter((one) => !admin.includes(one) && !(views.has(one) && admin.length));
+  if (lacking.length === 0) return { notify: false };
+  openDialog(
+    { title: 'You may not create or change this alert' },
+    h('p', {}, `That needs the permission admin on ${lacking.join(' and ')}. An admin can grant it:`),
+    h('code', {}, `carillon user grant ${user} ${lacking.map((one) => `--admin ${one}`).join(' ')}`),
+  );
+  return null;
+}
+
 /** When an alert fires, when it ends, and who hears of it. @param {{for_seconds: number, resolve_after_seconds: number, url: string}} alert */
-export function noticeFields(alert) {
+export function noticeFields(alert, mayNotify = true) {
   const fires = secondsChoice([0, 120, 600], alert.for_seconds);
   const resolves = secondsChoice([0, 120, 300, 900], alert.resolve_after_seconds);
-  const url = textInput(alert.url, { type: 'url', placeholder: 'http://alertmanager:9093/api/v2/alerts' });
+  const placeholder = 'http://alertmanager:9093/api/v2/alerts';
+  const url = textInput(alert.url, { type: 'url', placeholder, disabled: !mayNotify });
   return {
     rows: [
       labelled('Fire', fires),
@@ -27,7 +51,9 @@ export function noticeFields(alert) {
       labelled(
         'Send to',
         url,
-        'The URL of Alertmanager or a webhook; only an admin can set it. Without one, nobody is notified.',
+        mayNotify
+          ? 'The URL of Alertmanager or a webhook. Without one, nobody is notified.'
+          : 'Only an admin of all buckets can set a receiver. The alert shows in the dashboard.',
       ),
     ],
     read: () => ({
@@ -47,6 +73,14 @@ function openEditDialog(alert) {
   const every = secondsChoice([10, 30, 60, 300], alert.every_seconds, 'every');
   const summary = textInput(alert.summary);
   const notice = noticeFields(alert);
+  let limit = thresholdOf(alert.sql)?.limit;
+  // The summary must not name an old threshold.
+  query.oninput = () => {
+    const [words, next] = [summary.value.split(' '), thresholdOf(query.value)?.limit];
+    if (!next || !/^-?[\d.]+$/.test(next)) return;
+    if (limit && words.includes(limit)) summary.value = words.with(words.indexOf(limit), next).join(' ');
+    limit = next;
+  };
 
   async function submit() {
     const { url } = notice.read();
@@ -100,9 +134,12 @@ export function alertActions(alert) {
     await reach(alertPath(alert.name), { method: 'DELETE' });
     location.hash = address('alerts', null);
   }
+  /** @param {string} text @param {() => void} act */
+  const button = (text, act) =>
+    h('button', { onclick: async () => (await mayAlert(alert.buckets)) && act() }, text);
   return [
-    h('button', { onclick: () => openEditDialog(alert) }, 'Edit'),
-    h('button', { onclick: () => openMuteDialog(alert) }, isMuted(alert) ? 'Unmute' : 'Mute'),
-    h('button', { onclick: () => confirmRemoval(`the alert ${alert.name}`, remove) }, 'Remove'),
+    button('Edit', () => openEditDialog(alert)),
+    button(isMuted(alert) ? 'Unmute' : 'Mute', () => openMuteDialog(alert)),
+    button('Remove', () => confirmRemoval(`the alert ${alert.name}`, remove)),
   ];
 }

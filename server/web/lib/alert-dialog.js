@@ -1,10 +1,10 @@
 // Makes an alert of what a page shows.
 
-import { noticeFields } from './alert-actions.js';
-import { alertLink, countAlert, hasParameter, queryAlert, rememberedHours } from './alert-sql.js';
+import { mayAlert, noticeFields } from './alert-actions.js';
+import { alertLink, countAlert, queryAlert, rememberedHours } from './alert-sql.js';
 import { alertPath, instanceText, isSample } from './alerts.js';
 import { parametersOf } from './answer-view.js';
-import { messageOf, post, send } from './api.js';
+import { ask, messageOf, post, send } from './api.js';
 import { splitOf } from './chart-view.js';
 import { judgedEvents } from './chart.js';
 import { choice, labelled, openDialog, textInput } from './dialog.js';
@@ -12,8 +12,11 @@ import { h, patch } from './dom.js';
 import { whereOf } from './filter-sql.js';
 import { exactNumber } from './json.js';
 import { of } from './numbers.js';
+import { bucketsOfPanel } from './save-dialog.js';
 import { nameOf } from './saved.js';
 import { isTime } from './series.js';
+import { hasParameter } from './sql-text.js';
+import { among, messageField, sql as piece, text } from './sql.js';
 import { address, bucketOf, rangeOf, view } from './view.js';
 
 /**
@@ -22,12 +25,28 @@ import { address, bucketOf, rangeOf, view } from './view.js';
  * @property {[value: string, text: string][]} conditions a value is "unusual", "any", or < or > and a column
  * @property {(column: string, limit: import('./alert-sql.js').Limit) => string} sqlOf
  * @property {(limit: import('./alert-sql.js').Limit) => string} meaningOf what the threshold is compared with
+ * @property {(condition: string, limit: import('./alert-sql.js').Limit) => string} summaryOf what a notification says of it
  * @property {object} [anomalies]
  */
 
-/** @param {URLSearchParams} params @param {number} rows of the page's chart @returns {Offer} */
-function offerOfEvents(params, rows) {
+const longestSubject = 200;
+/** Only so much of the end of a range is read to see whether its events have messages. */
+const probedSeconds = 900;
+
+/** Whether the last events of a page's range have messages. @param {URLSearchParams} params */
+async function hasMessagesIn(params) {
+  const { from, to } = rangeOf(params);
+  const range = { bucket: bucketOf(params), from: Math.max(from, to - probedSeconds), to };
+  const answer = await ask(piece`SELECT bool_or(${text(messageField)} IS NOT NULL) ${among(range)}`).catch(
+    () => null,
+  );
+  return Boolean(answer) && (answer?.rows[0]?.[0] ?? true);
+}
+
+/** @param {URLSearchParams} params @param {number} rows of the page's chart @param {boolean} hasMessages @returns {Offer} */
+function offerOfEvents(params, rows, hasMessages) {
   const [bucket, filter] = [bucketOf(params), params.get('q') ?? ''];
+  const subject = filter ? `events that match ${filter.slice(0, longestSubject)}` : `events of ${bucket}`;
   // The only row would fire beside all events, which are the same.
   const by = rows > 1 ? splitOf(params) : (params.get('by') ?? '');
   return {
@@ -38,7 +57,11 @@ function offerOfEvents(params, rows) {
       ['>', by ? `a ${by} has more events than` : 'there are more events than'],
       ['<', 'there are fewer events than'],
     ],
-    sqlOf: (_, limit) => countAlert({ bucket, filter, by }, limit),
+    sqlOf: (_, limit) => countAlert({ bucket, filter, by, hasMessages }, limit),
+    summaryOf: (condition, { above, threshold, minutes }) =>
+      condition === 'unusual'
+        ? `A change in the ${subject}`
+        : `${above ? 'More' : 'Fewer'} than ${threshold} ${subject} in ${of(minutes, 'minute')}`,
     meaningOf: ({ minutes }) => `The number of events in the last ${of(minutes, 'minute')}, not a rate.`,
     anomalies: judgedEvents({ bucket, where: whereOf(filter), by }),
   };
@@ -63,6 +86,8 @@ function offerOfQuery(params, answer) {
     link: address('query', null, { sql }),
     conditions: [...limits, ['any', 'the query returns a row']],
     sqlOf: (column, limit) => queryAlert({ sql, labels, samples, column }, limit),
+    summaryOf: (condition, { above, threshold }) =>
+      condition === 'any' ? '' : `${condition.slice(1)} is ${above ? 'above' : 'below'} ${threshold}`,
     meaningOf: ({ above, minutes }) => {
       const time = of(minutes, 'minute');
       const span = hasParameter(sql, '$3')
@@ -78,8 +103,8 @@ function offerOfQuery(params, answer) {
   };
 }
 
-/** @param {Offer} offer */
-function openAlertDialog(offer) {
+/** @param {Offer} offer @param {boolean} mayNotify */
+function openAlertDialog(offer, mayNotify) {
   const name = textInput(offer.name, { required: true, maxlength: 64 });
   const condition = choice(offer.conditions, { onchange: update });
   const threshold = textInput('', { type: 'number', step: 'any', oninput: update });
@@ -89,7 +114,9 @@ function openAlertDialog(offer) {
   );
   minutes.value = '5';
   const query = h('textarea', { rows: 5, spellcheck: 'false' });
-  const notice = noticeFields({ for_seconds: 0, resolve_after_seconds: 300, url: '' });
+  const notice = noticeFields({ for_seconds: 0, resolve_after_seconds: 300, url: '' }, mayNotify);
+  let isSummaryTyped = false;
+  const summary = textInput('', { oninput: () => (isSummaryTyped = true) });
   const meaning = h('span', {});
   const rows = [
     labelled('Threshold', threshold, meaning),
@@ -110,12 +137,14 @@ function openAlertDialog(offer) {
       minutes: Number(minutes.value),
     };
     query.value = lacksThreshold() ? '' : offer.sqlOf(threshold.required ? value.slice(1) : '', limit);
+    if (!isSummaryTyped) summary.value = lacksThreshold() ? '' : offer.summaryOf(value, limit);
     patch(meaning, offer.meaningOf(limit));
     patch(tried);
   }
   const definition = () => ({
     ...(condition.value === 'unusual' ? { anomalies: offer.anomalies } : { sql: query.value }),
     ...notice.read(),
+    summary: summary.value,
     link: alertLink(location.origin + location.pathname, name.value.trim(), offer.link),
   });
   async function test() {
@@ -152,23 +181,29 @@ function openAlertDialog(offer) {
     labelled('Fire when', condition),
     ...rows,
     ...notice.rows,
+    labelled('Summary', summary, 'A notification has this text, the values, and a link.'),
     tried,
   );
 }
 
 /** @param {() => number} [rows] how many the page's chart has */
-export const alertButton = (rows = () => 0) =>
-  h('button', { onclick: () => openAlertDialog(offerOfEvents(view().params, rows())) }, 'Alert');
+export function alertButton(rows = () => 0) {
+  async function onclick() {
+    const { params } = view();
+    const [may, hasMessages] = await Promise.all([mayAlert([bucketOf(params)]), hasMessagesIn(params)]);
+    if (may) openAlertDialog(offerOfEvents(params, rows(), hasMessages), may.notify);
+  }
+  return h('button', { onclick }, 'Alert');
+}
 
 /** @param {() => Promise<import('./api.js').Answer | null>} answer of the query as it is typed; null: it failed */
-export const queryAlertButton = (answer) =>
-  h(
-    'button',
-    {
-      onclick: async () => {
-        const found = await answer();
-        if (found) openAlertDialog(offerOfQuery(view().params, found));
-      },
-    },
-    'Alert',
-  );
+export function queryAlertButton(answer) {
+  async function onclick() {
+    const found = await answer();
+    const { params } = view();
+    const may =
+      found && (await mayAlert(await bucketsOfPanel({ kind: 'query', title: '', params: String(params) })));
+    if (may) openAlertDialog(offerOfQuery(params, found), may.notify);
+  }
+  return h('button', { onclick }, 'Alert');
+}

@@ -1,8 +1,9 @@
 // From a chart to the query of an alert, and from a firing alert back to its events. Pure.
 
 import { writtenWhere } from './filter-sql.js';
-import { allOf, canHave, errorOf, having, literal, parse } from './filter.js';
-import { name, text, written, writtenName } from './sql.js';
+import { allOf, canHave, errorOf, having, literal } from './filter.js';
+import { hasParameter, stringsAndComments } from './sql-text.js';
+import { messageField, name, text, written, writtenName } from './sql.js';
 import { address, viewOf } from './view.js';
 
 /** @typedef {{above: boolean, threshold: number | bigint, minutes: number}} Limit */
@@ -13,24 +14,20 @@ const lagSeconds = 10;
 export const rememberedHours = 6;
 /** The node takes no longer link. */
 const maxLinkBytes = 4096;
-export const stringsAndComments = /'(?:[^']|'')*'|"(?:[^"]|"")*"|--[^\n]*|\/\*.*?\*\//.source;
 const quotedName = (/** @type {string} */ one) => written(name(one));
 
 /**
  * Fires for each row with too many events, or if all rows together have too few: a row without events has no group.
- * @param {{bucket: string, filter: string, by: string}} chart @param {Limit} limit
+ * @param {{bucket: string, filter: string, by: string, hasMessages?: boolean}} chart @param {Limit} limit
  */
-export function countAlert({ bucket, filter, by }, { above, threshold, minutes }) {
+export function countAlert({ bucket, filter, by, hasMessages }, { above, threshold, minutes }) {
   const label = above && by ? `${written(text(by))} AS ${quotedName(by)}, ` : '';
   const window = `time >= '-${minutes * 60 + lagSeconds}s' AND time < '-${lagSeconds}s'`;
   const where = [window, writtenWhere(filter)].filter(Boolean).join('\n  AND ');
   const groups = label ? 'GROUP BY 1 ' : '';
-  return `SELECT ${label}count(*) AS events\nFROM ${writtenName(bucket)} WHERE ${where}\n${groups}HAVING count(*) ${above ? '>' : '<'} ${threshold}`;
+  const sample = above && hasMessages ? `, last(${messageField}) AS sample` : '';
+  return `SELECT ${label}count(*) AS events${sample}\nFROM ${writtenName(bucket)} WHERE ${where}\n${groups}HAVING count(*) ${above ? '>' : '<'} ${threshold}`;
 }
-
-/** Whether a query has a parameter, such as "$3". @param {string} sql @param {string} parameter */
-export const hasParameter = (sql, parameter) =>
-  [...sql.matchAll(new RegExp(`${stringsAndComments}|\\$\\d+`, 'gs'))].some(([found]) => found === parameter);
 
 /**
  * A query of the page over its last whole step. With a column, it fires for the rows that pass the limit. A group
@@ -87,21 +84,20 @@ export function filterOfCondition(condition) {
     /'((?:[^']|'')*)'/g,
     (_, inner) => `'${strings.push(inner.replaceAll("''", "'")) - 1}'`,
   );
+  rest = rest.replace(/\bin\s*\(([-\d'.,\s]+)\)/gi, '= $1');
   while (/\([^()]*\)/.test(rest)) rest = rest.replace(/\([^()]*\)/g, '?');
   if (/\b(or|case)\b/i.test(rest)) return '';
-  const comparison = new RegExp(
-    `^\\s*(${plainField})\\s*(=|<>|!=|[<>]=?)\\s*(?:'(\\d+)'|(-?[\\d.]+))\\s*$`,
-    'i',
-  );
+  const comparison = new RegExp(`^\\s*(${plainField})\\s*(=|<>|!=|[<>]=?)\\s*([-\\d'][-\\d'.,\\s]*)$`, 'i');
   return rest
     .split(/\band\b/i)
     .flatMap((part) => {
-      const [, field = '', sign, string, number] = comparison.exec(part) ?? [];
-      if (!canHave(unquoted(field), '') || /^(time|epoch)$/i.test(field)) return [];
+      const [, field = '', sign, values = ''] = comparison.exec(part) ?? [];
+      if (/[\d'.]\s*-/.test(values) || !canHave(unquoted(field), '') || /^(time|epoch)$/i.test(field))
+        return [];
       const term =
         unquoted(field) +
         ({ '=': ':', '<>': '!=' }[sign] ?? sign) +
-        (number ?? literal(strings[Number(string)]));
+        values.replace(/\s/g, '').replace(/'(\d+)'/g, (_, at) => literal(strings[Number(at)]));
       return errorOf(term) ? [] : term;
     })
     .join(' ');
@@ -129,8 +125,7 @@ function fieldOfLabel(sql, label) {
 
 /**
  * Where to look for the cause of an alert. `filter` is near the alert's own events: it has only the conditions that a
- * filter can express. `segment` has only the labels, or without any the filter's fixed values, to find what else
- * happens to the same country or host.
+ * filter can express. `segment` has only the labels, to find what else happens to the same country or host.
  * @param {any} alert @param {Record<string, string>} labels of one instance
  * @returns {{bucket: string, filter: string, segment: string, by: string}} `by`: the field that splits anomalies
  */
@@ -157,20 +152,13 @@ export function leadOf(alert, labels) {
     );
   const condition = alert.anomalies ? alert.anomalies.where : conditionIn(alert.sql);
   const own = isChart ? allOf(params.get('q') ?? '') : filterOfCondition(condition ?? '');
-  const fixed = parse(own).flatMap((part) =>
-    part.kind === 'match' && part.field && part.patterns.length === 1 && part.patterns[0].kind === 'exact'
-      ? [/** @type {[string, string]} */ ([part.field, part.patterns[0].text])]
-      : [],
-  );
-  const segmentOf = (/** @type {typeof known} */ some) =>
-    narrowed(
-      '',
-      some.filter(([field]) => field !== 'type' && field !== 'subtype'),
-    );
   return {
     bucket: alert.anomalies?.bucket ?? alert.buckets[0] ?? 'events',
     filter: narrowed(own, known),
-    segment: segmentOf(known) || segmentOf(fixed),
+    segment: narrowed(
+      '',
+      known.filter(([field]) => field !== 'type' && field !== 'subtype'),
+    ),
     by: alert.anomalies ? pairs[0][0] : '',
   };
 }

@@ -1,7 +1,7 @@
-// The rows of an answer as a table, and as CSV.
+// The rows of an answer as a table, as one large number, and as CSV or NDJSON.
 
 import { h } from './dom.js';
-import { tree } from './event-list.js';
+import { tree } from './event-tree.js';
 import { jsonText } from './json.js';
 import { longText } from './long-text.js';
 import { count, digits } from './numbers.js';
@@ -14,6 +14,27 @@ const firstRows = 50;
 const mostInLine = 400;
 /** Numbers that are names: nobody reads 1,798,091,702 as a second. */
 const code = /(^|_)(epoch|id|code|status|port|year|version|pid)$/i;
+
+/** null: the answer is not one number. @param {import('./api.js').Answer} answer */
+export function largeNumber({ columns: [name, ...more], rows }) {
+  const value = rows[0]?.[0];
+  if (more.length || rows.length !== 1 || code.test(name) || (value !== null && typeof value !== 'number'))
+    return null;
+  return h(
+    'p',
+    { class: 'large' },
+    h('b', {}, value === null ? '–' : digits(value)),
+    ' ',
+    h('bdi', {}, name),
+  );
+}
+
+/** The column whose numbers get long bars: the first, in a result whose other columns name categories. @param {any[][]} rows @param {boolean[]} numeric */
+function barredOf(rows, numeric) {
+  const isCategory = (/** @type {any} */ value) =>
+    value === null || (typeof value !== 'object' && !isTime(value));
+  return numeric.includes(false) && rows.every((row) => row.every(isCategory)) ? numeric.indexOf(true) : -1;
+}
 
 /** @param {import('./api.js').Answer} answer */
 export function answerTable({ columns, rows }) {
@@ -30,16 +51,26 @@ export function answerTable({ columns, rows }) {
   const most = columns.map((_, at) =>
     numeric[at] ? Math.max(...shown.map((row) => (typeof row[at] === 'number' ? row[at] : 0))) : 0,
   );
+  const barred = barredOf(shown, numeric);
   const cell = (/** @type {any} */ value, /** @type {number} */ at) =>
     h(
       'td',
       {
-        class: numeric[at] ? (most[at] > 0 ? 'number bar' : 'number') : null,
+        class: numeric[at] ? (most[at] > 0 && at !== barred ? 'number bar' : 'number') : null,
         css: most[at] > 0 ? { '--share': Math.max(0, Number(value) / most[at]) } : {},
       },
       typeof value === 'number' && numeric[at] ? digits(value) : textOf(value),
     );
-  const rowOf = (/** @type {any[]} */ row) => h('tr', {}, ...row.map(cell));
+  /** @param {any[]} row */
+  function rowOf(row) {
+    const share = Math.max(0, Number(row[barred]) / most[barred]) || 0;
+    const bar = h(
+      'td',
+      { class: 'long-bar', 'aria-hidden': 'true' },
+      h('div', { css: { '--share': share } }),
+    );
+    return h('tr', {}, ...row.flatMap((value, at) => [cell(value, at), at === barred && bar]));
+  }
   /** @param {Event} event */
   const showRest = ({ currentTarget }) => {
     const button = /** @type {HTMLButtonElement} */ (currentTarget);
@@ -52,14 +83,17 @@ export function answerTable({ columns, rows }) {
     {},
     h(
       'table',
-      {},
+      { class: barred >= 0 && 'categories' },
       h(
         'thead',
         {},
         h(
           'tr',
           {},
-          ...columns.map((name, at) => h('th', { class: numeric[at] ? 'number' : null, scope: 'col' }, name)),
+          ...columns.flatMap((name, at) => [
+            h('th', { class: numeric[at] ? 'number' : null, scope: 'col' }, name),
+            at === barred && h('td', { 'aria-hidden': 'true' }),
+          ]),
         ),
       ),
       h('tbody', {}, ...shown.slice(0, firstRows).map(rowOf)),
@@ -72,11 +106,7 @@ export function answerTable({ columns, rows }) {
         )
       : null,
     rows.length > mostRows
-      ? h(
-          'p',
-          { class: 'none' },
-          `${count(rows.length - mostRows)} more rows: copy them as CSV, or add LIMIT.`,
-        )
+      ? h('p', { class: 'none' }, `${count(rows.length - mostRows)} more rows: download them, or add LIMIT.`)
       : null,
   );
 }
@@ -103,7 +133,7 @@ function folded(value) {
   return element;
 }
 
-/** A text that a spreadsheet would take for a formula begins with an apostrophe. @param {import('./api.js').Answer} answer */
+/** A text that a spreadsheet would take for a formula begins with an apostrophe. @param {{columns: string[], rows: any[][]}} answer */
 export const asCsv = ({ columns, rows }) =>
   [columns, ...rows]
     .map((row) =>
@@ -115,4 +145,10 @@ export const asCsv = ({ columns, rows }) =>
         })
         .join(','),
     )
+    .join('\n');
+
+/** An object for each row. @param {import('./api.js').Answer} answer */
+export const asNdjson = ({ columns, rows }) =>
+  rows
+    .map((row) => `{${row.map((value, at) => `${jsonText(columns[at])}:${jsonText(value)}`).join(',')}}`)
     .join('\n');

@@ -1,42 +1,59 @@
-// The answer to a query as Query and the boards show it: its warnings, its lines, and its table.
+// The answer to a query as Query and the boards show it: its warnings, its lines or its one number, and its table.
 
-import { answerTable } from './answer-table.js';
+import { answerTable, largeNumber } from './answer-table.js';
 import { openFrom } from './api.js';
-import { h } from './dom.js';
+import { stepsOf } from './chart.js';
+import { h, patch } from './dom.js';
+import { count } from './numbers.js';
 import { plotView } from './plot.js';
+import { shapeOf } from './query-shape.js';
 import { seriesOf } from './series.js';
 import { stepFor } from './time.js';
 import { bucketOf, view } from './view.js';
 import { warningList } from './warnings.js';
 
-/** $1, $2, and $3. The first step is whole. @param {import('./view.js').Range} range */
-export function parametersOf({ from, to, span }) {
+/** The chart of a panel has at most so many bars. Lines are drawn over the same time. */
+export const barsOfPanel = 120;
+
+/** The first step is whole. @param {import('./view.js').Range} range */
+function askedOf({ from, to, span }) {
   const step = stepFor(span, 200);
-  const start = Math.floor(from / step) * step;
-  return [...[start, Math.ceil(to)].map((time) => new Date(time * 1000).toISOString()), `${step} s`];
+  return { from: Math.floor(from / step) * step, to: Math.ceil(to), step };
+}
+
+/** $1, $2, and $3. @param {import('./view.js').Range} range */
+export function parametersOf(range) {
+  const { from, to, step } = askedOf(range);
+  return [...[from, to].map((time) => new Date(time * 1000).toISOString()), `${step} s`];
 }
 
 /** @param {string} label of the table @param {boolean} [brief] lines need no table */
 export function answerView(label, brief = false) {
   const warnings = warningList();
-  const estimates = h('p', { class: 'dim', hidden: true });
+  const remarks = h('p', { class: 'remark' });
   const plot = plotView(bucketOf(view().params));
   plot.element.hidden = true;
   const table = h('div', { class: 'wide answer', tabindex: 0, role: 'region', 'aria-label': label });
 
-  /** @param {import('./api.js').Answer} answer */
-  function show(answer) {
+  /** @param {import('./api.js').Answer} answer @param {string} sql its query @param {import('./view.js').Range} range */
+  function show(answer, sql, range) {
     warnings.show(answer.warnings);
+    const asked = askedOf(range);
+    const shape = shapeOf(sql, answer, asked.step);
     const estimated = (answer.estimated_columns ?? []).map((at) => answer.columns[at]);
-    estimates.hidden = estimated.length === 0;
-    estimates.textContent = `Estimated: ${estimated.join(', ')}`;
-    const lines = seriesOf(answer, openFrom(answer));
+    patch(
+      remarks,
+      estimated.length > 0 && `Estimated: ${estimated.join(', ')}. `,
+      shape.cutAt > 1 && `The result ends at its LIMIT of ${count(shape.cutAt)} rows.`,
+    );
+    const axis = stepsOf(range, { bars: barsOfPanel });
+    const lines = seriesOf(answer, shape, { axis, asked, openFrom: openFrom(answer) });
     plot.element.hidden = !lines;
     if (lines) plot.show(lines);
     table.hidden = brief && Boolean(lines);
     // Not patched: a folded value holds its own content.
     if (!table.hidden && !(brief && table.querySelector('details[open]')))
-      table.replaceChildren(answerTable(answer));
+      table.replaceChildren(largeNumber(answer) ?? answerTable(answer));
   }
-  return { elements: [warnings.element, plot.element, table, estimates], warnings, show };
+  return { elements: [warnings.element, plot.element, table, remarks], warnings, show };
 }

@@ -1,9 +1,12 @@
 // What a bucket is for: events of people, the groups of a view, or the store itself.
 
-import { call } from './api.js';
-import { name as quoted, question, sql } from './sql.js';
+import { ask, call } from './api.js';
+import { among, name as quoted, question, sql } from './sql.js';
+import { now } from './time.js';
 
 const defining = new Set(['views', 'hooks', 'groups', 'alert-rules', 'saved-items']);
+/** The cluster creates these for events. */
+const builtInBuckets = new Set(['events', 'rollups', 'alert_history']);
 
 /**
  * Dictionaries to unpack events with, ids that were seen, and definitions. With a ttl, a bucket named `groups` is a user's.
@@ -18,16 +21,29 @@ export const ofStore = ({ name, ttl, max_chunk_bytes }) =>
   (name === 'jobs' && max_chunk_bytes === 1048573);
 
 /**
- * All buckets, and the SELECT of the views that the user may see.
+ * The buckets and the SELECT of the views that the user may see, the user's name, and where the user is an admin.
  * @param {AbortSignal} [signal]
- * @returns {Promise<{buckets: any[], views: Map<string, string>}>}
+ * @returns {Promise<{buckets: any[], views: Map<string, string>, user: string | null, admin: string[]}>}
  */
 export async function readBuckets(signal) {
-  const [{ buckets }, { views }] = await Promise.all([
+  const [{ buckets, user, admin = [] }, { views }] = await Promise.all([
     call('v1/buckets', { signal }),
     call('v1/views', { signal }).catch(() => ({ views: [] })),
   ]);
-  return { buckets, views: new Map(views.map((/** @type {any} */ view) => [view.name, view.sql])) };
+  const selects = new Map(views.map((/** @type {any} */ view) => [view.name, view.sql]));
+  return { buckets, views: selects, user, admin };
+}
+
+/** The names without those of built-in buckets that have no events. @param {string[]} names @param {AbortSignal} signal */
+export async function withoutUnused(names, signal) {
+  const isUnused = (/** @type {string} */ bucket) =>
+    builtInBuckets.has(bucket) &&
+    ask(sql`SELECT count(*) ${among({ bucket, from: 0, to: Math.ceil(now() / 3600) * 3600 })}`, signal).then(
+      ({ rows, partial }) => !rows[0]?.[0] && !partial,
+      () => false,
+    );
+  const unused = await Promise.all(names.map(isUnused));
+  return names.filter((_, at) => !unused[at]);
 }
 
 /** A first question to a view, over a time that fits its bins. @param {string} name @param {string} select */

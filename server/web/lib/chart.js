@@ -7,7 +7,7 @@ import { withRecentLevels } from './recent-levels.js';
 import { join, written } from './sql.js';
 import { stepFor } from './time.js';
 
-/** @typedef {{name: string, counts: number[], sum: number}} Row events in each step */
+/** @typedef {{name: string, counts: number[], sum: number, seconds?: number[]}} Row events in each step; `seconds`: on request, one with an event for each step that was read */
 /**
  * @typedef {object} Chart
  * @property {number} from @property {number} to @property {number} step seconds
@@ -22,7 +22,7 @@ import { stepFor } from './time.js';
  * @property {string} bucket @property {import('./sql.js').Sql[]} where
  * @property {string | import('./sql.js').Sql} by a field or an expression; '' makes one row
  * @property {{errors?: string, duration?: string}} [measures] SQL in place of the node's defaults
- * @property {number} [bars] at most so many
+ * @property {number} [bars] at most so many @property {boolean} [withSeconds] rows get their `seconds`
  */
 /** @typedef {import('./news.js').Verdict} Verdict */
 
@@ -33,8 +33,8 @@ const pauseFactor = 5;
 const reachMs = 300000;
 const longestReach = 6 * 3600;
 
-/** @param {import('./view.js').Range} range @param {Source} source */
-function stepsOf(range, { bars = 240 }) {
+/** @param {import('./view.js').Range} range @param {Pick<Source, 'bars'>} source */
+export function stepsOf(range, { bars = 240 }) {
   const step = stepFor(range.span, Math.max(60, Math.min(bars, innerWidth / 6)));
   return { from: Math.floor(range.from / step) * step, to: Math.ceil(range.to / step) * step, step };
 }
@@ -53,10 +53,11 @@ export function counterOf(source) {
   return async (range, signal) => {
     const { from, to, step } = stepsOf(range, source);
     const steps = (to - from) / step;
-    const { names, openFrom, partial, warnings } = await counts.read({ from, to, step }, signal);
+    const { names, seconds, openFrom, partial, warnings } = await counts.read({ from, to, step }, signal);
     const rows = [...names].map(([name, byStart]) => {
       const counts = Array.from({ length: steps }, (_, at) => byStart.get(from + at * step) ?? 0);
-      return { name, counts, sum: counts.reduce((a, b) => a + b, 0) };
+      const sum = counts.reduce((a, b) => a + b, 0);
+      return { name, counts, sum, seconds: seconds.get(name)?.sort((a, b) => a - b) };
     });
     const whole = Math.max(0, Math.min(steps, Math.floor((openFrom - from) / step)));
     const final = !range.live && openFrom >= range.to && !partial;

@@ -5,7 +5,7 @@ import { ask, openFrom } from './api.js';
 import { among, join, sql, stepOf, text } from './sql.js';
 
 /** @typedef {{from: number, to: number, step: number}} Steps `from` and `to` lie on steps */
-/** @typedef {{names: Map<string, Map<number, number>>, openFrom: number, partial: boolean, warnings: string[]}} Counts counts by name and start of a step; the first second that may still grow */
+/** @typedef {{names: Map<string, Map<number, number>>, seconds: Map<string, number[]>, openFrom: number, partial: boolean, warnings: string[]}} Counts counts by name and start of a step; `seconds`: as of Row; the first second that may still grow */
 
 /** With more, the rarest values are counted as one. */
 const mostRows = 20000;
@@ -23,14 +23,15 @@ export const rowName = (by) =>
   sql`left(${typeof by === 'string' ? text(by) : sql`${by}::text`}, ${longestName})`;
 
 /** @param {import('./chart.js').Source} of */
-export function countsOf({ bucket, by, where }) {
+export function countsOf({ bucket, by, where, withSeconds }) {
   /** @type {Counts} */
-  let kept = { names: new Map(), openFrom: 0, partial: false, warnings: [] };
+  let kept = { names: new Map(), seconds: new Map(), openFrom: 0, partial: false, warnings: [] };
   let step = 0;
   let first = 0;
   let allAt = 0;
   /** The commonest values, when there are too many. @type {import('./sql.js').Sql | null} */
   let common = null;
+  const firstSecond = withSeconds ? sql`, min(epoch)` : sql``;
   const value = by ? rowName(by) : sql`${'events'}::text`;
 
   /** @param {Steps} steps @param {AbortSignal} signal @returns {Promise<Counts>} */
@@ -40,8 +41,8 @@ export function countsOf({ bucket, by, where }) {
     const range = { bucket, from, to: steps.to, where };
     const count = () =>
       ask(
-        sql`SELECT ${stepOf(steps.step)} AS start, ${common ?? value} AS name, count(*) AS events ${among(range)}
-          GROUP BY 1, 2 LIMIT ${mostRows}`,
+        sql`SELECT ${stepOf(steps.step)} AS start, ${common ?? value} AS name, count(*) AS events${firstSecond}
+          ${among(range)} GROUP BY 1, 2 LIMIT ${mostRows}`,
         signal,
       );
     let answer = await count();
@@ -50,9 +51,11 @@ export function countsOf({ bucket, by, where }) {
       answer = await count();
     }
     const names = all ? new Map() : kept.names;
-    for (const [start, found, events] of answer.rows) {
+    const seconds = new Map();
+    for (const [start, found, events, second] of answer.rows) {
       const key = found ?? (common ? others : none);
       names.set(key, (names.get(key) ?? new Map()).set(start, events));
+      if (second) seconds.set(key, [...(seconds.get(key) ?? []), second]);
     }
     for (const counts of names.values())
       for (const start of counts.keys()) if (start < steps.from) counts.delete(start);
@@ -62,6 +65,7 @@ export function countsOf({ bucket, by, where }) {
     if (answer.partial) allAt = 0;
     kept = {
       names,
+      seconds,
       openFrom: openFrom(answer),
       partial: answer.partial,
       warnings: all ? (answer.warnings ?? []) : kept.warnings,

@@ -16,9 +16,9 @@ export const choice = (options, properties) =>
   h('select', properties, ...options.map(([value, text]) => h('option', { value }, text)));
 
 /**
- * Opens the dialog. Going to another address closes it.
- * @param {{title: string, action: string, submit: () => Promise<void> | void, beside?: HTMLElement}} of
- *   `submit` throws what is wrong; `beside`: another button
+ * Opens the dialog, and returns it. Going to another address closes it.
+ * @param {{title: string, action?: string, submit?: () => Promise<void> | void, beside?: HTMLElement}} of
+ *   `submit` throws what is wrong; without it, the dialog only informs; `beside`: another button
  * @param {...import('./dom.js').Child} fields
  */
 export function openDialog({ title, action, submit, beside }, ...fields) {
@@ -32,7 +32,7 @@ export function openDialog({ title, action, submit, beside }, ...fields) {
         event.preventDefault();
         button.disabled = true;
         try {
-          await submit();
+          await submit?.();
           close();
         } catch (error) {
           patch(wrong, messageOf(error));
@@ -43,7 +43,13 @@ export function openDialog({ title, action, submit, beside }, ...fields) {
     h('h2', { id: 'dialog-title' }, title),
     ...fields,
     wrong,
-    h('div', { class: 'actions' }, button, beside, h('button', { type: 'button', onclick: close }, 'Cancel')),
+    h(
+      'div',
+      { class: 'actions' },
+      submit && button,
+      beside,
+      h('button', { type: 'button', onclick: close }, submit ? 'Cancel' : 'Close'),
+    ),
   );
   const dialog = h('dialog', { 'aria-labelledby': 'dialog-title' }, form);
   addEventListener('hashchange', close);
@@ -53,6 +59,7 @@ export function openDialog({ title, action, submit, beside }, ...fields) {
   });
   document.body.append(dialog);
   dialog.showModal();
+  return dialog;
 }
 
 /** Asks before something is removed. @param {string} what @param {() => Promise<void>} remove */

@@ -2,7 +2,8 @@
 
 import { ask, chunkLines } from './api.js';
 import { parseJson } from './json.js';
-import { among, field, join, name, sql } from './sql.js';
+import { addLogColumns, knowLineFields } from './log-columns.js';
+import { among, field, isLogColumn, join, name, sql } from './sql.js';
 
 /** @typedef {{at: string, rank: number | null}} Cursor the place of an event: its exact time, and its order among those of that time */
 /**
@@ -12,6 +13,7 @@ import { among, field, join, name, sql } from './sql.js';
  * @property {string} type @property {string} subtype as it was filed
  * @property {any} event null: too large to come along
  * @property {Map<string, any>} [values] of the fields that were asked for
+ * @property {import('./log-columns.js').LogColumns} [columns] once `addLogColumns` has added them
  * @property {string} start of its text, when it is too large
  * @property {number} size characters of its text
  * @property {(signal?: AbortSignal) => Promise<any>} whole the event, read when it is wanted
@@ -50,7 +52,8 @@ export function behind({ at, rank }, order, including) {
  * @returns {Promise<{events: Read[], answer: import('./api.js').Answer}>}
  */
 export async function readEvents(range, order, limit, signal) {
-  const { fields = [] } = range;
+  const fields = range.fields?.filter((one) => !isLogColumn(one)) ?? [];
+  const known = knowLineFields();
   const chosen = fields.map(
     (one) => sql`CASE WHEN length(event::text) <= ${wholeCharacters} THEN ${field(one)} END`,
   );
@@ -58,6 +61,7 @@ export async function readEvents(range, order, limit, signal) {
     sql`SELECT ${join([columns, ...chosen], ', ')} ${among(range)} ORDER BY ${orders[order]} LIMIT ${limit}`,
     signal,
   );
+  await known;
   const events = answer.rows.map(([at, type, subtype, size, event, start, rank, ...rest]) => {
     const values = new Map(fields.map((one, place) => [one, rest[place]]));
     const time = Date.parse(at) / 1000;
@@ -73,6 +77,14 @@ export async function readEvents(range, order, limit, signal) {
     return { time, cursor: { at, rank }, type, subtype, event, values, start, size, whole };
   });
   return { events, answer };
+}
+
+/** The same, for events that are shown as rows. @type {typeof readEvents} */
+export async function readRows(range, order, limit, signal) {
+  const found = await readEvents(range, order, limit, signal);
+  await addLogColumns(found.events);
+  signal?.throwIfAborted();
+  return found;
 }
 
 /** @typedef {{key: string, text: string}} Line an event as it was sent, and the chunk that holds it */

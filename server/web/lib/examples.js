@@ -3,6 +3,7 @@
 import { readEvents } from './events.js';
 import { writtenWhere } from './filter-sql.js';
 import { fieldsOf, measured, unique } from './sample.js';
+import { field, name, written as writtenSql } from './sql.js';
 
 const sampled = 200;
 const during = 'time >= $1 AND time < $2';
@@ -19,9 +20,12 @@ const source = (bucket, filter) =>
 export const firstQuestion = (bucket, filter = '') =>
   `SELECT date_bin($3, time) AS t, type, count(*) AS events\n${source(bucket, filter)}\nGROUP BY 1, 2 ORDER BY 1`;
 
-/** @param {string} bucket */
-export const eventsQuery = (bucket, filter = '') =>
-  `SELECT time, type, subtype, event\n${source(bucket, filter)}\nORDER BY time DESC LIMIT 50`;
+/** @param {string} bucket @param {string[]} columns of Search */
+export function eventsQuery(bucket, filter = '', columns = []) {
+  const chosen = columns.map((one) => `${writtenSql(field(one))} AS ${writtenSql(name(one))}`);
+  const shown = chosen.length ? chosen.join(', ') : 'type, subtype, event';
+  return `SELECT time, ${shown}\n${source(bucket, filter)}\nORDER BY time DESC LIMIT 1000`;
+}
 
 /**
  * @param {string} bucket @param {{from: number, to: number}} range @param {AbortSignal} signal

@@ -8,7 +8,7 @@ import { writtenWhere } from './filter-sql.js';
 import { errorOf } from './filter.js';
 import { of } from './numbers.js';
 import { eventsQuery } from './examples.js';
-import { bucketOf, go, link, rangeOf } from './view.js';
+import { bucketOf, columnsOf, go, link, rangeOf } from './view.js';
 import { vocabularyOf } from './vocabulary.js';
 import { isAboutAny, unknownFieldIn } from './warnings.js';
 
@@ -33,7 +33,11 @@ export function filterBar(page, params) {
           h('summary', {}, 'SQL'),
           h('code', {}, writtenWhere(filter)),
           ' ',
-          h('a', { href: link('query', { sql: eventsQuery(bucket, filter) }) }, 'Open in Query'),
+          h(
+            'a',
+            { href: link('query', { sql: eventsQuery(bucket, filter, columnsOf(params)) }) },
+            'Open in Query',
+          ),
         )
       : null,
     notes,

@@ -28,12 +28,15 @@ export const jsonText = (value, indent) =>
     '$1',
   );
 
-/** The fields that may hold a log line in JSON. The first that an event has counts. */
-export const lineFields = ['message', 'body', 'log'];
+/** @type {string[]} */
+let messageFields = [];
+/** The fields that may hold a log line in JSON, as the node has named them. The first that an event has counts. */
+export const lineFields = () => messageFields;
+export const setLineFields = (/** @type {string[]} */ names) => (messageFields = names);
 
 /** The object in an event's log line, and the field of that line. @param {any} event @returns {[string, any] | null} */
 export function jsonLineOf(event) {
-  const name = lineFields.find((one) => (event?.[one] ?? null) !== null);
+  const name = messageFields.find((one) => (event?.[one] ?? null) !== null);
   if (!name || typeof event[name] !== 'string' || !event[name].startsWith('{"')) return null;
   try {
     return [name, parseJson(event[name])];

@@ -1,7 +1,7 @@
 // The cursor over the rows of a chart. A pointer or the keys move it in time, and select a range.
 
 import { h } from './dom.js';
-import { second } from './time.js';
+import { second, when } from './time.js';
 
 /** @typedef {import('./lanes.js').Lanes} Lanes */
 
@@ -121,6 +121,8 @@ function overlay() {
     const { from, step, lanes } = model;
     const all = stepsIn(model);
     line.style.left = `${(100 * (cursor + 0.5)) / all}%`;
+    line.dataset.time = when(from + cursor * step);
+    line.classList.toggle('late', cursor > all / 2);
     const [first, last] = [Math.min(cursor, anchor ?? cursor), Math.max(cursor, anchor ?? cursor) + 1];
     band.style.left = `${(100 * first) / all}%`;
     band.style.width = `${(100 * (last - first)) / all}%`;

@@ -1,10 +1,11 @@
-// The events of a search, grouped by their message. Messages that differ only in their numbers are one.
+// The events of a search, grouped by their message. Messages that differ only in numbers and ids are one.
 
 import { ask, messageOf } from './api.js';
 import { h, patch } from './dom.js';
-import { allOf } from './filter.js';
+import { levelMark } from './event-list.js';
+import { allOf, having } from './filter.js';
 import { count } from './numbers.js';
-import { among, messageField, sql, text } from './sql.js';
+import { among, levelField, messageField, sql, text } from './sql.js';
 import { head, number, table } from './table.js';
 import { when } from './time.js';
 
@@ -12,13 +13,15 @@ const mostGroups = 100;
 const longest = 200;
 /** Stands for a number. It is a character for private use, so a message hardly has it. */
 const anyNumber = '\ue000';
+/** A UUID, a long hexadecimal id, or a number. */
+const numberOrId = '([0-9a-f]{8}-[0-9a-f-]{27}|[0-9a-f]{16,}|[0-9]+)';
 
 /** The filter for the events of a group. @param {string} pattern @param {boolean} isCut */
 function filterOfMessage(pattern, isCut) {
   const regex = pattern
     .replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
     .replace(/[\0-\x1f]/g, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, '0')}`)
-    .replaceAll(anyNumber, '[0-9]+');
+    .replaceAll(anyNumber, numberOrId);
   return `${messageField}~/^${regex}${isCut ? '' : '$'}/`;
 }
 
@@ -31,10 +34,13 @@ export function messagesView(range, filter, hrefOf, signal) {
   const message = text(messageField);
 
   /** @param {any[]} group */
-  function rowOf([pattern, isCut, events, first, last]) {
+  function rowOf([pattern, type, isCut, events, first, last, level]) {
     const shown =
       pattern === null
-        ? h('span', { class: 'none' }, 'Events without a message')
+        ? [
+            h('a', { href: hrefOf(allOf(filter, having(`-${messageField}:*`, 'type', type))) }, type),
+            h('span', { class: 'none' }, ' without a message'),
+          ]
         : h(
             'a',
             { href: hrefOf(allOf(filter, filterOfMessage(pattern, isCut))) },
@@ -44,6 +50,7 @@ export function messagesView(range, filter, hrefOf, signal) {
       'tr',
       {},
       number(count(events)),
+      h('td', {}, levelMark(['', 'warning', 'error'][level])),
       h('td', { class: 'long' }, shown),
       number(when(first)),
       number(when(last)),
@@ -51,18 +58,19 @@ export function messagesView(range, filter, hrefOf, signal) {
   }
 
   ask(
-    sql`SELECT regexp_replace(left(${message}, ${longest}), '[0-9]+', ${anyNumber}, 'g'),
-      bool_or(length(${message}) > ${longest}), count(*), min(epoch), max(epoch) ${among(range)}
-      GROUP BY 1 ORDER BY 3 DESC LIMIT ${mostGroups + 1}`,
+    sql`SELECT regexp_replace(left(${message}, ${longest}), ${numberOrId}, ${anyNumber}, 'g'),
+      CASE WHEN ${message} IS NULL THEN type END, bool_or(length(${message}) > ${longest}),
+      count(*), min(epoch), max(epoch), max(CASE ${text(levelField)} WHEN 'error' THEN 2 WHEN 'warning' THEN 1 ELSE 0 END)
+      ${among(range)} GROUP BY 1, 2 ORDER BY 4 DESC LIMIT ${mostGroups + 1}`,
     signal,
   ).then(
     ({ rows, partial }) => {
       const remark = [
-        'A stack trace counts as its exception; # stands for a number.',
+        'A stack trace counts as its exception; # stands for a number or an id.',
         rows.length > mostGroups ? `Only the ${mostGroups} commonest are shown.` : '',
         partial ? 'Some events cannot be read now, and are missing here.' : '',
       ];
-      const top = head([], ['events'], ['message', 'first seen', 'last seen']);
+      const top = head([], ['events'], ['level', 'message', 'first seen', 'last seen']);
       patch(element, table('Messages', top, rows.slice(0, mostGroups).map(rowOf), remark.join(' ')));
     },
     (error) => patch(element, h('p', { class: 'wrong' }, messageOf(error))),

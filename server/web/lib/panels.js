@@ -1,23 +1,25 @@
 // A chart, a search, or a query in a small frame that refreshes itself. Its title leads to the whole page.
 
-import { answerView, parametersOf } from './answer-view.js';
+import { answerView, barsOfPanel, parametersOf } from './answer-view.js';
 import { ask, every, messageOf } from './api.js';
 import { chartView, splitOf } from './chart-view.js';
 import { watchChart } from './chart.js';
 import { h, patch } from './dom.js';
-import { columnsHead, eventRow } from './event-list.js';
-import { readEvents } from './events.js';
+import { eventList } from './event-list.js';
+import { readRows } from './events.js';
 import { whereOf } from './filter-sql.js';
 import { errorOf, having } from './filter.js';
 import { findJsonLines } from './json-lines.js';
 import { markerOf } from './marks.js';
+import { lasting } from './numbers.js';
 import { address, bucketOf, columnsOf, rangeOf } from './view.js';
 import { warningList } from './warnings.js';
 
 /** @typedef {{element: HTMLElement, close: () => void}} PanelView */
 
 const latestEvents = 10;
-const bars = 120;
+/** The list says how old its newest event is after this share of the range. */
+const oldShare = 0.1;
 
 /** A longer range costs more and changes less. @param {URLSearchParams} params */
 export const refreshSecondsOf = (params) =>
@@ -71,10 +73,10 @@ export function chartPanel(title, params, { source, moments, leastRows = 0 } = {
       where: whereOf(filter),
       by,
       ...source,
-      bars,
+      bars: barsOfPanel,
       range: () => rangeOf(params),
       seconds: refreshSecondsOf(params),
-      reachesBack: !params.has('from'),
+      reachesBack: false, // the panels of a page share their axis
     },
     (counted, verdict) => {
       element.hidden = counted.rows.length < leastRows;
@@ -100,27 +102,27 @@ function searchPanel(title, params) {
   async function read(signal) {
     // Do not pull away what a person reads.
     if (rows.querySelector('details[open]')) return;
-    const { from, to, span } = rangeOf(params);
-    const { events, answer } = await readEvents(
+    const { from, to, span, live } = rangeOf(params);
+    const { events, answer } = await readRows(
       { bucket, from, to, where: whereOf(filter), fields: columns },
       'time DESC',
       latestEvents,
       signal,
     );
+    const age = Math.round(to - (events[0]?.time ?? 0));
+    const silence =
+      live && age > oldShare * span && h('mark', {}, `The newest event is ${lasting(age)} old.`);
     patch(
       says,
       answer.partial
         ? 'Some events cannot be read now.'
         : events.length
-          ? ''
+          ? silence
           : 'No events match in this range.',
     );
     warnings.show(answer.warnings);
     const make = { bucket, columns, filter: only, marks: markerOf(filter), dated: span > 43200 };
-    rows.replaceChildren(
-      columns.length && events.length ? columnsHead(columns) : '',
-      ...events.map((event) => eventRow(event, make)),
-    );
+    rows.replaceChildren(events.length ? eventList(events, make) : '');
   }
   return { element, close: every(refreshSecondsOf(params), read, failed) };
 }
@@ -132,12 +134,10 @@ function queryPanel(title, params) {
   element.append(...shown.elements);
   /** @param {AbortSignal} signal */
   async function read(signal) {
-    const answer = await ask(
-      { sql: params.get('sql') ?? '', parameters: parametersOf(rangeOf(params)) },
-      signal,
-    );
+    const [sql, range] = [params.get('sql') ?? '', rangeOf(params)];
+    const answer = await ask({ sql, parameters: parametersOf(range) }, signal);
     patch(says, answer.partial ? 'Some events cannot be read now.' : '');
-    shown.show(answer);
+    shown.show(answer, sql, range);
   }
   return { element, close: every(refreshSecondsOf(params), read, failed) };
 }

@@ -3,6 +3,7 @@
 import { ask, messageOf } from './api.js';
 import { labelled, openDialog, textInput } from './dialog.js';
 import { h, patch } from './dom.js';
+import { lasting } from './numbers.js';
 import { among, sql, stepOf } from './sql.js';
 import { agoOf, timeOf } from './time-text.js';
 import { now, offset, typed, zoneName } from './time.js';
@@ -32,17 +33,36 @@ async function oldestOf(bucket) {
   return /** @type {number} */ (rows[0][0]);
 }
 
+/** A button, and a place for its error. @param {string} page @param {URLSearchParams} params */
+function allStoredButton(page, params) {
+  const wrong = h('span', { class: 'wrong', role: 'status' });
+  const onclick = () =>
+    oldestOf(bucketOf(params)).then(
+      (oldest) => go(page, { from: `-${Math.ceil((now() - oldest) / 3600)}h`, to: null }),
+      (error) => patch(wrong, messageOf(error)),
+    );
+  return [h('button', { type: 'button', class: 'small', onclick }, 'All stored events'), wrong];
+}
+
+/** Links to the same page over longer ranges. @param {string} page @param {URLSearchParams} params */
+export function widerRanges(page, params) {
+  const { from, to, live, span } = rangeOf(params);
+  const wider = ['-1h', '-1d', '-7d'].filter((one) => (agoOf(one) ?? 0) > span).slice(0, 2);
+  const links = wider.map((one) => {
+    const seconds = agoOf(one) ?? 0;
+    const around = { from: Math.max(0, Math.floor(from) - seconds), to: Math.ceil(to) + seconds };
+    return live
+      ? h('a', { href: link(page, { from: one, to: null }) }, `Last ${lasting(seconds)}`)
+      : h('a', { href: link(page, around) }, `${lasting(seconds)} before and after`);
+  });
+  return h('small', { class: 'actions' }, 'Try a wider range:', links, allStoredButton(page, params));
+}
+
 /** @param {string} page @param {URLSearchParams} params */
 export function openRangeDialog(page, params) {
   const range = rangeOf(params);
   const from = textInput(range.live ? (params.get('from') ?? '-15m') : typed(range.from), { required: true });
   const to = textInput(range.live ? 'now' : typed(range.to));
-  const wrong = h('span', { class: 'wrong', role: 'status' });
-  const showAll = () =>
-    oldestOf(bucketOf(params)).then(
-      (oldest) => go(page, { from: `-${Math.ceil((now() - oldest) / 3600)}h`, to: null }),
-      (error) => patch(wrong, messageOf(error)),
-    );
   const submit = () => {
     const changes = { from: parameterOf(from.value.trim()), to: parameterOf(to.value.trim() || 'now') };
     const { error } = rangeOf(new URLSearchParams(changes));
@@ -57,8 +77,7 @@ export function openRangeDialog(page, params) {
       'p',
       { class: 'actions' },
       ...longer.map(([span, text]) => h('a', { href: link(page, { from: span, to: null }) }, text)),
-      h('button', { type: 'button', class: 'small', onclick: showAll }, 'All stored events'),
-      wrong,
+      allStoredButton(page, params),
     ),
   );
 }

@@ -3,8 +3,8 @@
 
 import { messageOf } from './api.js';
 import { h, patch } from './dom.js';
-import { columnsHead, eventRow } from './event-list.js';
-import { behind, readEvents } from './events.js';
+import { eventRows } from './event-list.js';
+import { behind, readRows } from './events.js';
 import { isAboutAny, warningList } from './warnings.js';
 
 /** @typedef {import('./events.js').Cursor} Cursor */
@@ -26,9 +26,9 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
   let reading = Promise.resolve();
   /** Each read begins from the events that the one before has left. @param {() => Promise<void>} work */
   const inTurn = (work) => (reading = reading.then(work));
-  const head = h('div', { 'aria-hidden': 'true' });
   const warnings = warningList();
   const rows = h('div', {});
+  let maker = eventRows(rows, make);
   const says = h('p', { role: 'status', class: 'none' }, 'Reading…');
   const [above, below] = [false, true].map((down) => {
     const more = async () => {
@@ -48,7 +48,6 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
     { class: 'results', 'aria-label': 'Events' },
     warnings.element,
     above,
-    head,
     rows,
     says,
     below,
@@ -63,11 +62,11 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
     const order = down === oldestFirst ? 'time' : 'time DESC';
     try {
       const where = [...(range.where ?? []), ...(cursor ? [behind(cursor, order, anew)] : [])];
-      const { events, answer } = await readEvents({ ...range, where, fields }, order, size + 1, signal);
+      const { events, answer } = await readRows({ ...range, where, fields }, order, size + 1, signal);
       if (anew) {
         shown = [];
-        rows.replaceChildren();
-        patch(head, fields.length ? columnsHead(fields) : null);
+        maker = eventRows(rows, make);
+        rows.replaceChildren(maker.head);
       }
       // A later page covers only a part of the range.
       if (anew) warnings.show(cursor ? [] : answer.warnings?.filter((one) => isAboutAny(one, fields)));
@@ -78,7 +77,10 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
       const page = events.slice(0, size);
       if (!down) page.reverse();
       shown = down ? [...shown, ...page] : [...page, ...shown];
-      rows[down ? 'append' : 'prepend'](...page.map((event) => rowOf(event, make, around)));
+      const added = maker.rowsOf(page);
+      added.forEach((row, at) => isAt(page[at], around) && row.setAttribute('aria-current', 'true'));
+      if (down) rows.append(...added);
+      else maker.head.after(...added);
       (down ? below : above).hidden = events.length <= size;
       showStatus(says, answer.partial, shown.length);
     } catch (error) {
@@ -94,7 +96,7 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
     rows.querySelector('[aria-current]')?.scrollIntoView({ block: 'center' });
   }
 
-  /** Reads the events again, as the node finds the values. @param {string[]} columns none: a line with the first fields */
+  /** Reads the events again, as the node finds the values. @param {string[]} columns none: the events as lines */
   const showColumns = (columns) =>
     inTurn(() => {
       make = { ...make, columns };
@@ -103,16 +105,13 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
 
   const ready = inTurn(begin);
   // The first page is null if it has failed, or lies around an event.
-  return { element, showColumns, events: () => shown, ready, firstPage: ready.then(() => first) };
+  return { element, showColumns, events: () => shown, firstPage: ready.then(() => first) };
 }
 
-/** @param {import('./events.js').Read} event @param {import('./event-list.js').Make} make @param {Cursor | null} around */
-function rowOf(event, make, around) {
-  const row = eventRow(event, make);
+/** @param {import('./events.js').Read} event @param {Cursor | null} around */
+function isAt(event, around) {
   const { at, rank } = /** @type {Cursor} */ (event.cursor);
-  if (around && Date.parse(at) === Date.parse(around.at) && (around.rank ?? rank) === rank)
-    row.setAttribute('aria-current', 'true');
-  return row;
+  return around !== null && Date.parse(at) === Date.parse(around.at) && (around.rank ?? rank) === rank;
 }
 
 /** @param {HTMLElement} says @param {boolean} partial @param {number} events how many are shown */

@@ -2,11 +2,12 @@
 
 import { withLineFields } from './json.js';
 
-/** @typedef {{name: string, count: number, distinct: number, number: boolean, top: string[], values: Map<string, number>}} Field */
+/** @typedef {{name: string, count: number, distinct: number, number: boolean, hasArrays: boolean, top: string[], values: Map<string, number>}} Field */
 
 const mostValues = 4;
 const mostRisen = 12;
 const mostElements = 20;
+const mostLeaves = 100;
 /** Longer values are nothing to count: each is its own. */
 const longest = 200;
 /** These say when and where an event came in, not what it is. */
@@ -18,6 +19,23 @@ export const isInternal = (name) => /^_(?!(file|host|stream|namespace|pod|contai
 /** The name by which the node finds a member or an element. @param {string} path of its parent @param {string} key */
 export const memberName = (path, key) => (path ? `${path}.${key}` : key);
 
+/** The first fields of an event and of its log line, those inside others by their path. @param {any} event @returns {[string, any][]} */
+export function leavesOf(event) {
+  /** @type {[string, any][]} */
+  const found = [];
+  const walk = (/** @type {any} */ value, /** @type {string} */ path) => {
+    for (const [name, inner] of Object.entries(value)) {
+      if (found.length === mostLeaves) return;
+      // The event is filed under its type.
+      if (!path && (name === 'type' || name === 'subtype' || isInternal(name))) continue;
+      if (inner && typeof inner === 'object' && !Array.isArray(inner)) walk(inner, memberName(path, name));
+      else found.push([memberName(path, name), inner]);
+    }
+  };
+  walk(withLineFields(event), '');
+  return found;
+}
+
 /** The different strings, numbers, and booleans of an array. @param {unknown[]} array */
 export const elementTexts = (array) => [
   ...new Set(array.filter((one) => typeof one !== 'object').map(String)),
@@ -25,7 +43,7 @@ export const elementTexts = (array) => [
 
 /** The values of an array are its elements. @param {any[]} events @returns {Field[]} */
 export function fieldsOf(events) {
-  /** @type {Map<string, {count: number, numbers: number, values: Map<string, number>}>} */
+  /** @type {Map<string, {count: number, numbers: number, hasArrays: boolean, values: Map<string, number>}>} */
   const seen = new Map();
   const walk = (/** @type {any} */ value, /** @type {string} */ path) => {
     if (value && typeof value === 'object' && !Array.isArray(value)) {
@@ -36,17 +54,19 @@ export function fieldsOf(events) {
     const texts = elementTexts(Array.isArray(value) ? value.slice(0, mostElements) : [value]);
     // A name in SQL is not empty, and has no zero byte.
     if (texts.length === 0 || path === '' || path.includes('\0')) return;
-    const field = seen.get(path) ?? { count: 0, numbers: 0, values: new Map() };
+    const field = seen.get(path) ?? { count: 0, numbers: 0, hasArrays: false, values: new Map() };
     seen.set(path, field);
     ++field.count;
     if (typeof value === 'number') ++field.numbers;
+    field.hasArrays ||= Array.isArray(value);
     for (const text of texts.map((one) => one.slice(0, longest + 1)))
       field.values.set(text, (field.values.get(text) ?? 0) + 1);
   };
   for (const event of events) walk(withLineFields(event), '');
-  return [...seen].map(([name, { count, numbers, values }]) => ({
+  return [...seen].map(([name, { count, numbers, hasArrays, values }]) => ({
     name,
     count,
+    hasArrays,
     values,
     distinct: values.size,
     number: numbers === count,
@@ -70,6 +90,13 @@ export function unique(field) {
   const dominates = (field.values.get(field.top[0]) ?? 0) > field.count / 5;
   return !dominates && (!field.number || isId(field.name)) && field.distinct >= Math.max(30, field.count / 3);
 }
+
+/** Whether a name says that the field describes a response or a body, and so follows from what happened. @param {string} name */
+export const describesResult = (name) =>
+  /^(res|resp|response)[._]|[._]response[._]/i.test(name) ||
+  /(^|[._-])(length|size|bytes|etag|checksum|digest)([._-]|$)/i.test(
+    name.replace(/([a-z])([A-Z])/g, '$1_$2'),
+  );
 
 /** How far apart two shares are, so that 1% and 10% count as much as 40% and 62% (Cohen's h). @param {number} a @param {number} b */
 export const apart = (a, b) => 2 * Math.abs(Math.asin(Math.sqrt(a)) - Math.asin(Math.sqrt(b)));

@@ -1,8 +1,9 @@
 // The list of Tail: the newest events by second. It scrolls to new events unless the user holds it.
 
 import { h, patch } from './dom.js';
-import { eventRow } from './event-list.js';
+import { eventRows } from './event-list.js';
 import { readOf } from './events.js';
+import { addLogColumns } from './log-columns.js';
 import { of } from './numbers.js';
 import { epochOf } from './progress.js';
 import { now, second } from './time.js';
@@ -29,8 +30,6 @@ const openSeconds = 2;
 /** @param {string} bucket @param {() => void} changed called when the list is held or resumed */
 export function tailList(bucket, changed) {
   let store = beatStore(bucket);
-  /** @type {Make} */
-  let make = {};
   /** Events that are not in the store yet. @type {Line[]} */
   let came = [];
   /** How many events came while the list was held. */
@@ -42,25 +41,43 @@ export function tailList(bucket, changed) {
     changed();
   });
 
+  const element = h('div', { class: 'tail-list' }, list);
+  let maker = eventRows(element, {});
+  const reads = () => store.beats.flatMap(({ entries }) => entries.map(({ read }) => read));
+
   function draw() {
-    if (!isHeld()) drawBeats(list, store.beats, make);
+    if (!isHeld()) drawBeats(list, store.beats, maker.rowsOf);
   }
 
-  /** Empties and resumes the list. @param {Make} next how to show events */
-  function reset(next) {
-    [store, came, make] = [beatStore(bucket), [], next];
+  /** Draws all events anew, and resumes the list. @param {Make} make how to show them */
+  function showAs(make) {
+    maker = eventRows(element, make);
+    element.replaceChildren(maker.head, list);
+    for (const beat of store.beats) {
+      beat.section = null;
+      for (const entry of beat.entries) entry.row = null;
+    }
     follow(true);
+  }
+
+  /** Empties and resumes the list. @param {Make} make how to show events */
+  function reset(make) {
+    [store, came] = [beatStore(bucket), []];
+    showAs(make);
+  }
+
+  async function take() {
+    if (isHeld()) missed += came.length;
+    store.add(came.splice(0));
+    await addLogColumns(reads().filter(({ columns }) => !columns));
+    draw();
+    drawing = came.length && setTimeout(take, drawMs);
   }
 
   /** @param {Line[]} lines */
   function add(lines) {
     for (const line of lines) came.push(line);
-    drawing ||= setTimeout(() => {
-      drawing = 0;
-      if (isHeld()) missed += came.length;
-      store.add(came.splice(0));
-      draw();
-    }, drawMs);
+    drawing ||= setTimeout(take, drawMs);
   }
 
   /** @param {number} from @param {number} to @param {number} all the number of events that were skipped */
@@ -79,7 +96,7 @@ export function tailList(bucket, changed) {
       .reduce((sum, { all }) => sum + all, 0);
     return store.beats.length ? `${of(found, 'event')} in the last ${stateSeconds} seconds` : '';
   }
-  return { element: list, hold, reset, add, addGap, status, close: () => clearTimeout(drawing) };
+  return { element, hold, reads, showAs, reset, add, addGap, status, close: () => clearTimeout(drawing) };
 }
 
 /** A list that Space, its button, scrolling up, or opening an event holds. @param {() => void} changed */
@@ -171,8 +188,10 @@ function beatStore(bucket) {
   return { beats, add, beatAt };
 }
 
-/** @param {HTMLElement} list @param {Beat[]} beats @param {Make} make */
-function drawBeats(list, beats, make) {
+/** @param {HTMLElement} list @param {Beat[]} beats @param {ReturnType<typeof eventRows>['rowsOf']} rowsOf */
+function drawBeats(list, beats, rowsOf) {
+  const fresh = beats.flatMap(({ entries }) => entries.filter(({ read, row }) => read.columns && !row));
+  rowsOf(fresh.map(({ read }) => read)).forEach((row, at) => (fresh[at].row = row));
   const sections = new Set(beats.map(({ section }) => section));
   for (const section of [...list.children])
     if (!sections.has(/** @type {HTMLElement} */ (section))) section.remove();
@@ -185,11 +204,9 @@ function drawBeats(list, beats, make) {
     ));
     if (list.children[at] !== section) list.insertBefore(section, list.children[at] ?? null);
     const [rows, more] = section.children[1].children;
-    beat.entries.forEach((entry, place) => {
-      if (entry.row) return;
-      entry.row = eventRow(entry.read, make);
-      rows.insertBefore(entry.row, rows.children[place] ?? null);
-    });
+    beat.entries
+      .flatMap(({ row }) => row ?? [])
+      .forEach((row, place) => row.parentNode || rows.insertBefore(row, rows.children[place] ?? null));
     patch(more, moreOf(beat));
   });
   list.scrollTop = list.scrollHeight;

@@ -1,43 +1,18 @@
 // From the query of an alert to one that returns its value and its threshold, also while it does not fire. Pure.
 
-import { stringsAndComments } from './alert-sql.js';
+import { pieceOf, slice, split } from './sql-text.js';
 
 /**
  * @typedef {object} Threshold
  * @property {string} sql its last two columns are the value and the threshold
  * @property {string} name of the value @property {'above' | 'below' | 'at'} side where the alert fires
+ * @property {string} limit as the query writes it
  */
-/** @typedef {{text: string, top: string}} Piece SQL, and the same with `?` for all within quotes and parentheses */
+/** @typedef {import('./sql-text.js').Piece} Piece */
 
 /** The rows that are nearest to firing. */
 const mostRows = 200;
 const comparison = /(?<![-<>@#!])(>=|<=|>|<|=)(?![<>@=])/;
-
-/** @param {string} sql @returns {Piece} without comments */
-function pieceOf(sql) {
-  const quoted = new RegExp(stringsAndComments, 'gs');
-  const text = sql.replace(quoted, (found) => (/^['"]/.test(found) ? found : ' ')).replace(/[;\s]+$/, '');
-  let depth = 0;
-  const top = text
-    .replace(quoted, (found) => '?'.repeat(found.length))
-    .replace(/./gs, (one) => {
-      if (one === ')' || one === ']') --depth;
-      const shown = depth > 0 ? '?' : one;
-      if (one === '(' || one === '[') ++depth;
-      return shown;
-    });
-  return { text, top };
-}
-
-/** @param {Piece} piece @param {number} from @param {number} [to] @returns {Piece} */
-const slice = ({ text, top }, from, to) => ({ text: text.slice(from, to), top: top.slice(from, to) });
-
-/** @param {Piece} piece @param {RegExp} separator global */
-function split(piece, separator) {
-  const found = [...piece.top.matchAll(separator)];
-  const starts = [0, ...found.map(({ 0: word, index }) => index + word.length)];
-  return starts.map((start, at) => slice(piece, start, found[at]?.index));
-}
 
 /** @param {string} text */
 const squeezed = (text) => text.replace(/\s/g, '').toLowerCase();
@@ -94,5 +69,5 @@ export function thresholdOf(sql) {
     others.length ? `${keyword} ${others.join(' AND ')}` : '',
     `ORDER BY "alert value" ${side === 'above' ? 'DESC' : 'ASC'} NULLS LAST LIMIT ${mostRows}`,
   ];
-  return { sql: parts.filter(Boolean).join(' '), name, side };
+  return { sql: parts.filter(Boolean).join(' '), name, side, limit };
 }

@@ -193,9 +193,10 @@ function stateSentence(alert, instance) {
 function linksOf(alert, instance) {
   // Several rows are compared together, so that what they share shows.
   const { bucket, filter } = leadOf(alert, instance && activeOf(alert).length === 1 ? instance.labels : {});
-  const href = address('now', paramsOf(bucket, minutesOf(alert), filter));
+  const params = paramsOf(bucket, minutesOf(alert), filter);
   return [
-    instance && filter && h('a', { href }, 'What differs'),
+    instance && filter && h('a', { href: address('now', params) }, 'What differs'),
+    filter && h('a', { href: address('search', params) }, 'Open in Search'),
     !alert.anomalies && h('a', { href: address('query', null, { sql: alert.sql }) }, 'Open in Query'),
     lookLink(alert.link),
   ].filter(Boolean);
@@ -278,14 +279,23 @@ function ownPanel(latest, instance) {
   }));
 }
 
-/** All events with the labels of a row. @param {() => any} latest the alert @param {Instance | undefined} instance */
+/** The events of a row, and all events with its labels. @param {() => any} latest the alert @param {Instance | undefined} instance */
 function causePanels(latest, instance) {
   if (!instance) return [];
-  const { bucket, segment } = leadOf(latest(), instance.labels);
-  const title = segment ? `What changed for ${segment}` : 'What changed in all events';
-  // A single row would only repeat the chart of an alert on anomalies.
-  const options = { moments: () => firingTimes(latest()), leastRows: latest().anomalies ? 2 : 0 };
-  return [chartPanel(title, paramsOf(bucket, minutesOf(latest()), segment), options)];
+  const alert = latest();
+  const { bucket, filter, segment } = leadOf(alert, instance.labels);
+  /** @param {string} title @param {string} q */
+  const panel = (title, q) =>
+    chartPanel(title, paramsOf(bucket, minutesOf(alert), q), {
+      moments: () => firingTimes(latest()),
+      // A single row would only repeat the chart of an alert on anomalies.
+      leastRows: alert.anomalies ? 2 : 0,
+    });
+  return [
+    ...(!alert.anomalies && filter !== segment ? [panel(`The events that match ${filter}`, filter)] : []),
+    ...(segment ? [panel(`What changed for ${segment}`, segment)] : []),
+    ...(filter ? [] : [panel('What changed in all events', '')]),
+  ];
 }
 
 /** @param {any} alert @param {Instance[]} active @param {Instance} chosen */
@@ -342,10 +352,10 @@ function historyOf(alert) {
   /** @param {Instance} change */
   const rowOf = (change) => {
     const time = changedAt(change);
-    const { bucket, filter, segment } = leadOf(alert, change.labels);
+    const { bucket, filter } = leadOf(alert, change.labels);
     const href = address('now', null, {
       bucket,
-      q: segment || filter,
+      q: filter,
       from: change.active_at - aroundSeconds,
       to: time + aroundSeconds,
     });

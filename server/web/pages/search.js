@@ -1,31 +1,44 @@
-// The events that match a filter: how many and when, and the events themselves in pages and columns.
+// The events that match a filter: how many and when, their fields, and the events themselves. The page scans its
+// range for the list and, unless that has all matches, once more for the chart.
 
 import { alertButton } from '../lib/alert-dialog.js';
 import { messageOf } from '../lib/api.js';
 import { countLane } from '../lib/chart-lanes.js';
 import { counterOf } from '../lib/chart.js';
+import { chosenColumns, columnsChooser } from '../lib/columns.js';
 import { h, patch } from '../lib/dom.js';
-import { fieldsView } from '../lib/fields.js';
+import { openDownloadDialog } from '../lib/download.js';
+import { facetsView } from '../lib/facets.js';
+import { fieldNames } from '../lib/field-names.js';
 import { filterBar, refuseFilter } from '../lib/filter-bar.js';
 import { checkedTerms } from '../lib/filter-check.js';
 import { notUnderstood } from '../lib/filter-form.js';
 import { whereOf } from '../lib/filter-sql.js';
 import { having } from '../lib/filter.js';
+import { findJsonLines, noteJsonLines } from '../lib/json-lines.js';
 import { lanesView } from '../lib/lanes.js';
+import { levels } from '../lib/levels.js';
 import { markerOf } from '../lib/marks.js';
+import { inSeconds, sampleOfChart } from '../lib/match-sample.js';
 import { messagesView } from '../lib/messages.js';
 import { of } from '../lib/numbers.js';
+import { widerRanges } from '../lib/range-dialog.js';
 import { resultsView } from '../lib/results.js';
-import { fieldsOf } from '../lib/sample.js';
 import { saveButton } from '../lib/save-dialog.js';
-import { isFiledUnder, join, levelField, sql } from '../lib/sql.js';
+import { builtIn, isFiledUnder, levelField, messageField, sql } from '../lib/sql.js';
 import { precise } from '../lib/time.js';
-import { bucketOf, columnsOf, go, link, note, rangeOf, refresh } from '../lib/view.js';
+import { bucketOf, columnsOf, go, link, rangeOf, refresh } from '../lib/view.js';
 import { unknownFieldIn, warningList } from '../lib/warnings.js';
 
 export const title = 'Search';
 export const bucketed = true;
-const maxOffered = 60;
+/** So many fields are open from the start if that needs no scan, each with at most so many values. */
+const mostOpen = 4;
+const mostValuesOfOpen = 8;
+const usualEventCharacters = 1000;
+
+/** @typedef {import('../lib/chart.js').Chart} Chart */
+/** @typedef {Required<import('../lib/sql.js').Events>} Events */
 
 /** The event that the address points at. @param {URLSearchParams} params @returns {import('../lib/events.js').Cursor | null} */
 function aroundOf(params) {
@@ -39,161 +52,181 @@ export function open(main, params) {
   if (!bar.isValid) return refuseFilter(main, bar.element);
   const end = new AbortController();
   const filter = params.get('q') ?? '';
-  const bucket = bucketOf(params);
   const range = rangeOf(params);
   const around = aroundOf(params);
-  const events = { bucket, from: range.from, to: range.to, where: whereOf(filter) };
-  const list = params.has('group')
-    ? groupedList(events, filter, end.signal)
-    : eventList(events, params, end.signal);
-  const fieldsPlace = h('section', { class: 'fields', 'aria-label': 'Fields' });
-  const body = around ? list.element : h('div', { class: 'beside' }, fieldsPlace, list.element);
+  const events = { bucket: bucketOf(params), from: range.from, to: range.to, where: whereOf(filter) };
+  const list = listOf(events, params, end.signal);
+  const fields = checkedTerms(filter).map(({ field }) => field);
+  const facets = facetsView({ filter, ...list }, end.signal);
   const headline = h('h1', { class: 'headline' }, 'Reading…');
   const warnings = warningList();
   const zoom = (/** @type {number} */ from, /** @type {number} */ to) => go('search', { from, to });
-  const lanes = lanesView(bucket, { zoom, select: zoom });
+  const lanes = lanesView(events.bucket, { zoom, select: zoom });
   lanes.element.classList.add('plain');
+  // On a narrow screen, the fields stand below the list.
+  const toFields = h(
+    'button',
+    { class: 'to-fields', onclick: () => facets.element.scrollIntoView() },
+    'Fields',
+  );
+  if (!around) list.tools.prepend(toFields);
+  const found = h('div', {}, !around && lanes.element, list.tools, list.element);
+  const body = around ? found : h('div', { class: 'beside' }, facets.element, found);
   bar.tools.append(
-    ...list.tools,
     range.live ? h('button', { onclick: refresh }, 'Refresh') : '',
     saveButton('search'),
     alertButton(),
   );
-  main.replaceChildren(headline, bar.element, warnings.element, around ? '' : lanes.element, body);
+  main.replaceChildren(headline, bar.element, warnings.element, body);
 
-  /** @param {import('../lib/chart.js').Chart} chart */
-  function draw(chart) {
-    if (chart.rows.length === 0) return;
+  /** The headline, the chart, and the fields have the same counts. @param {Chart} chart @param {Events} these @param {string[]} opened */
+  function draw(chart, these, opened) {
+    const all = totalOf(chart);
+    patch(headline, headlineOf(chart, params));
+    body.hidden = all === 0 && !chart.partial;
+    lanes.element.hidden = all === 0;
+    if (all === 0) return;
     const lane = countLane(chart, link('now', { q: filter }), (level) => onlyOf(filter)(levelField, level));
     lanes.show({ ...chart, what: '', lanes: [lane] });
+    facets.show({ events: these, all, levels: lane.stack ? levelCounts(chart) : null }, opened);
   }
 
   async function count() {
-    if (around) {
-      patch(headline, `The events around ${precise(Date.parse(around.at) / 1000)}`);
-      return void bar.check([], end.signal);
-    }
-    const fields = checkedTerms(filter).map(({ field }) => field);
     const isSearch = !fields.every(isFiledUnder);
     const page = isSearch ? await list.firstPage : null;
-    const these = page?.isAll ? inSecondsOf(page.events, events) : events;
+    const these = page?.isAll
+      ? inSeconds(
+          page.events.map(({ time }) => time),
+          events,
+        )
+      : events;
     // The first and the last bar may reach beyond the range.
-    const bounds = sql`epoch >= ${Math.floor(these.from)} AND epoch < ${Math.ceil(these.to)}`;
-    const where = [bounds, ...these.where];
-    const countBy = (/** @type {string} */ by) => counterOf({ bucket, where, by })(range, end.signal);
-    // If the levels fail, the plain bars stay.
-    const chart = await (isSearch ? countBy(levelField).catch(() => countBy('')) : countBy(''));
-    const found = chart.rows.reduce((all, { sum }) => all + sum, 0);
-    patch(
-      headline,
-      filter ? `${of(found, 'event matches', 'events match')}.` : `${of(found, 'event')}.`,
-      chart.partial ? h('small', {}, ' Some events cannot be read now, so there may be more.') : '',
-    );
+    const where = [
+      sql`epoch >= ${Math.floor(these.from)} AND epoch < ${Math.ceil(these.to)}`,
+      ...these.where,
+    ];
+    const countBy = (/** @type {string} */ by) =>
+      counterOf({ bucket: events.bucket, where, by, withSeconds: by !== '' })(range, end.signal);
+    // Stored counts come at once. If the levels fail, the plain bars stay.
+    let chart = await (isSearch ? countBy(levelField).catch(() => countBy('')) : countBy(''));
     // Events need not have a level, unless the filter asks for one.
     const ofFilter = chart.warnings.filter((one) => fields.includes(levelField) || !unknownFieldIn(one));
     warnings.show(bar.otherWarnings(page?.isAll ? page.warnings : ofFilter));
-    lanes.element.hidden = found === 0;
-    draw(chart);
-    if (found && !isSearch) countBy(levelField).then(draw, () => {});
-    bar.check([], end.signal, chart.partial ? undefined : found);
-    // To count the fields of all matches would be one more scan.
-    const sample = (await list.firstPage)?.events;
-    if (!sample) return;
-    const title = found > sample.length ? 'in the seconds of the listed events' : '';
-    fieldsView(fieldsPlace, { only: onlyOf(filter) })
-      .read({ these: inSecondsOf(sample, events), others: null, sample, title }, filter, () => true, end.signal)
-      .catch((error) => patch(fieldsPlace, h('p', { class: 'wrong' }, messageOf(error))));
+    bar.check([], end.signal, chart.partial ? undefined : totalOf(chart));
+    const isAll = (await list.firstPage)?.isAll;
+    const opened = isAll ? fieldsToOpen(list.names.all()) : [];
+    draw(chart, these, opened);
+    if (totalOf(chart) === 0) return;
+    if (!isSearch) draw((chart = await countBy(levelField).catch(() => chart)), these, opened);
+    // Without the sample, the names are those of the list.
+    if (!isAll) list.addNames(await sampleOfChart(chart, events, end.signal).catch(() => []));
   }
-  count().catch((error) => {
-    lanes.element.hidden = true;
-    body.hidden = bar.isRefused(error);
-    patch(headline, body.hidden ? notUnderstood : messageOf(error));
-  });
+
+  // This reads a column of the whole range, so the page's own queries come first.
+  const namesFields = [...fields, ...columnsOf(params)].some((one) => one && !builtIn(one));
+  function findLines() {
+    if (namesFields && !end.signal.aborted) findJsonLines(params);
+  }
+  if (around) {
+    patch(headline, aroundHeadline(around, filter));
+    list.firstPage?.then(findLines);
+  } else
+    count().then(findLines, (error) => {
+      lanes.element.hidden = true;
+      body.hidden = bar.isRefused(error);
+      patch(headline, body.hidden ? notUnderstood : messageOf(error));
+    });
   return () => end.abort();
 }
 
-/**
- * The same events, for queries that read only the seconds of the `matches`.
- * @param {import('../lib/events.js').Read[]} matches all that there are @param {Required<import('../lib/sql.js').Events>} events
- */
-function inSecondsOf(matches, events) {
-  const seconds = [...new Set(matches.map(({ time }) => Math.floor(time)))];
-  if (seconds.length === 0) return { ...events, to: Math.floor(events.from) };
-  const listed = seconds.map((one) => sql`${one}`);
-  return {
-    ...events,
-    from: Math.min(...seconds),
-    to: Math.max(...seconds) + 1,
-    where: [sql`epoch IN (${join(listed, ', ')})`, ...events.where],
-  };
+/** @param {Chart} chart */
+const totalOf = ({ rows }) => rows.reduce((all, { sum }) => all + sum, 0);
+
+/** @param {Chart} chart @param {URLSearchParams} params */
+function headlineOf(chart, params) {
+  const all = totalOf(chart);
+  return [
+    params.get('q') ? `${of(all, 'event matches', 'events match')}.` : `${of(all, 'event')}.`,
+    chart.partial && h('small', {}, ' Some events cannot be read now, so there may be more.'),
+    all === 0 && widerRanges('search', params),
+  ];
 }
+
+/** @param {import('../lib/events.js').Cursor} around @param {string} filter */
+const aroundHeadline = ({ at }, filter) => [
+  `The events around ${precise(Date.parse(at) / 1000)}`,
+  filter &&
+    h('small', { class: 'actions' }, h('a', { href: link('search', { q: null }) }, 'Show all sources')),
+];
+
+/** @param {Chart} chart by level @returns {import('../lib/facets.js').Counted} */
+const levelCounts = (chart) => ({
+  values: chart.rows
+    .toSorted((a, b) => levels.indexOf(a.name) - levels.indexOf(b.name))
+    .map(({ name, sum }) => [name, sum]),
+  all: totalOf(chart),
+  remark: '',
+});
+
+/** The fields that divide the events into a few groups. @param {import('../lib/field-names.js').Named[]} fields */
+const fieldsToOpen = (fields) =>
+  fields
+    .filter(({ distinct = 0, count = 0 }) => distinct > 1 && distinct < count && distinct <= mostValuesOfOpen)
+    .sort((a, b) => (b.count ?? 0) - (a.count ?? 0))
+    .slice(0, mostOpen)
+    .map(({ name }) => name);
 
 /** The address of the search with one more value. @param {string} filter */
 const onlyOf = (filter) => (/** @type {string} */ field, /** @type {string} */ value) =>
   link('search', { q: having(filter, field, value) });
 
-/** @param {import('../lib/sql.js').Events} range @param {URLSearchParams} params @param {AbortSignal} signal */
-function eventList(range, params, signal) {
+/** The events or their groups, with the buttons above them. @param {Events} range @param {URLSearchParams} params @param {AbortSignal} signal */
+function listOf(range, params, signal) {
   const filter = params.get('q') ?? '';
   const oldestFirst = params.get('order') === 'oldest';
-  const results = resultsView(
-    { range, oldestFirst, around: aroundOf(params) },
-    {
-      filter: onlyOf(filter),
-      marks: markerOf(filter),
-      columns: columnsOf(params),
-      dated: range.to - range.from > 43200,
-    },
-    signal,
-  );
-  const tools = [
-    columnsChooser(params, results),
-    h(
-      'button',
-      { onclick: () => go('search', { order: oldestFirst ? null : 'oldest' }) },
-      oldestFirst ? 'Newest first' : 'Oldest first',
-    ),
-    h('button', { onclick: () => go('search', { group: 'message', around: null }) }, 'Group messages'),
-  ];
-  return { element: results.element, tools, firstPage: results.firstPage };
-}
-
-/** @param {import('../lib/sql.js').Events} range @param {string} filter @param {AbortSignal} signal */
-const groupedList = (range, filter, signal) => ({
-  element: messagesView(range, filter, (q) => link('search', { q, group: null }), signal),
-  tools: [h('button', { onclick: () => go('search', { group: null }) }, 'List events')],
-  firstPage: null,
-});
-
-/** @param {URLSearchParams} params @param {ReturnType<typeof resultsView>} results */
-function columnsChooser(params, results) {
-  let columns = columnsOf(params);
-  const list = h('div', { class: 'menu' });
-  /** @param {string} name @param {boolean} wanted */
-  const choose = (name, wanted) => {
-    columns = [...columns.filter((one) => one !== name), ...(wanted ? [name] : [])];
-    note('search', { columns: columns.join(',') });
-    results.showColumns(columns);
+  const make = {
+    filter: onlyOf(filter),
+    marks: markerOf(filter),
+    columns: columnsOf(params),
+    dated: range.to - range.from > 43200,
   };
-  const element = h('details', { class: 'chooser' }, h('summary', {}, 'Columns'), list);
-  element.addEventListener('toggle', async () => {
-    if (!element.open) return;
-    await results.ready;
-    const fields = fieldsOf(results.events().flatMap(({ event }) => event ?? [])).sort(
-      (a, b) => b.count - a.count,
-    );
-    const names = fields.map(({ name }) => name).filter((name) => !name.includes(',') && name !== 'subtype');
-    const boxes = [...new Set([...columns, ...names.slice(0, maxOffered)])].sort().map((name) => {
-      const box = h('input', {
-        type: 'checkbox',
-        checked: columns.includes(name),
-        onchange: () => choose(name, box.checked),
-      });
-      return h('label', {}, box, h('bdi', {}, name));
-    });
-    list.replaceChildren(
-      ...(boxes.length ? boxes : [h('p', { class: 'none' }, 'These events have no fields.')]),
-    );
+  const results = params.has('group')
+    ? null
+    : resultsView({ range, oldestFirst, around: aroundOf(params) }, make, signal);
+  const shown = () => results?.events() ?? [];
+  const names = fieldNames(range, signal);
+  /** @param {import('../lib/events.js').Read[]} reads @param {boolean} [isAll] */
+  function addNames(reads, isAll) {
+    noteJsonLines(range.bucket, reads);
+    names.add(reads, isAll);
+  }
+  const firstPage = results?.firstPage.then((page) => {
+    addNames(shown(), page?.isAll);
+    return page;
   });
-  return element;
+  const columns = chosenColumns(
+    () => shown().some((one) => one.columns?.[messageField]),
+    (chosen) => results?.showColumns(chosen),
+  );
+  function download() {
+    const characters = shown().reduce((sum, { size }) => sum + size / shown().length, 0);
+    openDownloadDialog(range, columns.all(), characters || usualEventCharacters);
+  }
+  /** @param {string} text @param {import('../lib/view.js').Changes} changes */
+  const button = (text, changes) => h('button', { onclick: () => go('search', changes) }, text);
+  const tools = h(
+    'div',
+    { class: 'actions list-tools' },
+    results
+      ? [
+          columnsChooser(columns, names),
+          button(oldestFirst ? 'Newest first' : 'Oldest first', { order: oldestFirst ? null : 'oldest' }),
+          button('Group messages', { group: 'message', around: null }),
+        ]
+      : button('List events', { group: null }),
+    h('button', { onclick: download }, 'Download'),
+  );
+  const element =
+    results?.element ?? messagesView(range, filter, (q) => link('search', { q, group: null }), signal);
+  return { element, tools, firstPage, names, addNames, columns };
 }

@@ -81,6 +81,11 @@ class OpenApiTest(support.NodeTest):
         self.assertEqual(self.done("findLevels", {"events": [{"level": 50}, {"status": 503}, {}]})
                          .json(), {"levels": ["error", "error", None]})
         self.assertIn("level", self.done("findLevels", {"events": []}).json())
+        line = {"msg": "a", "_trace_id": "b", "trace_id": "c", "status": 503, "responseTime": 1.5}
+        self.assertEqual(
+            self.done("findLevels", {"events": [line], "columns": True}).json()["columns"],
+            [{"_level": "error", "_message": "a", "_trace_id": "b", "_duration_ms": 1.5,
+              "_http_status": 503}])
         self.assertEqual(self.call("findLevels", {"events": [{}] * 1001}).status, 400)
         self.done("saveItem", {"kind": "query", "title": "t", "buckets": ["events"],
                                "content": "{}"})

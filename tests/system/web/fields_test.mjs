@@ -46,14 +46,14 @@ after(async () => {
 });
 
 test('a search finds and marks values', async () => {
-  for (const [q, marks] of [
-    ['resource.service.name:cart', ['cart', 'cart']],
+  for (const [q, marks, events = marks.length] of [
+    ['resource.service.name:cart', ['cart'], 2],
     ['"Müller said \\"no" OR /api/cart OR "<nil>"', ['Müller said "no', '/api/cart', '<nil>']],
     ['tags:prod -tags:eu', ['prod']],
     ['uid>1234567890123456789', ['1234567890123456790']],
   ]) {
     await open('search', { q });
-    await reads('.headline', new RegExp(`^${marks.length} event`));
+    await reads('.headline', new RegExp(`^${events} event`));
     await reads('.results .event', /A/);
     assert.deepEqual(await page.locator('.results mark').allTextContents(), marks, q);
   }

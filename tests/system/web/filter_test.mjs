@@ -9,7 +9,7 @@ import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { allOf, errorOf, having, wanted } from '../../../server/web/lib/filter.js';
 import { markedLine, markerOf } from '../../../server/web/lib/marks.js';
 import { errorsFilter } from '../../../server/web/lib/news.js';
-import { among, question, setHasJsonLines, sql } from '../../../server/web/lib/sql.js';
+import { among, question, setJsonLineFields, sql } from '../../../server/web/lib/sql.js';
 import { Ring } from './ring.mjs';
 import { randomOf } from './shop.mjs';
 
@@ -234,7 +234,7 @@ test('a filter means the same for events that are JSON within a string', async (
     return n % 3 ? { n, timestamp, type, [n % 2 ? 'message' : 'log']: JSON.stringify(event) } : event;
   });
   await ring.load(wrapped, '--bucket', 'lines');
-  setHasJsonLines(true);
+  setJsonLineFields(['message', 'log']);
   try {
     for (let seed = 1; seed <= 150; ++seed) {
       const { text, holds } = filterOf(chanceOf(1000 + seed), seed % 3);
@@ -245,7 +245,7 @@ test('a filter means the same for events that are JSON within a string', async (
       assert.deepEqual(rows.flat(), passing(holds), `seed ${seed}: ${text}`);
     }
   } finally {
-    setHasJsonLines(false);
+    setJsonLineFields([]);
   }
 });
 

@@ -150,7 +150,7 @@ test('results have pages and columns, and lead to the events around one', async 
   await press('Older events');
   await page.locator('.results .event').nth(199).waitFor();
   await page.click('.chooser summary');
-  await page.getByLabel('trace_id').check();
+  await page.getByRole('checkbox', { name: 'trace_id' }).check();
   await reads('.columns-head', /trace_id/);
   const traces = await page.locator('.results .event .cell bdi').allInnerTexts();
   assert.equal(new Set(traces).size, 200);
@@ -160,6 +160,7 @@ test('results have pages and columns, and lead to the events around one', async 
   await follow('Events around it');
   await reads('.results [aria-current]', new RegExp(traces[150]));
   await page.locator('.results .event').nth(50).waitFor();
+  assert.match(await page.inputValue('.filter input'), /^host:web\d$/);
   assert.equal(await page.locator('.results [aria-current]').count(), 1);
 });
 
@@ -361,6 +362,11 @@ test('a user who may read one bucket begins there, saves, and sees nothing of th
   const sees = readerOf(limited);
   await limited.goto(`${home}#/search?from=-1h`);
   await sees('.headline', new RegExp(`^${incidentOf(end, release).length} events`));
+  await sees('.user', /^bob$/);
+  await limited.getByRole('button', { name: 'Alert', exact: true }).click();
+  await sees('dialog', /You may not create[^]*permission admin on shop/);
+  assert.equal(await limited.locator('dialog input').count(), 0);
+  await limited.getByRole('button', { name: 'Close' }).click();
   await limited.getByRole('button', { name: 'Save' }).click();
   await limited.getByLabel('Title', { exact: true }).fill('Mine');
   await limited.keyboard.press('Enter');
@@ -373,5 +379,10 @@ test('a user who may read one bucket begins there, saves, and sees nothing of th
     /may not see them: consumer groups[^]*Tenants\s+This part needs the permission admin/,
   );
   await sees('#buckets', /shop[^]*Sizes need the permission read on all buckets/);
+
+  await ring.carillon('--user', 'admin', 'user', 'grant', 'bob', '--admin', 'shop');
+  await limited.click('.pages a:text-is("Search")');
+  await limited.getByRole('button', { name: 'Alert', exact: true }).click();
+  assert.ok(await limited.getByLabel('Send to').isDisabled());
   await limited.close();
 });

@@ -104,10 +104,10 @@ test('Search counts the events of each level, and a level leads to its events', 
 
 test('a search reads the range once if its matches fit a page, and otherwise twice', async () => {
   for (const [q, headline, last, expected] of [
-    ['sku-17', /^1 event matches/, ['.fields', /ERROR/], 1],
+    ['sku-17', /^1 event matches/, ['.facets', /error\s+1/], 1],
     ['sku-99', /^0 events match/, ['.notes', /No event in the chosen range matches sku-99/], 1],
     // The list, which ends at its last match; and the counts by level.
-    ['request', /^603 events match/, ['.fields', /request/], 2],
+    ['request', /^603 events match/, ['.facets', /sample of (1[1-9]\d|[2-9]\d\d)/], 2],
   ]) {
     const searches = [];
     const note = (request) => {
@@ -115,13 +115,12 @@ test('a search reads the range once if its matches fit a page, and otherwise twi
       const { sql, parameters } = request.postDataJSON();
       const bounds = [...sql.matchAll(/epoch >= \$(\d+) AND epoch < \$(\d+)/g)];
       const isWide = bounds.every(([, from, to]) => parameters[to - 1] - parameters[from - 1] >= 900);
-      if (isWide && parameters.includes(`%${q}%`)) searches.push(sql);
+      if (isWide && !sql.includes('epoch IN') && parameters.includes(`%${q}%`)) searches.push(sql);
     };
     page.on('request', note);
     await open({ q });
     await reads('.headline', headline);
     await reads(...last);
-    await reads('.fields', /Fields/);
     page.off('request', note);
     assert.equal(searches.length, expected, searches.join('\n'));
     assert.equal(await page.locator('.warnings li').count(), 0);
@@ -139,7 +138,7 @@ test('a stack trace shows its exception in the list, and its lines when it is op
     await reads('.lines', last);
     assert.equal(await page.locator('.lines .exception').innerText(), exception);
     await reads('.lanes .remark', /^error/);
-    await reads('.fields', /ERROR/);
+    await reads('.facets', /error\s+\d/);
     await photograph(type);
   }
   assert.deepEqual(await violationsOf(page, 'trace'), []);
@@ -149,7 +148,7 @@ test('a stack trace shows its exception in the list, and its lines when it is op
 
 test('tracebacks are grouped by their last line', async () => {
   await open({ q: 'type:python', group: 'message' });
-  await reads('#messages tbody', /^2\s+KeyError: 'sku-#'[^]*1\s+cart\.Declined: no funds/);
+  await reads('#messages tbody', /^2\s+ERROR\s+KeyError: 'sku-#'[^]*1\s+ERROR\s+cart\.Declined: no funds/);
   await page.click('#messages a');
   await reads('.headline', /^2 events match/);
 });
@@ -165,8 +164,9 @@ test('filters, fields, columns, and lists reach into lines that are JSON', async
 
   await open({ bucket: 'loki', q: 'level:error ms>100' });
   await reads('.headline', /^1 event matches/);
-  await reads('.event.level-error', /level error[^]*msg no order[^]*TypeError: x/);
-  await reads('.fields', /level\s+error\s+100%/);
+  await reads('.event.level-error', /ERROR\s+TypeError: x\s+ms 900\s+msg no order/);
+  await page.getByRole('button', { name: 'msg', exact: true }).click();
+  await reads('.facets', /msg\s+no order\s+1/);
   await page.locator('.event summary').first().click();
   await reads('.tree', /message\s+JSON in a string/);
   assert.equal(await page.locator('.warnings li, .notes p').count(), 0);

@@ -118,9 +118,9 @@ test('Time leads from a day to one event', async () => {
 });
 
 test('another bucket has its own events', async () => {
-  await ring.carillon('tail', '--for', '1', '--bucket', 'rollups').catch(() => {});
+  await ring.carillon('bucket', 'create', 'other');
   await open('#/now');
-  await page.selectOption('.bucket', 'rollups');
+  await page.selectOption('.bucket', 'other');
   await reads('.headline', /No events in this range/);
 });
 
@@ -151,7 +151,7 @@ test('a view is listed under Data, and read by Query', async () => {
   await page.selectOption('.bucket', 'kinds');
   await reads('.answer thead', /t\s+type\s+n/);
   await reads('.plot .names', /checkout/);
-  assert.deepEqual(await page.locator('.bucket option').allTextContents(), ['events', 'rollups', 'kinds']);
+  assert.deepEqual(await page.locator('.bucket option').allTextContents(), ['events', 'other', 'kinds']);
 });
 
 test('text of events is text, whatever is in it', async () => {

@@ -50,5 +50,5 @@ test('Query draws the rows after the last seal', async () => {
   const sql = `SELECT date_bin($3, time) AS t, max(ms) AS slowest FROM posted
     WHERE time >= $1 AND time < $2 GROUP BY 1 ORDER BY 1`;
   await page.goto(`${home}#/query?${new URLSearchParams({ sql })}`);
-  await readerOf(page)('.plot .names', /slowest\s+7\.77/);
+  await readerOf(page)('.plot .names', /slowest[\s–]+7\.77/);
 });

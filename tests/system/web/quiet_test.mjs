@@ -106,9 +106,12 @@ test('Search lists fields and groups messages, and a group leads to its events',
   const odd = (n) => ({ type: 'odd', timestamp: end - 5, msg: `<b>a/b</b> (${n}) [x] "$*"\n\\` });
   await ring.load([odd(1), odd(22)]);
   await open(`search?${past}`);
-  await reads('.fields', /country\s+US\s+\d+%/);
+  await press('country');
+  await reads('.facets', /country\s+US\s+[\d,]+/);
   await press('Group messages');
-  const [, events] = /([\d,]+)\s+no connection after # ms/.exec(await reads('#messages', /no connection/));
+  const [, events] = /([\d,]+)\s+ERROR\s+no connection after # ms/.exec(
+    await reads('#messages', /no connection/),
+  );
   assert.deepEqual(await violationsOf(page, 'messages'), []);
   await page.click('#messages a:has-text("no connection")');
   await reads('.headline', new RegExp(`^${events} events match`));

@@ -16,9 +16,10 @@ import { asCsv } from '../../../server/web/lib/answer-table.js';
 import { questionTo } from '../../../server/web/lib/buckets.js';
 import { busiest } from '../../../server/web/lib/busy.js';
 import { countLane, lanesOf } from '../../../server/web/lib/chart-lanes.js';
+import { sourceFilterOf, traceFilterOf } from '../../../server/web/lib/event-links.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { healthOf } from '../../../server/web/lib/health.js';
-import { jsonText, parseJson } from '../../../server/web/lib/json.js';
+import { jsonText, parseJson, setLineFields } from '../../../server/web/lib/json.js';
 import { startCommand } from '../../../server/web/lib/new-node.js';
 import {
   amountOf,
@@ -30,6 +31,7 @@ import {
   withoutLateRows,
 } from '../../../server/web/lib/news.js';
 import { isNotice, lineOf, Progress, splitter } from '../../../server/web/lib/progress.js';
+import { shapeOf } from '../../../server/web/lib/query-shape.js';
 import { withLevelsOf } from '../../../server/web/lib/recent-levels.js';
 import { contrasted, differing, fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
 import { seriesOf } from '../../../server/web/lib/series.js';
@@ -216,7 +218,7 @@ test('the link of an alert is the whole address of its page, and keeps its chart
   assert.deepEqual(leadOf({ anomalies: { bucket: 'shop' }, link }, {}), {
     bucket: 'shop',
     filter: 'type:order country:DE',
-    segment: 'country:DE',
+    segment: '',
     by: '',
   });
 });
@@ -244,6 +246,10 @@ test('a firing alert leads to a filter that loses none of its events', () => {
     `type:"a AND b's" http.status>=500`,
   );
   assert.equal(filterOfCondition("a = 1 AND b = 2 OR c = 'x'"), '');
+  assert.equal(
+    filterOfCondition("type IN ('web', 'a b') AND n NOT IN (1) AND m > 2 - 1 AND _level = 'error'"),
+    'type:web,"a b" _level:error',
+  );
   const lead = (alert, labels) =>
     Object.values(leadOf({ buckets: ['shop'], link: '', sql: '', ...alert }, labels));
   const sql = `SELECT http.route AS page, upper(os) AS os, country, count(*) FILTER (WHERE ok = 1) FROM shop
@@ -383,6 +389,7 @@ GROUP BY 1 HAVING count(*) > 20 AND 0.5 < avg( x ) ORDER BY 2 LIMIT 3;`),
         'GROUP BY 1 HAVING count(*) > 20 ORDER BY "alert value" DESC NULLS LAST LIMIT 200',
       name: 'mean',
       side: 'above',
+      limit: '0.5',
     },
   );
   const chart = { sql: 'SELECT count(*) AS n FROM events WHERE time > $1', labels: [], column: 'n' };
@@ -464,6 +471,7 @@ test('a sample tells codes from measures and from ids', () => {
 });
 
 test('the origin of a line is among its fields, and so are those of a line in JSON', () => {
+  setLineFields(['message']);
   const event = { _received: 1, _pod: 'cart-7', message: '{"level":"error"}' };
   assert.deepEqual(
     fieldsOf([event]).map(({ name }) => name),
@@ -471,29 +479,74 @@ test('the origin of a line is among its fields, and so are those of a line in JS
   );
 });
 
-test('rows by time are lines, and other rows are not', () => {
-  const at = (second) => new Date(1.7e12 + second * 1000).toISOString().replace('.000', '');
-  const answer = (rows) => ({ columns: ['t', 'type', 'n'], rows, complete_to: 1.7e9 - 7200 });
-  const lines = seriesOf(
-    answer(
-      [0, 10, 30].flatMap((second) => [
-        [at(second), 'a', second],
-        [at(second), 'b', 1],
-      ]),
-    ),
-    1.7e9 + 35,
-  );
-  assert.deepEqual(lines, {
-    from: 1.7e9,
-    step: 10,
-    whole: 3,
-    leftOut: 0,
-    series: [
-      { name: 'a', values: [0, 10, null, 30] },
-      { name: 'b', values: [1, 1, null, 1] },
-    ],
+/** The lines of rows that begin with their second, in a range of one minute whose first 55 seconds are complete. */
+function linesOf(sql, columns, rows) {
+  const start = 1.7e9;
+  const timed = rows.map(([second, ...rest]) => [new Date((start + second) * 1000).toISOString(), ...rest]);
+  const answer = { columns, rows: timed, partial: false };
+  const range = { from: start, to: start + 60 };
+  const plot = seriesOf(answer, shapeOf(sql, answer, 10), {
+    axis: range,
+    asked: range,
+    openFrom: start + 55,
   });
-  assert.equal(seriesOf(answer([0, 10, 10, 20].map((second) => [at(second), 'a', 1])), Infinity), null);
+  return (
+    plot && { ...plot, values: plot.series.map(({ values }) => values), silent: plot.silentFrom - start }
+  );
+}
+
+test('lines cover the chosen range, and a missing row is 0 only for a count or a sum', () => {
+  const query = (value, end = '') =>
+    `SELECT date_bin($3, time) AS t, ${value} FROM events WHERE time >= $1 AND time < $2 GROUP BY 1 ${end}`;
+  const valuesOf = (sql) => linesOf(sql, ['t', 'n'], [[10, 7]]).values[0];
+  for (const total of [
+    'count(*)',
+    'sum(a) AS "b, c"',
+    'round(sum(a) / 100.0, 2) n',
+    'count(*) FILTER (WHERE a > 1)',
+  ])
+    assert.deepEqual(valuesOf(query(total)), [0, 7, 0, 0, 0, null], total);
+  for (const sql of [
+    ...['avg(a)', 'sum(a) / count(*)', 'count(*) + 1', 'sum(count(*)) OVER (ORDER BY 1)'].map((one) =>
+      query(one),
+    ),
+    query('count(*)', 'HAVING count(*) > 5'),
+    query('count(*)', 'LIMIT 1'),
+  ])
+    assert.deepEqual(valuesOf(sql), [null, 7, null, null, null, null], sql);
+  assert.equal(linesOf(query('avg(a)'), ['t', 'n'], [[10, 7]]).silent, 20);
+  assert.deepEqual(linesOf(query('count(*)'), ['t', 'n'], []).values, [[0, 0, 0, 0, 0, null]]);
+});
+
+test('a query with its own range claims nothing outside it', () => {
+  const query = (end) =>
+    `SELECT date_bin('10 s', time), count(*) FROM events WHERE time > '-50s' ${end} GROUP BY 1`;
+  const rows = [10, 30].map((second) => [second, 7]);
+  assert.deepEqual(linesOf(query(''), ['t', 'n'], rows).values, [[null, 7, 0, 7, 0, null]]);
+  assert.deepEqual(linesOf(query("AND time < '-20s'"), ['t', 'n'], rows).values, [
+    [null, 7, 0, 7, null, null],
+  ]);
+  const { axis } = linesOf(query(''), ['t', 'n'], [[-100, 7]]);
+  assert.deepEqual(axis, { from: 1.7e9 - 100, to: 1.7e9 + 60 });
+});
+
+test('rows that share their time and their group are no lines', () => {
+  const rowsAt = (...seconds) => seconds.map((second) => [second, 'a', 1]);
+  const lines = (rows) => linesOf('SELECT * FROM a', ['t', 'type', 'n'], rows);
+  assert.deepEqual(lines(rowsAt(0, 10, 30)).values, [[1, 1, null, 1, null, null]]);
+  assert.equal(lines(rowsAt(0, 10, 10, 20)), null);
+});
+
+test('an event leads to its own source, and to its trace in any field', () => {
+  const pino = { req: { id: 7, headers: { host: 'shop' } }, file: 'main.go', hostname: 'web-a' };
+  assert.deepEqual(
+    [pino, { _host: 'a', _file: '/b c', kubernetes: { pod_name: 'p' } }, {}].map(sourceFilterOf),
+    ['hostname:web-a', 'kubernetes.pod_name:p _host:a _file:"/b c"', ''],
+  );
+  assert.deepEqual(
+    ['7', '4bf92f3577b34da6'].map((id) => traceFilterOf(id, pino)),
+    ['hostname:web-a _trace_id:7', '"4bf92f3577b34da6"'],
+  );
 });
 
 test('errors are drawn up to the last second that was read, and later ones are unknown', () => {

@@ -1,0 +1,57 @@
+// What the text of a query tells about the rows that its result lacks. Pure.
+
+import { hasParameter, pieceOf, slice, split } from './sql-text.js';
+
+/**
+ * @typedef {object} Shape
+ * @property {number} step the seconds of a bin; 0: unknown
+ * @property {number[]} totals the columns that count or add, and are therefore 0 where a row is missing
+ * @property {boolean} usesRange it begins at $1 @property {boolean} hasOwnEnd it ends at another time than $2 or now
+ * @property {number} cutAt its LIMIT, if the result has reached that; otherwise 0
+ */
+
+const units = /** @type {Record<string, number>} */ ({ s: 1, m: 60, h: 3600, d: 86400, w: 604800 });
+const binWidth =
+  /\bdate_(?:bin|trunc)\s*\(\s*(?:interval\s*)?'(\d*)\s*(s|sec|second|m|min|minute|h|hour|d|day|w|week)s?'/i;
+const ownEnd = /\b(time|epoch)\s*(<=?\s*(?![=\s]|\$2|now\(\)(?!\s*-))|=|between\s+(?!\$1\s+and\s+\$2))/i;
+
+/** @param {string} sql without comments @param {number} step of $3 */
+function binSecondsOf(sql, step) {
+  if (/\bdate_bin\s*\(\s*\$3/i.test(sql)) return step;
+  const [, count, unit] = binWidth.exec(sql) ?? [];
+  if (unit) return Number(count || 1) * units[unit[0].toLowerCase()];
+  return Number(/\bepoch\s*%\s*(\d+)/i.exec(sql)?.[1] ?? /\bselect\s+epoch\s*,[^]*\bgroup\s+by/i.test(sql));
+}
+
+/** Whether an expression is a count or a sum, perhaps rounded or scaled. @param {string} expression @returns {boolean} */
+function isTotal(expression) {
+  const piece = pieceOf(expression.trim());
+  const scaled =
+    /^(\w+)\s*\((\?*)\)(\s*filter\s*\(\?*\))?(\s*::\s*\w+|\s*[*/]\s*[\d.]+)*(\s+(as\s+)?[\w?]+)?$/di;
+  const found = scaled.exec(piece.top);
+  if (!found?.indices?.[2]) return false;
+  if (/^(count|sum|approx_count_distinct)$/i.test(found[1])) return true;
+  const [first, second] = split(pieceOf(piece.text.slice(...found.indices[2])), /,/g);
+  const keepsZero =
+    /^round$/i.test(found[1]) || (/^coalesce$/i.test(found[1]) && second?.text.trim() === '0');
+  return keepsZero && isTotal(first.text);
+}
+
+/** @param {string} sql @param {import('./api.js').Answer} answer @param {number} step the seconds of $3 @returns {Shape} */
+export function shapeOf(sql, { columns, rows, partial }, step) {
+  const query = pieceOf(sql);
+  const limit = Number(/\blimit\s+(\d+)/i.exec(query.top)?.[1] ?? Infinity);
+  const select = split(query, /\bselect\b/gi).at(-1) ?? query;
+  const outputs = split(slice(select, 0, select.top.search(/\bfrom\b|$/i)), /,/g);
+  // These leave out rows that have events.
+  const dropsRows =
+    partial || rows.length >= limit || /\b(having|offset|union|intersect|except)\b/i.test(query.top);
+  const hasTotals = !dropsRows && outputs.length === columns.length;
+  return {
+    step: binSecondsOf(query.text, step),
+    totals: hasTotals ? outputs.flatMap(({ text }, at) => (isTotal(text) ? at : [])) : [],
+    usesRange: hasParameter(sql, '$1'),
+    hasOwnEnd: ownEnd.test(query.text),
+    cutAt: rows.length >= limit ? limit : 0,
+  };
+}
