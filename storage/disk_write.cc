@@ -335,7 +335,13 @@ void Disk::AppendPlanned(PlannedWrite* plan, std::vector<WriteOutcome>* outcomes
     if (const Status writable = Writable(); !writable.ok()) {
       appended = writable;
     } else if (!of_class.records.empty()) {
-      appended = stream->Append(of_class.records, now);
+      // A merge goes by the age of a segment. After a pause of days, it would forget a new removal
+      // before the other replicas have it.
+      const std::uint64_t since = stream->active_since();
+      const bool is_overdue = ttl_class == kProgressClass && since != 0 &&
+                              since + (2 * options_.segment_window_seconds) <= now;
+      const Status sealed = is_overdue ? stream->Seal().status() : OkStatus();
+      appended = sealed.ok() ? stream->Append(of_class.records, now) : sealed;
     }
     Status status = appended.status();
     const auto position = stream->position();

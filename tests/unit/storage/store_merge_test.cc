@@ -142,6 +142,17 @@ TEST_P(StoreMergeTest, ReplacedProgressIsOfferedThenWithheldThenForgotten) {
   }
 }
 
+TEST_P(StoreMergeTest, ARemovalRightAfterAPauseOfDaysIsNew) {
+  Open();
+  AddVersions();
+  clock_.Advance(2 * kMergeAfterSeconds);  // the write comes before the upkeep
+  Add(Version(kVersions + 1), Version(kVersions));
+  Pass(1);
+  ExpectOnlyListed(Version(kVersions + 1));
+  EXPECT_EQ(Put(Version(kVersions)).status.code(), StatusCode::kAlreadyExists);
+  EXPECT_THAT(Lines(Version(kVersions)), testing::Contains(RemovalLine(Version(kVersions).key)));
+}
+
 TEST_P(StoreMergeTest, TheSpaceOfAnEarlierReleaseComesBackAfterTheUpgrade) {
   is_upgraded_ = false;
   Open();
