@@ -19,6 +19,7 @@ std::uint64_t TtlHistory::EarliestExpiry(Epoch epoch, const Period& written) con
   for (std::size_t i = 0; i < changes_.size(); ++i) {
     const Change& change = changes_[i];
     if (change.requested_at < written.first || expiry <= change.known_at) continue;
+    if (i > 0 && changes_[i - 1].ttl == change.ttl) continue;  // no change, so no extension
     // A ttl promises nothing for the seconds that begin after it was replaced.
     if (i + 1 < changes_.size() && changes_[i + 1].requested_at < epoch.value()) continue;
     expiry = std::max(expiry, epoch.value() + change.ttl);
