@@ -359,15 +359,15 @@ Status Copier::MoveValues(Batch* batch) {
   std::vector<std::size_t> started;
   const Status read = source_->ReadValues(chunks, [&](std::size_t i, StatusOr<SharedBytes> value) {
     const ChunkKey& key = chunks[i].key;
-    if (SaysExpired(value.status())) {  // a later list would not have shown it
+    // A node that has missed the removal of progress lists it after the others have merged it away.
+    const bool is_merged =
+        value.status().code() == StatusCode::kDataLoss && IsProgressKey(source_->bucket(), key);
+    if (is_merged || SaysExpired(value.status())) {  // a later list would not have shown it
       WithholdChain(key, commit_of[i]);
       return OkStatus();
     }
     const auto again = batch->comparisons_again->find(key.epoch);
-    // A merge may have forgotten the removal of progress already.
-    const bool may_be_merged =
-        value.status().code() == StatusCode::kDataLoss && IsProgressKey(source_->bucket(), key);
-    if ((SaysRemoved(value.status()) || may_be_merged) &&
+    if (SaysRemoved(value.status()) &&
         (again == batch->comparisons_again->end() || again->second < kMaxComparisonsAgain)) {
       Withhold(key, commit_of[i]);
       batch->outdated.insert(key.epoch);

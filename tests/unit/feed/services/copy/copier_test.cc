@@ -105,6 +105,16 @@ TEST_F(CopierTest, AChunkThatIsReplacedAfterTheListIsNoFailureUnlessThatNeverEnd
   }
 }
 
+TEST_F(CopierTest, AVersionOfProgressThatWasMergedAwayIsNoFailure) {
+  MemorySide groups("groups");
+  groups.unreadable = {groups.Add(kNow, 1, "old", "window")};
+  const ChunkKey newest = groups.Add(kNow, 2, "new", "window");
+  Copier copier(&groups, &target_, &clock_, {});
+  ASSERT_EQ(copier.RunPass(&hours_), OkStatus());
+  EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(newest)));
+  EXPECT_EQ(copier.totals().left_out, 0);
+}
+
 TEST_F(CopierTest, ADamagedChunkIsLeftOutAndNamed) {
   const ChunkKey kept = source_.Add(kNow - 1, 1);
   const ChunkKey lost = source_.Add(kNow, 1);
