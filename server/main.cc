@@ -1,5 +1,4 @@
 // carillond: a node of a Carillon cluster.
-#include <malloc.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -40,6 +39,7 @@
 #include "server/members/cluster_log.h"
 #include "server/members/collector_exchange.h"
 #include "server/node_certificates.h"
+#include "server/node_checks.h"
 #include "server/node_status.h"
 #include "server/node_stop.h"
 #include "server/peer/peer_server.h"
@@ -184,45 +184,6 @@ int AwaitStop(const std::function<void()>& reload) {
     if (received == SIGTERM || received == SIGINT) return received;
     if (received == SIGHUP) reload();
   }
-}
-
-// Other members are not asked: each logs its own problems.
-void LogClusterChanges(const ServerCore& core, MemberReports* members, ClusterLog* log) {
-  constexpr std::size_t kRecentVersions = 256;  // more than a ring makes between two checks
-  const ClusterView view = core.View(kRecentVersions);
-  ClusterProblems known = members->collectors()->Advice(SystemClock().Now());
-  for (ClusterProblem& own : core.OwnProblems()) known.push_back(std::move(own));
-  const ClusterProblems problems = ProblemsOf(view, known);
-  for (const ClusterLog::Line& line : log->Observe(view, problems, SystemClock().Now())) {
-    LogLine(line.level, line.text);
-  }
-}
-
-// Keeps addresses, certificates, the reports of other members, and the log up to date.
-TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertificates* certificates,
-                         MemberReports* members, ClusterLog* log) {
-  static constexpr Duration kCheckEvery = std::chrono::seconds(2);
-  const auto step = [=] {
-    network->LearnAddresses(core->View());
-    certificates->Poll();
-    core->gate()->HearMajority(core->ReachesMajority());
-    network->PollStrangers();
-    members->Poll();
-    LogClusterChanges(*core, members, log);
-    return kCheckEvery;
-  };
-  return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
-}
-
-// The allocator keeps freed memory (TuneProcess), so a node would stay as large as in its busiest
-// moment, and its heaps would fragment for months.
-TaskGroup::Task ReleaseOfFreeMemory() {
-  static constexpr Duration kReleaseEvery = std::chrono::minutes(2);
-  const auto step = [] {
-    (void)::malloc_trim(0);
-    return kReleaseEvery;
-  };
-  return {.name = "release of free memory", .first_pause = kReleaseEvery, .step = step};
 }
 
 int Fail(const Status& status) {

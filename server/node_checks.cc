@@ -1,0 +1,50 @@
+#include "server/node_checks.h"
+
+#include <malloc.h>
+
+#include <chrono>
+
+#include "base/process/log.h"
+
+namespace carillon {
+namespace {
+
+// Other members are not asked: each logs its own problems.
+void LogClusterChanges(const ServerCore& core, MemberReports* members, ClusterLog* log) {
+  constexpr std::size_t kRecentVersions = 256;  // more than a ring makes between two checks
+  const ClusterView view = core.View(kRecentVersions);
+  ClusterProblems known = members->collectors()->Advice(SystemClock().Now());
+  for (ClusterProblem& own : core.OwnProblems()) known.push_back(std::move(own));
+  const ClusterProblems problems = ProblemsOf(view, known);
+  for (const ClusterLog::Line& line : log->Observe(view, problems, SystemClock().Now())) {
+    LogLine(line.level, line.text);
+  }
+}
+
+}  // namespace
+
+TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertificates* certificates,
+                         MemberReports* members, ClusterLog* log) {
+  static constexpr Duration kCheckEvery = std::chrono::seconds(2);
+  const auto step = [=] {
+    network->LearnAddresses(core->View());
+    certificates->Poll();
+    core->gate()->HearMajority(core->ReachesMajority());
+    network->PollStrangers();
+    members->Poll();
+    LogClusterChanges(*core, members, log);
+    return kCheckEvery;
+  };
+  return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
+}
+
+TaskGroup::Task ReleaseOfFreeMemory() {
+  static constexpr Duration kReleaseEvery = std::chrono::minutes(2);
+  const auto step = [] {
+    (void)::malloc_trim(0);
+    return kReleaseEvery;
+  };
+  return {.name = "release of free memory", .first_pause = kReleaseEvery, .step = step};
+}
+
+}  // namespace carillon

@@ -1,0 +1,21 @@
+#pragma once
+
+#include "feed/scheduler.h"
+#include "server/cluster_network.h"
+#include "server/members/cluster_log.h"
+#include "server/members/member_reports.h"
+#include "server/node_certificates.h"
+#include "server/shell/server_core.h"
+
+// The periodic tasks of a node's process. All pointers outlive the task.
+namespace carillon {
+
+// Keeps addresses, certificates, the reports of other members, and the log up to date.
+TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertificates* certificates,
+                         MemberReports* members, ClusterLog* log);
+
+// Returns free memory to the system. The allocator keeps it (TuneProcess), so a node would stay as
+// large as in its busiest moment.
+TaskGroup::Task ReleaseOfFreeMemory();
+
+}  // namespace carillon
