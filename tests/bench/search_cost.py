@@ -106,9 +106,9 @@ class Carillon:
                  program: str = programs.DAEMON) -> None:
         self.logs, self.root = logs, root
         self.servers: list[Node] = []
+        start = functools.partial(start_at_free_port, program=program)
         for _ in range(count):
-            stack.enter_context(start_member(root, self.servers, "ballast_mib = 0\n",
-                                             functools.partial(start_at_free_port, program=program)))
+            stack.enter_context(start_member(root, self.servers, "ballast_mib = 0\n", start))
         if count > 1:
             commit_ring(self.servers)
         self.address = self.servers[0].http
