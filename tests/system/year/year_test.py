@@ -124,13 +124,6 @@ class YearTest(life.LifeTest):
                                              "--keep", "10d"))
         print(f"day {day}: {time.monotonic() - began:.0f} s", fault.__name__ if fault else "")
 
-    def await_warm(self):
-        """`host` takes memory once, when it has enough real seconds to train its dictionary."""
-        def dictionaries():
-            return self.deployment.carillon("dictionary", "list", "--bucket", "hosts")
-
-        self.wait_until(lambda: b"SYS" in dictionaries(), "host has a dictionary", 600)
-
     def idle(self):
         """Includes the work that is due once an hour."""
         self.time.advance(HOUR)
@@ -161,7 +154,6 @@ class YearTest(life.LifeTest):
         for day in self.days:
             self.live(day, self.fault_of(day))
             if day == EARLY_DAY:
-                self.await_warm()
                 early = self.measure()
         late = self.measure(lambda late: not footprint.growth(early, late, MAX_GROWTH))
         print(f"Days {EARLY_DAY} and {LAST_DAY}:\n{footprint.table(early, late)}", flush=True)
@@ -181,9 +173,6 @@ class ShortYearTest(YearTest):
 
     def fault_of(self, day):
         return {20: self.lose_the_cluster}.get(day)
-
-    def await_warm(self):
-        pass
 
     def sample(self, control):
         self.idle()

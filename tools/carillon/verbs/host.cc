@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <memory>
 
+#include <malloc.h>
 #include <unistd.h>
 
 #include "base/text/json_writer.h"
@@ -50,6 +51,14 @@ std::string HostName() {
   std::array<char, 256> name{};
   if (::gethostname(name.data(), name.size() - 1) != 0) return "localhost";
   return name.data();
+}
+
+// Takes back a part of TuneProcess. This command runs on every machine and moves little data, but
+// each training of a dictionary would leave 4 MB in one of its heaps.
+void KeepLittleFreeMemory() {
+  constexpr int kKeptBytes = 256 << 10;
+  (void)::mallopt(M_MMAP_THRESHOLD, kKeptBytes);
+  (void)::mallopt(M_TRIM_THRESHOLD, kKeptBytes);
 }
 
 // Samples and stores, a second at a time.
@@ -160,6 +169,7 @@ Outcome LogUntilStopped(Session* session, HostLogger* logger, Instant end) {
 }
 
 Outcome RunHost(Session* session, const HostOptions& options) {
+  KeepLittleFreeMemory();
   Instant end = Instant::max();
   if (!options.run_for.empty()) {
     ASSIGN_OR_USAGE(const double seconds, ParseSecondsArgument("--for", options.run_for));
