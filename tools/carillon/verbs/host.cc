@@ -149,7 +149,12 @@ Outcome LogUntilStopped(Session* session, HostLogger* logger, Instant end) {
   const bool terminal = MayDrawProgress();
   const Clock& clock = SystemClock();
   StopSignal stop;
+  Instant trimmed_at = clock.Now();
   while (true) {
+    if (clock.Now() - trimmed_at >= std::chrono::minutes(1)) {
+      trimmed_at = clock.Now();
+      (void)::malloc_trim(0);  // the free memory below the top of a heap
+    }
     const Epoch epoch = Now();
     const Status logged = logger->LogSecond(epoch, clock.Now());
     if (!logged.ok()) {
