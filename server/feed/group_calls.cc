@@ -89,6 +89,16 @@ Status GroupSink::Finish(const v1::TakeBatchesRequest& request, const v1::DoneBa
     lost->push_back(done.id());
     return OkStatus();
   }
+  // A former leader hands out a batch until it learns that the batch is done. The result tells that
+  // second delivery from a repeated request.
+  const std::vector<GroupBatch>& batches = held->window.batches();
+  const auto batch = std::ranges::find(batches, id->number, &GroupBatch::number);
+  if (!group_.files && batch != batches.end() && batch->done && !done.result().empty() &&
+      batch->result != done.result()) {
+    lost->push_back(done.id());
+    leases_.GiveBack(*id, request.member());
+    return OkStatus();
+  }
   // The member may have skipped chunks that were replaced since it was given them.
   const bool may_have_skipped = request.reading() == v1::READING_UNSPECIFIED && !group_.files &&
                                 held->window.IsOpen(group_, *id);

@@ -2,6 +2,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/random.h"
 #include "base/text/units.h"
 #include "base/time/backoff.h"
 #include "base/time/moment.h"
@@ -99,6 +100,7 @@ class Consumer {
     if (!batch_) {
       ASSIGN_OR_RETURN(batch_, member_.Next(std::chrono::milliseconds(500)));
       if (!batch_) return OkStatus();
+      if (options_.command.empty()) delivery_ = fmt::format("{:x}", RandomSeed());
       events_.clear();
       RETURN_IF_ERROR(ReadBatch());
     } else if (!is_read_) {
@@ -140,7 +142,7 @@ class Consumer {
   Status Finish() {
     // A stop must not cut this call off: the node may have stored that the batch is done.
     if (options_.command.empty()) stop_.SetExit(StopSignal::Exit::kWhenDone);
-    const Status status = member_.Finish(*batch_);
+    const Status status = member_.Finish(*batch_, delivery_);
     if (!status.ok()) stop_.SetExit(StopSignal::Exit::kSoon);
     // Another member has it: it is done there.
     is_finishing_ = !status.ok() && status.code() != StatusCode::kAborted;
@@ -181,6 +183,8 @@ class Consumer {
   bool is_read_ = false;             // events_ are its
   bool has_failed_ = false;          // the command, for it
   bool is_finishing_ = false;        // it awaits only a node's answer
+  // The result of a printed batch. It tells a repeated request from a second delivery.
+  std::string delivery_;
   Bytes events_;
   Status last_;
 };
