@@ -52,6 +52,7 @@ def prepare() -> dict[str, list[str]]:
     protos = [path.relative_to(ROOT).with_suffix("") for path in ROOT.glob("proto/**/*.proto")]
     generated = [f"{proto}{end}" for proto in protos for end in (".pb.h", ".grpc.pb.h")]
     generated.append("tools/riak/messages/riak_messages.pb.h")
+    generated += [f"collector/dialects/otlp/otlp_{name}.pb.h" for name in ("logs", "traces")]
     run("ninja", "-C", str(BUILD), *generated)
     commands = {}
     for entry in json.loads((BUILD / "compile_commands.json").read_text()):
