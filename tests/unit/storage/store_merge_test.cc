@@ -1,4 +1,6 @@
 // Replaced progress of followers is merged away, and nothing else is.
+#include <gmock/gmock.h>
+
 #include <gtest/gtest.h>
 
 #include <set>
