@@ -203,6 +203,11 @@ StatusOr<std::vector<AskedCollector>> CollectorsOfCluster(std::string_view activ
     for (const Element report : reports) {
       StatusOr<CollectorStatus> status = ParseCollectorStatus(simdjson::minify(report));
       if (status.ok()) status->heard_seconds_ago = NumberAt(report, "/heard_seconds_ago");
+      // A collector writes its first report before any node has responded, but the report is here.
+      const bool is_first = report.at_pointer("/ring/seconds_since").error() != simdjson::SUCCESS;
+      if (status.ok() && is_first && status->ring_expected && status->ring_trouble.empty()) {
+        status->ring_reachable = true;
+      }
       collectors.push_back(
           {.url = EscapeControls(TextAt(report, "/name")), .status = std::move(status)});
     }
