@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/reason.h"
+#include "feed/groups/delivery_mark.h"
 #include "server/feed/group_sink.h"
 
 namespace carillon {
@@ -93,8 +94,8 @@ Status GroupSink::Finish(const v1::TakeBatchesRequest& request, const v1::DoneBa
   // second delivery from a repeated request.
   const std::vector<GroupBatch>& batches = held->window.batches();
   const auto batch = std::ranges::find(batches, id->number, &GroupBatch::number);
-  if (!group_.files && batch != batches.end() && batch->done && !done.result().empty() &&
-      batch->result != done.result()) {
+  if (!group_.files && batch != batches.end() && batch->done &&
+      done.result().starts_with(kDeliveryMark) && batch->result != done.result()) {
     lost->push_back(done.id());
     leases_.GiveBack(*id, request.member());
     return OkStatus();

@@ -8,6 +8,7 @@
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
 #include "client/group_member.h"
+#include "feed/groups/delivery_mark.h"
 #include "feed/groups/group_message.h"
 #include "query/events/event_lines.h"
 #include "tools/carillon/batch_reader.h"
@@ -100,7 +101,7 @@ class Consumer {
     if (!batch_) {
       ASSIGN_OR_RETURN(batch_, member_.Next(std::chrono::milliseconds(500)));
       if (!batch_) return OkStatus();
-      if (options_.command.empty()) delivery_ = fmt::format("{:x}", RandomSeed());
+      if (options_.command.empty()) delivery_ = fmt::format("{}{:x}", kDeliveryMark, RandomSeed());
       events_.clear();
       RETURN_IF_ERROR(ReadBatch());
     } else if (!is_read_) {

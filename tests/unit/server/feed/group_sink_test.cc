@@ -126,10 +126,11 @@ TEST_F(GroupSinkTest, OnlyOneDeliveryFinishesABatchAlsoAfterAChangeOfTheLeader) 
   Start(/*files=*/false);
   const v1::TakeBatchesResponse taken = Take(1);
   ASSERT_EQ(taken.batches_size(), 1);
-  EXPECT_EQ(Take(0, v1::READING_EVENTS, taken, "first").lost_size(), 0);
+  EXPECT_EQ(Take(0, v1::READING_EVENTS, taken, "delivery 1").lost_size(), 0);
   Start(/*files=*/false);
-  EXPECT_EQ(Take(0, v1::READING_EVENTS, taken, "second").lost_size(), 1);
-  EXPECT_EQ(Take(0, v1::READING_EVENTS, taken, "first").lost_size(), 0);
+  EXPECT_EQ(Take(0, v1::READING_EVENTS, taken, "delivery 2").lost_size(), 1);
+  EXPECT_EQ(Take(0, v1::READING_EVENTS, taken, "delivery 1").lost_size(), 0);
+  EXPECT_EQ(Take(0, v1::READING_EVENTS, taken, "a program's own result").lost_size(), 0);
   EXPECT_EQ(Take(0, v1::READING_EVENTS, taken).lost_size(), 0);
 }
 
