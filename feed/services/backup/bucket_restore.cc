@@ -149,7 +149,8 @@ Status BucketRestore::CopyChunks(const Compared& compared, CopySide* target) {
   if (undoes() && !HasDefinitions(request_.bucket.name)) {
     RETURN_IF_ERROR(CommitRestoreMarks(new_keys, target));
   }
-  Copier copier(&source_, target, repository_->environment(), {.before_batch = progress_});
+  Copier copier(&source_, target, repository_->environment(),
+                {.repeats_from = Epoch(), .before_batch = progress_});
   Status status;
   while (status.ok() && !plan.commits.empty()) status = copier.Apply(&plan, kBatchBytes);
   const CopyTotals& totals = copier.totals();

@@ -360,8 +360,10 @@ Status Copier::MoveValues(Batch* batch) {
   const Status read = source_->ReadValues(chunks, [&](std::size_t i, StatusOr<SharedBytes> value) {
     const ChunkKey& key = chunks[i].key;
     // A node that has missed the removal of progress lists it after the others have merged it away.
-    const bool is_merged =
-        value.status().code() == StatusCode::kDataLoss && IsProgressKey(source_->bucket(), key);
+    // That concerns only a backup. A restore, whose target is a cluster, must report damage.
+    const bool is_merged = !options_.repeats_from &&
+                           value.status().code() == StatusCode::kDataLoss &&
+                           IsProgressKey(source_->bucket(), key);
     if (is_merged || SaysExpired(value.status())) {  // a later list would not have shown it
       WithholdChain(key, commit_of[i]);
       return OkStatus();

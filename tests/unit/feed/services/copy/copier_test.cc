@@ -113,6 +113,12 @@ TEST_F(CopierTest, AVersionOfProgressThatWasMergedAwayIsNoFailure) {
   ASSERT_EQ(copier.RunPass(&hours_), OkStatus());
   EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(newest)));
   EXPECT_EQ(copier.totals().left_out, 0);
+
+  MemorySide cluster("groups");
+  Copier restore(&groups, &cluster, &clock_, {.repeats_from = Epoch()});
+  HourSchedule hours;
+  ASSERT_EQ(restore.RunPass(&hours), OkStatus());
+  EXPECT_EQ(restore.totals().left_out, 1);
 }
 
 TEST_F(CopierTest, ADamagedChunkIsLeftOutAndNamed) {
