@@ -25,7 +25,8 @@ const Key kKeys[] = {
      &CollectorConfig::endpoint},
     {"certs",
      "Directory of TLS certificates for the cluster, as `carillon certs user` makes it: ca.crt,\n"
-     "# user.crt, user.key. Empty: no TLS.",
+     "# user.crt, user.key. With `token_file`, ca.crt is enough. Empty: no TLS. Sending to other\n"
+     "# collectors uses `ca_file` in [send] instead.",
      &CollectorConfig::certs},
     {"token_file",
      "File with the token with which this collector logs in to the cluster; read again when it "
@@ -62,7 +63,7 @@ const Key kKeys[] = {
      &CollectorConfig::trusted_proxies},
     {"tls_certificate",
      "PEM file of the certificate and its chain, for all ports but `admin`; read again when it\n"
-     "# changes. Empty: no TLS.",
+     "# changes. `carillon certs collector` makes one. Empty: no TLS.",
      &CollectorConfig::tls_certificate},
     {"tls_key", "PEM file of the certificate's key.", &CollectorConfig::tls_key},
     {"certs_warning_days",

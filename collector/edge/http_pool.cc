@@ -71,6 +71,12 @@ class HttpPool::Runner {
       if (message->msg != CURLMSG_DONE) continue;
       CURL* easy = message->easy_handle;
       CurlResponse got = under_way_.at(easy)->client.Finish(message->data.result);
+      if (got.code == CURLE_PEER_FAILED_VERIFICATION) {
+        End(easy, Unavailable("{}: the certificate must name this host, and `ca_file` must have "
+                              "its authority",
+                              got.error()));
+        continue;
+      }
       if (got.code != CURLE_OK) {
         End(easy, Unavailable("{}", got.error()));
         continue;

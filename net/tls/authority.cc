@@ -164,10 +164,12 @@ StatusOr<KeyPair> MakeCertificate(const KeyPair& authority, const CertificateReq
   for (const std::string& host : order.hosts) {
     ASSIGN_OR_RETURN(names.emplace_back(), AlternativeName(host));
   }
+  const char* purposes = names.empty() ? "clientAuth" : "serverAuth,clientAuth";
+  if (order.is_server_only) purposes = "serverAuth";
   std::vector<std::pair<int, std::string>> extensions = {
       {NID_basic_constraints, "critical,CA:FALSE"},
       {NID_key_usage, "critical,digitalSignature"},
-      {NID_ext_key_usage, names.empty() ? "clientAuth" : "serverAuth,clientAuth"},
+      {NID_ext_key_usage, purposes},
       {NID_subject_key_identifier, "hash"},
       {NID_authority_key_identifier, "keyid"}};
   if (!names.empty()) {

@@ -5,8 +5,8 @@
 
 #include "base/status.h"
 
-// A cluster's own certificate authority, which signs the certificates of nodes and users. Keys are
-// EC on P-256, and all texts are PEM.
+// A cluster's own certificate authority, which signs the certificates of nodes, collectors, and
+// users. Keys are EC on P-256, and all texts are PEM.
 namespace carillon {
 
 struct KeyPair {
@@ -18,6 +18,7 @@ struct CertificateRequest {
   std::string name;                // the common name: "node:n1", "user:ann"
   std::vector<std::string> hosts;  // the host names and IPs for which it is valid
   int days = 0;                    // of validity, from now
+  bool is_server_only = false;     // no server accepts the certificate from a client
 };
 
 // Creates a certificate authority for the cluster's nodes and users.

@@ -9,8 +9,8 @@ namespace carillon {
 namespace {
 
 constexpr char kRenewCertificate[] =
-    "get a new one from your CA, or from carillon certs node|user NAME --again, and copy it over "
-    "the old one";
+    "get a new one from your CA, or from carillon certs node|collector|user NAME --again, and copy "
+    "it over the old one";
 constexpr char kRenewAuthority[] =
     "get a new CA certificate from its issuer, or from carillon certs renew-ca if Carillon made "
     "it, and copy it over the old one";

@@ -76,6 +76,7 @@ class IfNotExistsTest(support.NodeTest):
                         ("hook", "create", "alarm", f"http://{support.free_address()}/"),
                         ("group", "create", "billing"), ("certs", "init", *certs),
                         ("certs", "node", "n1", "--host", "localhost", *certs),
+                        ("certs", "collector", "edge1", "--host", "localhost", *certs),
                         ("certs", "user", "ann", *certs)):
             self.assert_created_once(*command)
             self.assert_done(self.node.cli(*command), FAILED)

@@ -1,5 +1,6 @@
 """Certificates are checked at the start and at each reload, and are named when they fail."""
 
+import json
 import os
 import pathlib
 import re
@@ -11,6 +12,7 @@ import subprocess
 import time
 
 from harness import collector, programs, shim, support
+from readme_test import blocks
 
 DAY = 86_400
 PROBLEMS = 3  # the exit code of `ring status`
@@ -249,6 +251,75 @@ class CertificatesTest(support.NodeTest):
         self.sign(ports, None, "collector", OF_NODE, days=10)
         self.stop(node)
         self.await_status(self.start_node(), PROBLEMS, "ports.crt expires in 9 days")
+
+    def test_a_collectors_certificate_is_no_login(self):
+        """Until a cluster has users, any client certificate of its authority may do everything."""
+        self.issue_node()
+        self.issue("collector", "edge1", "--host", "127.0.0.1")
+        own = self.certs / "collector-edge1"
+        self.assertCountEqual(os.listdir(own), ["ca.crt", "collector.crt", "collector.key"])
+        self.assertEqual((own / "collector.key").stat().st_mode & 0o777, 0o600)
+        self.assertIn(b"collector:edge1", self.issue("list").stdout)
+        self.assert_done(support.run_cli("certs", "collector", "edge2", "--dir", self.certs), 2)
+        node = self.start_node()
+        for suffix in ("crt", "key"):
+            shutil.copy(own / f"collector.{suffix}", self.admin / f"user.{suffix}")
+        self.assertNotEqual(self.ask(node, "--timeout", 1, "bucket", "list").returncode, 0)
+        with self.connect(node.grpc, None, b"CARILTLS") as connection:
+            self.assertRaisesRegex(ssl.SSLError, "unsupported certificate", connection.recv, 1)
+
+    def write_config(self, name, text):
+        """Puts the manual's directories below this test's, and checks the configuration."""
+        path = pathlib.Path(self.root, f"{name}.toml")
+        text = text.replace("/etc/carillon/edge1", f"{self.certs}/collector-edge1")
+        path.write_text(re.sub(r"/(etc|var)/", rf"{self.root}/\1/", text))
+        self.assert_done(subprocess.run([programs.COLLECTOR, "config", "check", "--config", path],
+                                        capture_output=True, check=False))
+        return path
+
+    def start_collector(self, config, node):
+        running = collector.Collector(str(config.with_suffix("")), node.grpc, "--config", config,
+                                      "--admin", "127.0.0.1:0")
+        self.addCleanup(running.kill)
+        return running
+
+    def test_an_agent_reaches_a_collector_that_is_set_up_by_the_manual(self):
+        self.issue_node()
+        node = self.start_node()
+        password = pathlib.Path(self.root, "password")
+        password.write_text("a long enough password")
+        self.assert_done(self.ask(node, "user", "create", "admin", "--password-file", password))
+        page = "docs/operating/COLLECTORS.md"
+        (commands,) = blocks(page, "sh", "certs collector")
+        self.assert_done(subprocess.run(
+            ["bash", "-ec", commands.replace("10.0.0.9", "127.0.0.1")], cwd=self.root,
+            env={**os.environ, "PATH": f"{programs.BINARIES}:{os.environ['PATH']}",
+                 "CARILLON_ENDPOINT": node.grpc, "CARILLON_CERTS": str(self.admin)},
+            capture_output=True, check=False))
+        tenant = pathlib.Path(self.root, "tenant.toml")
+        tenant.write_text("packed_chunks = true\n")
+        self.assert_done(self.ask(node, "tenant", "create", "acme", "--file", tenant))
+        made = self.assert_done(self.ask(node, "--format", "json", "key", "create", "acme"))
+        (config,) = blocks(page, "toml", "tls_certificate")
+        edge = self.start_collector(self.write_config("edge", config), node)
+
+        etc = pathlib.Path(self.root, "etc/carillon")
+        etc.mkdir(parents=True)
+        (etc / "write-key").write_text(json.loads(made.stdout)["key"])
+        shutil.copy(self.certs / "collector-edge1/ca.crt", etc)
+        (send,) = blocks("docs/operating/AGENT.md", "toml", "[send]")
+        send = re.sub(r"(?m)^to = .*", f"to = ['https://{edge.http}']", send)
+        # The keys that MONITORING gives an agent which Prometheus scrapes.
+        head = ("spool = '/var/spool'\nadmin = '10.0.0.8:7491'\ninsecure_listen = true\n"
+                "stream_tenant = 'acme'\n[tenants.acme]\n"
+                "[[tail]]\npaths = '/etc/carillon.log'\nstart = 'beginning'\n")
+        etc.with_suffix(".log").write_text("one line\n")
+        agent = self.start_collector(
+            self.write_config("agent", head + re.sub("ca_file.*", "", send)), node)
+        self.wait_until(lambda: "`ca_file` must have its authority" in agent.log(), agent.log)
+        agent.kill()
+        agent = self.start_collector(self.write_config("agent", head + send), node)
+        self.wait_until(lambda: b"one line" in self.ask(node, "read").stdout, agent.log)
 
     def test_a_users_certificate_opens_no_requests_between_nodes(self):
         self.issue_node()

@@ -60,6 +60,7 @@ def examples():
         ("completion", "bash", "carillon"),
         ("certs init", "", ""),
         ("certs node", "node1 --host 127.0.0.1", ""),
+        ("certs collector", "edge1 --host 127.0.0.1", ""),
         ("certs user", "bob", ""),
         ("certs renew-ca", "", ""),
         ("certs list", "", "bob"),

@@ -28,11 +28,12 @@ constexpr int kDays = 824;
 constexpr int kMaxDays = 36'500;
 constexpr std::size_t kMaxPemBytes = std::size_t{1} << 20;
 constexpr char kGossipKey[] = "gossip.key";
+constexpr char kCollectorOwner[] = "collector";
 
 const VerbText kCertsText = {
     .name = "certs",
     .group = kForAccess,
-    .description = "Create TLS certificates for nodes and users",
+    .description = "Create TLS certificates for nodes, collectors, and users",
     .examples =
         "To set up a new cluster:\n\n"
         "  carillon certs init\n"
@@ -104,7 +105,7 @@ StatusOr<KeyPair> ReadAuthority(const fs::path& directory) {
   return authority;
 }
 
-// A folder with all that `owner` ("node", "user") needs to speak for itself.
+// A folder with all that `owner` ("node", "collector", "user") needs to speak for itself.
 Status Issue(const CertsOptions& options, const fs::path& folder, const std::string& owner) {
   const fs::path directory(options.directory);
   ASSIGN_OR_RETURN(const KeyPair authority, ReadAuthority(directory));
@@ -122,10 +123,12 @@ Status Issue(const CertsOptions& options, const fs::path& folder, const std::str
         StatusCode::kAlreadyExists,
         fmt::format("{} already exists: use --again to replace it", certificate.string()));
   }
-  ASSIGN_OR_RETURN(const KeyPair made,
-                   MakeCertificate(authority, {.name = owner + ":" + options.name,
-                                               .hosts = options.hosts,
-                                               .days = static_cast<int>(options.days)}));
+  // A collector is the most exposed process, so its key must not be a login to the nodes.
+  const CertificateRequest request{.name = owner + ":" + options.name,
+                                   .hosts = options.hosts,
+                                   .days = static_cast<int>(options.days),
+                                   .is_server_only = owner == kCollectorOwner};
+  ASSIGN_OR_RETURN(const KeyPair made, MakeCertificate(authority, request));
   if (std::cmp_less(signer.days_left, options.days)) {
     PrintWarning(
         fmt::format("the CA expires first, on {}: see carillon certs renew-ca", signer.expires));
@@ -204,6 +207,19 @@ Outcome RunNode(Session* session, CertsOptions options) {
                   folder.string(), options.name));
 }
 
+Outcome RunCertsCollector(Session* session, const CertsOptions& options) {
+  if (const Status name = CheckName("NAME", options.name); !name.ok()) return UsageError(name);
+  if (options.hosts.empty()) {
+    return UsageError(
+        InvalidArgument("--host is required: give the host names and addresses that senders use"));
+  }
+  const fs::path folder = fs::path(options.directory) / ("collector-" + options.name);
+  RETURN_IF_ERROR(Issue(options, folder, kCollectorOwner));
+  return session->out().Write(
+      fmt::format("{} is for collector {}: copy it there, and set tls_certificate and tls_key\n",
+                  folder.string(), options.name));
+}
+
 Outcome RunUser(Session* session, const CertsOptions& options) {
   if (const Status name = CheckName("NAME", options.name); !name.ok()) return UsageError(name);
   const fs::path folder = fs::path(options.directory) / ("user-" + options.name);
@@ -248,7 +264,7 @@ void AddCerts(CommandParser* parser, Session* session) {
     return verb;
   };
   const auto add_owner = [&](Command* verb) {
-    verb->Positional("NAME", &options->name, "name of the node or user");
+    verb->Positional("NAME", &options->name, "name of the node, collector, or user");
     verb->TimeSpan("--days", &options->days,
                    fmt::format("days until the certificate expires ({})", kDays),
                    std::chrono::days(1));
@@ -263,6 +279,14 @@ void AddCerts(CommandParser* parser, Session* session) {
   add_owner(&node);
   node.Values("--host", &options->hosts, "host name or IP address of the node; repeat for more");
   OnCreate(&node, [=] { return RunNode(session, *options); });
+  Command collector =
+      add({"collector", "", "Create a certificate and key for a collector's ports",
+           "Nodes do not accept this certificate as a login. Senders need the file ca.crt.\n\n"
+           "  carillon certs collector edge1 --host logs.example.com"});
+  add_owner(&collector);
+  collector.Values("--host", &options->hosts,
+                   "host name or IP address that senders connect to; repeat for more");
+  OnCreate(&collector, [=] { return RunCertsCollector(session, *options); });
   Command user = add({"user", "", "Create a certificate and key for a user or a program",
                       "A client with this certificate logs in as the user, without a password.\n\n"
                       "  carillon certs user admin"});
