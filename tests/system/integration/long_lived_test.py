@@ -49,9 +49,6 @@ class PipedLoadTest(LongLivedTest):
         self.load.stdin.write(line.encode() + b"\n")
         self.load.stdin.flush()
 
-    def await_said(self, text):
-        self.wait_until(lambda: text in self.log.read_text(), self.log.read_text)
-
     def end(self, code):
         self.load.stdin.close()
         self.assertEqual(self.load.wait(support.CLI_SECONDS), code, self.log.read_text())
@@ -89,13 +86,28 @@ class PipedLoadTest(LongLivedTest):
         self.await_stored(1, "-21d")
         self.end(0)
 
-    def stop_node_before(self, number):
-        self.begin("--timeout", "1")
+    def pass_time_until(self, condition):
+        def check():
+            self.time.advance(2)
+            return condition()
+
+        self.wait_until(check, self.log.read_text)
+
+    def kill_node_before(self, number, *options):
+        self.begin(*options)
         self.send(self.line(0))
         self.await_stored(0)
         self.node.kill()
         self.send(self.line(number))
-        self.await_said("waiting while the pipe is open")
+
+    def stop_node_before(self, number):
+        self.kill_node_before(number)
+        self.pass_time_until(lambda: "waiting while the pipe is open" in self.log.read_text())
+
+    def test_a_given_timeout_ends_the_wait_although_the_pipe_is_open(self):
+        self.kill_node_before(1, "--timeout", "1")
+        self.assertEqual(self.load.wait(support.CLI_SECONDS), 1)
+        self.assertNotIn("waiting while the pipe is open", self.end(1))
 
     def test_it_waits_for_a_node_that_is_down(self):
         self.stop_node_before(1)
@@ -117,12 +129,15 @@ class PipedLoadTest(LongLivedTest):
 
     def test_it_gives_up_when_the_pipe_is_closed(self):
         self.stop_node_before(1)
+        self.load.stdin.close()
+        self.pass_time_until(lambda: self.load.poll() is not None)
         self.assertIn("stopped after", self.end(1))
 
     def test_it_gives_up_after_a_signal(self):
         self.stop_node_before(1)
         self.load.send_signal(signal.SIGTERM)
-        self.assertEqual(self.load.wait(support.CLI_SECONDS), 1)
+        self.pass_time_until(lambda: self.load.poll() is not None)
+        self.assertEqual(self.load.returncode, 1)
 
     def test_only_the_newest_rejects_are_kept(self):
         self.begin()

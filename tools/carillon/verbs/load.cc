@@ -65,7 +65,7 @@ const VerbText kLoadText = {
         "Lines that cannot be loaded are kept in the reject file, and the exit code is 3.\n"
         "An input that cannot be read to its end does not keep the others from being loaded.\n"
         "A pipe's events are stored within seconds; Ctrl-C ends a load and stores what was read.\n"
-        "While a pipe is open, the load waits for a cluster that has become unreachable.\n"
+        "While a pipe is open, the load waits for an unreachable cluster; --timeout limits that.\n"
         "A file can be loaded again, after an interruption or when it has grown: only new lines "
         "are\n"
         "stored. A file that was moved, or is read from another host, counts as new, unless\n"
@@ -108,7 +108,7 @@ class LoadRun {
       inputs_.push_back(std::move(input));
     }
     const std::optional<int> pipe = inputs_.size() == 1 ? inputs_[0].OpenPipe() : std::nullopt;
-    RETURN_IF_ERROR(Connect(pipe.has_value()));
+    RETURN_IF_ERROR(Connect(/*is_endless=*/pipe && !options_.has_timeout));
     stop_.emplace(StopSignal::Exit::kWhenDone);  // lines from a pipe cannot be read again
     if (options_.shifts()) RETURN_IF_ERROR(FindShift());
     writer_ = std::make_unique<CellWriters>(client_, WriterOptions(pipe.has_value()));
@@ -135,10 +135,10 @@ class LoadRun {
     return session_->FindBucket();
   }
 
-  // The client for a pipe retries until a PipeWatch ends that.
-  Status Connect(bool for_pipe) {
+  // An endless client retries until a PipeWatch ends that.
+  Status Connect(bool is_endless) {
     ASSIGN_OR_RETURN(client_, session_->client());
-    if (for_pipe) {
+    if (is_endless) {
       ASSIGN_OR_RETURN(ClientOptions patient, session_->MakeClientOptions());
       timeout_ = std::exchange(patient.timeout, PipeWatch::kEndless);
       ASSIGN_OR_RETURN(pipe_client_, Client::Connect(std::move(patient)));
@@ -521,7 +521,7 @@ class LoadRun {
   std::optional<StopSignal> stop_;  // while inputs are read
   std::unique_ptr<Client> pipe_client_;
   Client* client_ = nullptr;
-  Duration timeout_{};  // --timeout, for a pipe
+  std::optional<Duration> timeout_;  // the default of --timeout, which pipe_client_ lacks
   std::string bucket_;
   BucketProperties properties_;
   Instant bucket_read_at_;
@@ -577,7 +577,10 @@ void AddLoad(CommandParser* parser, Session* session) {
   auto options = std::make_shared<LoadOptions>();
   Command verb = parser->root().AddVerb(kLoadText);
   AddLoadOptions(&verb, options.get());
-  verb.OnRun([=] { return RunLoad(session, *options); });
+  verb.OnRun([=] {
+    options->has_timeout = parser->IsGiven("--timeout");
+    return RunLoad(session, *options);
+  });
 }
 
 }  // namespace carillon

@@ -36,6 +36,7 @@ struct LoadOptions {
   bool strict = false;
   bool dry_run = false;
   std::uint64_t max_future = 300;
+  bool has_timeout = false;  // --timeout was given, and so limits the wait of a pipe too
 
   bool shifts() const { return !shift_to.empty(); }
 };

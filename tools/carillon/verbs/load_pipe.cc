@@ -1,6 +1,5 @@
 #include "tools/carillon/verbs/load_pipe.h"
 
-#include <algorithm>
 #include <utility>
 
 #include <poll.h>
@@ -21,7 +20,8 @@ PipeWatch::~PipeWatch() {
   }
   wake_.notify_all();
   thread_.join();
-  SetRetryDeadline(deadline_.value_or(SystemClock().Now() + options_.timeout));
+  if (!options_.timeout) return;
+  SetRetryDeadline(deadline_.value_or(SystemClock().Now() + *options_.timeout));
 }
 
 bool PipeWatch::IsOpen() const {
@@ -39,6 +39,7 @@ void PipeWatch::Run() {
 
 void PipeWatch::Check(Instant now) {
   constexpr Duration kReportAfter = std::chrono::seconds(5);
+  if (!options_.timeout) return;
   const std::uint64_t acknowledged = options_.acknowledged();
   const std::uint64_t retries = options_.retries();
   const bool has_advanced = std::exchange(acknowledged_, acknowledged) != acknowledged;
@@ -48,7 +49,7 @@ void PipeWatch::Check(Instant now) {
     if (std::exchange(has_reported_, false)) PrintError("the cluster stores events again");
   } else if (has_retried) {
     if (!failing_since_) failing_since_ = now;
-    const bool is_long = now - *failing_since_ >= std::min(kReportAfter, options_.timeout);
+    const bool is_long = now - *failing_since_ >= kReportAfter;
     if (is_long && IsOpen() && !std::exchange(has_reported_, true)) {
       PrintError("the cluster is unreachable or refuses writes; waiting while the pipe is open");
     }
@@ -56,7 +57,7 @@ void PipeWatch::Check(Instant now) {
   if (IsOpen()) {
     deadline_.reset();  // a named pipe may get another writer
   } else if (!deadline_ || has_advanced) {
-    deadline_ = now + options_.timeout;
+    deadline_ = now + *options_.timeout;
   }
   SetRetryDeadline(deadline_.value_or(Instant::max()));
 }

@@ -15,18 +15,19 @@
 // What `carillon load` needs for a pipe that may stay open for months, as from `tail -F`.
 namespace carillon {
 
-// Decides how long the load waits for the cluster. Its client retries without a limit, since lines
-// from a pipe cannot be read again. Once the pipe is closed or the load is stopped, this object
-// ends all retries (SetRetryDeadline) after `timeout` without progress. It reports a long wait on
-// standard error. Threads: any; it has a thread of its own, because the load's thread is blocked.
+// Decides how long the load waits for the cluster. By default its client retries without a limit,
+// since lines from a pipe cannot be read again. Once the pipe is closed or the load is stopped,
+// this object ends all retries (SetRetryDeadline) after `timeout` without progress. It reports a
+// long wait on standard error. Threads: any; it has a thread of its own, because the load's thread
+// is blocked.
 class PipeWatch {
  public:
   // The ClientOptions::timeout of the load's client.
   static constexpr Duration kEndless = std::chrono::years(100);
 
   struct Options {
-    int pipe = -1;  // outlives the watch
-    Duration timeout{};
+    int pipe = -1;                    // outlives the watch
+    std::optional<Duration> timeout;  // nullopt: the client limits its own retries
     // The watch's thread calls these. The last two are totals of the load.
     std::function<bool()> is_stopped;
     std::function<std::uint64_t()> acknowledged;
