@@ -253,6 +253,20 @@ class FollowerTest(LongLivedTest):
         for follower in followers:
             self.assertNotIn('"n": 9', follower.log())
 
+    def test_a_condition_that_begins_at_now_keeps_the_start_of_the_follower(self):
+        self.store(9, age=30)
+        where = ("--from", "-1m", "--where", "time > now()")
+        followers = [self.run_command("tail", *where), self.run_command("consume", "all", *where)]
+
+        def have_printed_a_new_event():  # the first may precede the start of a follower
+            self.time.advance(2)
+            self.store(0)
+            return all('"n": 0' in follower.log() for follower in followers)
+
+        self.wait_until(have_printed_a_new_event, "both print an event")
+        for follower in followers:
+            self.assertNotIn('"n": 9', follower.log())
+
     def test_a_backup_reports_the_events_that_expired_between_two_runs(self):
         for name, options in (("reported", ("--max-lag", "25h")), ("unreported", ())):
             def back_up():
