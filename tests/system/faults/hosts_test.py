@@ -52,18 +52,19 @@ class HostsTest(support.NodeTest):
         machine = os.path.join(self.root, name)
 
         def there(text):
-            text = text.replace("node2", name).replace(f"{namespaces.PREFIX}2:", f"{address}:")
+            text = text.replace(f"= '{namespaces.PREFIX}2:", f"= '{address}:")  # not in `join`
+            text = text.replace("node2", name)
             return re.sub(r"/(etc|var)/", rf"{machine}/\1/", text)
 
         shutil.copytree(os.path.join(self.root, "certs", name), os.path.join(machine, name))
         copy_certs = re.sub(r"sudo | -[og] carillon", "", install.splitlines()[1])
         self.run_at_admin(f"cd {machine} && {there(copy_certs)}")
         with open(there("/etc/carillon/carillond.toml"), "w", encoding="utf-8") as file:
-            file.write(there(re.sub(r"(?m)^join.*", "", config) if number == 1 else config))
+            file.write(there(config))
         with open(UNIT, encoding="utf-8") as file:
             check, start = re.findall(r"(?m)^ExecStart\w*=/usr/local/bin/(.*)", file.read())
         self.run_at_admin(there(check))
-        self.serve(name, there(start).split(), address)
+        self.serve(name, there(start).split(), address, wait=False)
 
     def serve(self, name, words, address, wait=True):
         """In a folder of its own."""
@@ -99,14 +100,13 @@ class HostsTest(support.NodeTest):
     def test_the_commands_of_the_page_make_a_ring(self):
         make_certs, install, config, _, make_ring = blocks()
         self.run_at_admin("set -e\n" + make_certs)
-        for number in (1, 2, 3):
+        for number in (3, 1, 2):
             self.start_node(number, install, config)
-        export, plan, commit, status = make_ring.splitlines()
+        export, wait, status = make_ring.splitlines()
         self.environment.update(one.split("=", 1) for one in export.split()[1:])
-        self.run_at_admin(plan)
-        self.run_at_admin(commit.replace("--wait", "--wait --yes"))
-        self.await_well(status)
+        self.run_at_admin(wait)
         self.run_at_admin("echo '{\"a\":1}' | carillon load --type t --time now -")
+        self.await_well(status)
         stranger = "env -u CARILLON_CERTS carillon --timeout 2 "
         self.assertIn("speaks TLS only", self.run_at_admin(stranger + "ring status", 1))
 
