@@ -177,6 +177,18 @@ exec setpriv --pdeathsig KILL {program} "$@"
         for commands, shown in steps:
             self.assert_shown(shown, self.type(commands), commands)
 
+    def test_the_steps_of_a_restore_bring_the_alerts_back(self):
+        page = "docs/operating/BACKUP.md"
+        self.start_as_in_the_tutorial("carillond", "carillon load")
+        self.type("carillon alert create heartbeat 'SELECT 1 AS up'")
+        self.type(blocks(page, "sh", "backup verify")[0])
+        with open(os.path.join(support.REPOSITORY, page), encoding="utf-8") as file:
+            (step,) = re.findall(r"Run `(carillon restore DEST.*?)`", file.read())
+        self.type("export CARILLON_ENDPOINT=127.0.0.1:7484")
+        self.type(step.replace("DEST", "/tmp/drill/backup"))
+        self.wait_until(lambda: "heartbeat" in "".join(self.type("carillon alert list")),
+                        "the new cluster has the alert")
+
     def test_every_printed_command_and_flag_exists(self):
         known = flags_of_commands()
         commands = list(printed_commands())
