@@ -103,7 +103,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations:
-              summary: "1 members of the ring do not answer; others stand in for them"
+              summary: "Nodes that do not respond: 1; other nodes take their writes"
               next: "carillon ring status"
       - {eval_time: 20m, alertname: CarillonMovesForLong}
       - eval_time: 30m
