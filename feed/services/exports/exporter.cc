@@ -167,7 +167,7 @@ StatusOr<bool> Exporter::ReadStored(const std::string& path,
 
 // Seconds that are not whole can still have all their chunks, as those that were loaded after a
 // raise of the ttl. A deletion there must reach the file.
-StatusOr<std::set<Epoch>> Exporter::FindExpiredSeconds(TakenBatch batch) {
+StatusOr<ExpiredChunks> Exporter::FindExpiredChunks(TakenBatch batch) {
   ASSIGN_OR_RETURN(const Epoch first_whole, settings_.first_whole());
   std::erase_if(batch.chunks, [&](const ChunkKey& key) { return key.epoch >= first_whole; });
   std::set<ChunkKey> unread(batch.chunks.begin(), batch.chunks.end());
@@ -177,9 +177,7 @@ StatusOr<std::set<Epoch>> Exporter::FindExpiredSeconds(TakenBatch batch) {
   };
   std::uint64_t damaged = 0;
   RETURN_IF_ERROR(source_->reader()(batch, note, &damaged));
-  std::set<Epoch> seconds;
-  for (const ChunkKey& key : unread) seconds.insert(key.epoch);
-  return seconds;
+  return ExpiredChunks(unread, /*has_numbers=*/!settings_.parquet && settings_.with_key);
 }
 
 Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each,
@@ -189,14 +187,14 @@ Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor
   const WindowFiles names = NamesOf(batch.window.first.value());
   const std::string path = names.FileName(id.number);
   ASSIGN_OR_RETURN(file->erased_from, files_.ErasedFrom(names, id.number));
-  ASSIGN_OR_RETURN(const std::set<Epoch> expired, FindExpiredSeconds(batch));
+  ASSIGN_OR_RETURN(const ExpiredChunks expired, FindExpiredChunks(batch));
   const bool has_expired = !expired.empty();
   const bool is_erased = !file->erased_from.empty();
   KeptEventSet kept({.is_parquet = settings_.parquet.has_value(), .with_key = settings_.with_key});
   bool is_read = false;
   if (is_erased || (has_expired && HasKeys(settings_))) {
     ASSIGN_OR_RETURN(is_read, ReadStored(path, [&](const KeyedEvent& one) {
-                       if (HasKeys(settings_) && expired.contains(one.key.epoch)) {
+                       if (HasKeys(settings_) && expired.Covers(one.key)) {
                          return each(one.key, Bytes(one.event) + "\n");
                        }
                        if (is_erased) kept.Add(one);
@@ -209,13 +207,13 @@ Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor
     warn_(fmt::format(
         "warning: {} is rewritten for a deletion, and loses its events before {}, which have "
         "expired. Only readable files in Parquet or --with-key keep them",
-        path, TimeText(expired.rbegin()->value() + 1)));
+        path, TimeText(expired.last_second().value() + 1)));
   }
   TakenBatch rest = batch;
   std::erase_if(rest.chunks,
-                [&](const ChunkKey& key) { return keeps_expired && expired.contains(key.epoch); });
+                [&](const ChunkKey& key) { return keeps_expired && expired.Covers(key); });
   std::set<ChunkKey> unread(rest.chunks.begin(), rest.chunks.end());
-  std::erase_if(unread, [&](const ChunkKey& key) { return expired.contains(key.epoch); });
+  std::erase_if(unread, [&](const ChunkKey& key) { return expired.Covers(key); });
   const auto take_rest = [&](const ChunkKey& key, Bytes lines) {
     unread.erase(key);
     return each(key, is_erased ? kept.Take(key, lines) : std::move(lines));

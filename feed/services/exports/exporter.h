@@ -13,6 +13,7 @@
 #include "feed/groups/group.h"
 #include "feed/services/destination/destination.h"
 #include "feed/services/exports/event_file.h"
+#include "feed/services/exports/expired_chunks.h"
 #include "feed/services/exports/export_files.h"
 #include "feed/services/exports/export_member.h"
 #include "feed/services/exports/exported_events.h"
@@ -100,9 +101,9 @@ class Exporter {
   // expired events come from the stored file. If `carillon erase` has changed the stored file,
   // events that it lacks are left out.
   Status ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each, ExportedFile* file);
-  // Returns the seconds in which the batch has a chunk that has expired, or is gone otherwise.
+  // Returns the chunks of the batch that have expired, or are gone otherwise.
   // Cost: it reads the batch's chunks before ExportSettings::first_whole.
-  StatusOr<std::set<Epoch>> FindExpiredSeconds(TakenBatch batch);
+  StatusOr<ExpiredChunks> FindExpiredChunks(TakenBatch batch);
   // Calls `visit` with the events of the file at `path`. False: it is missing, or cannot be read.
   StatusOr<bool> ReadStored(const std::string& path,
                             const std::function<Status(const KeyedEvent&)>& visit);

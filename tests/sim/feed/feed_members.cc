@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/model/event_origin.h"
+#include "feed/services/exports/expired_chunks.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
 
@@ -80,27 +81,28 @@ Status FeedMembers::Do(const v1::Batch& batch) {
   if (!batch.results().empty()) return OkStatus();
   if (!batch.removed().empty() && kind_ != Kind::kChunks) return OkStatus();
   std::map<std::string, EventIds> chunks;
-  std::set<Epoch> expired;
+  std::set<ChunkKey> unread;
   for (const std::string& text : batch.chunks()) {
     const ChunkKey key = *ParseChunkKey(text);
     RETURN_IF_ERROR(ReadInto(key, &chunks));
     const bool may_have_expired = key.epoch < client_->Edges(group_.bucket).whole;
-    if (may_have_expired && !chunks.contains(text)) expired.insert(key.epoch);
+    if (may_have_expired && !chunks.contains(text)) unread.insert(key);
   }
   removed_.insert(batch.removed().begin(), batch.removed().end());
   BatchId id = *ParseBatchId(batch.id());
-  File file{.revision = std::exchange(id.revision, 0), .seconds = {}};
+  File file{.revision = std::exchange(id.revision, 0), .chunks = {}};
   for (const auto& [key, events] : chunks) {
     for (const std::uint64_t event : events) batches_[event].insert(batch.id());
-    file.seconds[ParseChunkKey(key)->epoch].insert(events.begin(), events.end());
+    file.chunks[*ParseChunkKey(key)] = events;
     chunks_[key] = events;
   }
-  // As Exporter: a revision takes the seconds with an expired chunk from the stored file, and a
+  // As Exporter with --with-key: a revision takes the expired chunks from the stored file, and a
   // repeated first version leaves that file as it is.
   File& stored = files_[id];
-  if (file.revision == 0 && !expired.empty() && !stored.seconds.empty()) return OkStatus();
-  for (const Epoch epoch : expired) {
-    if (file.revision > 0) file.seconds[epoch] = stored.seconds[epoch];
+  if (file.revision == 0 && !stored.chunks.empty()) return OkStatus();
+  const ExpiredChunks expired(unread, /*has_numbers=*/true);
+  for (const auto& [key, events] : stored.chunks) {
+    if (file.revision > 0 && expired.Covers(key)) file.chunks[key] = events;
   }
   if (file.revision >= stored.revision) stored = std::move(file);
   return OkStatus();
@@ -109,7 +111,7 @@ Status FeedMembers::Do(const v1::Batch& batch) {
 EventIds FeedMembers::EventsOfFiles() const {
   EventIds events;
   for (const auto& [id, file] : files_) {
-    for (const auto& [epoch, ids] : file.seconds) events.insert(ids.begin(), ids.end());
+    for (const auto& [key, ids] : file.chunks) events.insert(ids.begin(), ids.end());
   }
   return events;
 }

@@ -35,7 +35,7 @@ class FeedMembers {
  private:
   struct File {
     std::uint32_t revision = 0;
-    std::map<Epoch, EventIds> seconds;
+    std::map<ChunkKey, EventIds> chunks;
   };
   void Work(std::size_t member);
   Status Do(const v1::Batch& batch);

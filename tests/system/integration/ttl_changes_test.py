@@ -72,6 +72,18 @@ class TtlChangesTest(replication.ReplicationTest):
         said = self.node.cli("erase", f"{self.root}/table", "--where", "id <> 2", "--dry-run")
         self.assertIn(b"2 of 2 events match", said.stdout + said.stderr)
 
+    def test_a_deletion_reaches_an_exported_second_in_which_another_chunk_has_expired(self):
+        hour = self.hour(2)
+        self.load({1: hour, 2: hour})
+        self.ttl("3d")
+        self.load({3: hour})
+        self.export("keyed", hour, "--with-key")
+        self.restart(at=hour + 4 * DAY)
+        self.ttl("8d")
+        self.delete(1)
+        self.export("keyed", hour, "--with-key")
+        self.assertEqual(self.exported("keyed"), [2, 3])
+
     def test_followers_remember_hidden_events(self):
         def consume(group):
             lines = self.node.output("consume", group, "--for", 1).splitlines()

@@ -1,0 +1,34 @@
+#pragma once
+
+#include <map>
+#include <set>
+#include <vector>
+
+#include "base/model/chunk_key.h"
+
+namespace carillon {
+
+// The chunks of an exported file that the cluster no longer has. The file is their only copy, so a
+// new version of the file takes their events from the old one, and all others from the cluster.
+//
+// Pure. Threads: any.
+class ExpiredChunks {
+ public:
+  // `has_numbers`: the file has the complete key of each event. Otherwise, as in Parquet, the
+  // chunks of one second cannot be told apart, and an expired chunk covers its whole second.
+  ExpiredChunks(const std::set<ChunkKey>& chunks, bool has_numbers);
+
+  bool empty() const { return by_second_.empty(); }
+  // Requires: !empty().
+  Epoch last_second() const { return by_second_.rbegin()->first; }
+
+  // Whether the events of the chunk `key` must come from the old file. That includes a chunk whose
+  // remainder expired before it was exported. Cost: by the expired chunks of its second.
+  bool Covers(const ChunkKey& key) const;
+
+ private:
+  std::map<Epoch, std::vector<ChunkKey>> by_second_;
+  bool has_numbers_;
+};
+
+}  // namespace carillon
