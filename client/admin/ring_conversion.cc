@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <charconv>
+#include <functional>
 #include <limits>
 #include <utility>
 
@@ -220,7 +221,7 @@ StatusOr<ClusterView> FromMessage(const v1::GetClusterViewResponse& message) {
 
 ClusterProblems FromMessage(const v1::ProblemList& message) {
   ClusterProblems problems;
-  for (const v1::ClusterProblem& one : message.problems()) {
+  const auto add = [&](const v1::ClusterProblem& one) {
     problems.push_back({.kind = one.kind(),
                         .severity = SeverityNamed(one.severity()),
                         .node = one.node(),
@@ -228,7 +229,10 @@ ClusterProblems FromMessage(const v1::ProblemList& message) {
                         .text = one.text(),
                         .next = one.next(),
                         .stops_node = one.stops_node()});
-  }
+  };
+  std::ranges::for_each(message.problems(), add);
+  std::ranges::for_each(message.advice(), add);
+  std::ranges::stable_sort(problems, std::greater(), &ClusterProblem::severity);
   return problems;
 }
 

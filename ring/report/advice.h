@@ -25,12 +25,16 @@ inline bool IsAboutSenders(const ClusterProblem& problem) {
   return problem.kind == kCollectorSilent || problem.kind == kSourceUnreadable;
 }
 
+// Clients of version 0.5 and older take these kinds for failures, so ProblemList has them apart.
+inline bool IsAboutSendersOrFollowers(const ClusterProblem& problem) {
+  return IsAboutSenders(problem) || problem.kind == "follower_missed";
+}
+
 // Whether a problem is only advice: gossip has no key, a clock error is small enough for the nodes
-// to compensate, or the problem is a sender's. No restart or repair of a node ends such a problem,
-// so a script must not wait for its end.
+// to compensate, the problem is a sender's, or a follower has missed expired events. No restart or
+// repair of a node ends such a problem, so a script must not wait for its end.
 inline bool IsAdvice(const ClusterProblem& problem) {
-  if (problem.kind == "follower_missed") return true;  // nothing brings expired events back
-  return problem.kind == "gossip_key" || IsAboutSenders(problem) ||
+  return problem.kind == "gossip_key" || IsAboutSendersOrFollowers(problem) ||
          (problem.kind == "clock" && problem.text.find(kSmallClockErrorMark) != std::string::npos);
 }
 

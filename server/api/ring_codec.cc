@@ -2,6 +2,7 @@
 
 #include "base/time/clock.h"
 #include "ring/changes/staged_order.h"
+#include "ring/report/advice.h"
 #include "server/api/codec.h"
 
 namespace carillon {
@@ -166,7 +167,8 @@ void ToProto(const ClusterView& view, v1::GetClusterViewResponse* message) {
 
 void ToProto(const ClusterProblems& problems, v1::ProblemList* message) {
   for (const ClusterProblem& problem : problems) {
-    v1::ClusterProblem* one = message->add_problems();
+    v1::ClusterProblem* one =
+        IsAboutSendersOrFollowers(problem) ? message->add_advice() : message->add_problems();
     one->set_kind(problem.kind);
     one->set_severity(std::string(ToString(problem.severity)));
     one->set_node(problem.node);
