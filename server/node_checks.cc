@@ -1,10 +1,11 @@
 #include "server/node_checks.h"
 
-#include <malloc.h>
-
 #include <chrono>
+#include <memory>
+#include <utility>
 
 #include "base/process/log.h"
+#include "base/process/process_tuning.h"
 
 namespace carillon {
 namespace {
@@ -38,13 +39,20 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
   return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
 }
 
-TaskGroup::Task ReleaseOfFreeMemory() {
-  static constexpr Duration kReleaseEvery = std::chrono::minutes(2);
-  const auto step = [] {
-    (void)::malloc_trim(0);
-    return kReleaseEvery;
+TaskGroup::Task ReleaseOfFreeMemory(std::function<void()> shrink_caches) {
+  static constexpr Duration kKeepFor = std::chrono::seconds(20);
+  static constexpr Duration kReleaseFor = std::chrono::milliseconds(200);
+  const auto step = [shrink = std::move(shrink_caches), keeps = std::make_shared<bool>(true)] {
+    *keeps = !*keeps;
+    KeepFreeMemory(*keeps);
+    if (*keeps) {
+      ReleaseFreeMemory();
+      return kKeepFor;
+    }
+    shrink();
+    return kReleaseFor;
   };
-  return {.name = "release of free memory", .first_pause = kReleaseEvery, .step = step};
+  return {.name = "release of free memory", .first_pause = kKeepFor, .step = step};
 }
 
 }  // namespace carillon

@@ -8,15 +8,27 @@
 #include "base/process/resource_limits.h"
 
 namespace carillon {
+namespace {
+
+constexpr int kMiB = 1 << 20;
+
+}  // namespace
 
 void TuneProcess() {
-  constexpr int kMiB = 1 << 20;
   const int cores = static_cast<int>(UsableCores());
   (void)::mallopt(M_MMAP_THRESHOLD, 32 * kMiB);
-  (void)::mallopt(M_TRIM_THRESHOLD, 128 * kMiB);
+  KeepFreeMemory(true);
   (void)::mallopt(M_TOP_PAD, kMiB);
   (void)::mallopt(M_ARENA_MAX, cores);
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+}
+
+void KeepFreeMemory(bool keeps) {
+  (void)::mallopt(M_TRIM_THRESHOLD, keeps ? 128 * kMiB : 0);
+}
+
+void ReleaseFreeMemory() {
+  (void)::malloc_trim(0);
 }
 
 std::uint64_t RaiseDescriptorLimit() {

@@ -13,6 +13,13 @@ namespace carillon {
 //   each Lock.
 void TuneProcess();
 
+// Returns the free pages of all heaps to the system, except those at the top of a thread's heap.
+// Threads: any; others wait for the heap meanwhile. Cost: O(free blocks).
+void ReleaseFreeMemory();
+// While `keeps` is false, freeing a large block also returns the top of its heap, which nothing
+// else does. TuneProcess sets it to true.
+void KeepFreeMemory(bool keeps);
+
 // Raises how many descriptors the process may have open as far as it may, and returns how many.
 std::uint64_t RaiseDescriptorLimit();
 

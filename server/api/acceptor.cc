@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include <malloc.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -18,6 +17,7 @@
 #include <utility>
 
 #include "base/process/log.h"
+#include "base/process/process_tuning.h"
 #include "net/frames/frame.h"
 #include "net/http/listener.h"
 #include "net/http/socket_address.h"
@@ -178,7 +178,7 @@ void Acceptor::Loop() {
     if (now - forgot_ < kForgetEvery) continue;
     forgot_ = now;
     ForgetClosed();
-    if (std::exchange(was_flooded_, false)) (void)::malloc_trim(0);  // hundreds of MB at once
+    if (std::exchange(was_flooded_, false)) ReleaseFreeMemory();  // hundreds of MB at once
   }
 }
 

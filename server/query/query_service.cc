@@ -1,9 +1,8 @@
 #include "server/query/query_service.h"
 
-#include <malloc.h>
-
 #include <algorithm>
 
+#include "base/process/process_tuning.h"
 #include "base/process/resource_limits.h"
 #include "base/text/units.h"
 #include "base/time/event_time.h"
@@ -78,7 +77,7 @@ std::function<bool()> WatchRequester(CancelFlag cancelled, std::function<bool()>
 // The allocator keeps freed memory in the heap of each thread, where other threads cannot use it.
 void DeleteQueryBudget(Budget* budget) {
   constexpr std::size_t kTrimAboveBytes = 32 << 20;
-  if (budget->peak() >= kTrimAboveBytes) (void)::malloc_trim(0);
+  if (budget->peak() >= kTrimAboveBytes) ReleaseFreeMemory();
   delete budget;
 }
 
@@ -144,6 +143,12 @@ QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runt
       count_keeper_(std::make_unique<CountKeeper>(
           parts_, store,
           options.column_directories.empty() ? "" : options.column_directories.front())) {}
+
+void QueryService::DropUnusedResults() {
+  const Instant now = parts_.clock->Now();
+  computer_.cache()->DropUnused(now);
+  days_.DropUnused(now);
+}
 
 QueryService::~QueryService() {
   Stop();

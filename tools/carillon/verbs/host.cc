@@ -7,6 +7,7 @@
 #include <malloc.h>
 #include <unistd.h>
 
+#include "base/process/process_tuning.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/backoff.h"
@@ -153,7 +154,7 @@ Outcome LogUntilStopped(Session* session, HostLogger* logger, Instant end) {
   while (true) {
     if (clock.Now() - trimmed_at >= std::chrono::minutes(1)) {
       trimmed_at = clock.Now();
-      (void)::malloc_trim(0);  // the free memory below the top of a heap
+      ReleaseFreeMemory();  // the free memory below the top of a heap
     }
     const Epoch epoch = Now();
     const Status logged = logger->LogSecond(epoch, clock.Now());
