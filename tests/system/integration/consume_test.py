@@ -92,6 +92,13 @@ class ConsumeTest(support.NodeTest):
                                               "exit 7").returncode == 1, "it exits with 1")
         self.assertEqual(len(self.take(1)), 1)
 
+    def test_a_command_gets_its_whole_batch_although_the_consumer_is_killed(self):
+        events = 20_000  # more than a pipe holds
+        self.load(range(events))
+        self.start_member(f"kill -9 $PPID; wc -l >{self.out}.new; mv {self.out}.new {self.out}")
+        self.wait_until(self.written, "the command has read its input")
+        self.assertEqual(self.written(), [str(events)])
+
     def test_a_command_that_fails_shows(self):
         self.load(range(3))
         self.cli("group", "create", "all", "--from", self.since)

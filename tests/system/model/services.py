@@ -21,6 +21,8 @@ class Service:
     def restart(self):
         self.kill()
         world = self.world
+        # If the last release's `consume` is killed, its command may store a part of a batch.
+        self.cuts_batches = "--exec" in self.words and world.programs != programs.BINARIES
         endpoints = ",".join(node.grpc for node in self.cluster.members)
         # A new tail begins again with the first event.
         with open(world.path(f"{self.name}.out"), "wb" if self.name == "tail" else "ab") as output:
@@ -36,7 +38,9 @@ class Service:
         self.restart()  # the last release's commands can end when a node stops
 
     def kill(self):
-        if self.running:
+        if self.running and self.cuts_batches:
+            self.running.stop()
+        elif self.running:
             self.running.kill()
 
 

@@ -1,3 +1,5 @@
+#include <sys/mman.h>
+
 #include <cstdio>
 #include <memory>
 #include <thread>
@@ -157,17 +159,21 @@ class Consumer {
     return printed;
   }
 
+  // The command reads a complete file in memory. From a pipe, it would get a part of the batch if
+  // this process were killed, and could not tell.
   Status Execute() {
-    const std::string command =
-        fmt::format("export CARILLON_GROUP={} CARILLON_BATCH={} CARILLON_LATE={}\n{}",
-                    options_.group, batch_->id, batch_->late ? 1 : 0, options_.command);
-    std::FILE* const to = ::popen(command.c_str(), "w");
-    if (to == nullptr) return Unavailable("cannot start a shell");
-    // A command may end before it has read all: its exit code counts. What stood in a buffer then
-    // would make pclose fail.
-    (void)std::setvbuf(to, nullptr, _IONBF, 0);
-    (void)std::fwrite(events_.data(), 1, events_.size(), to);
-    const int result = ::pclose(to);
+    const std::unique_ptr<std::FILE, int (*)(std::FILE*)> input(
+        ::fdopen(::memfd_create("batch", 0), "w"), std::fclose);
+    if (!input || std::fwrite(events_.data(), 1, events_.size(), input.get()) != events_.size() ||
+        std::fflush(input.get()) != 0) {
+      return Unavailable("batch {}: no memory for the input of the command", batch_->id);
+    }
+    const std::string command = fmt::format(
+        "exec </dev/fd/{}; export CARILLON_GROUP={} CARILLON_BATCH={} CARILLON_LATE={}\n{}",
+        ::fileno(input.get()), options_.group, batch_->id, batch_->late ? 1 : 0, options_.command);
+    std::FILE* const shell = ::popen(command.c_str(), "w");
+    if (shell == nullptr) return Unavailable("cannot start a shell");
+    const int result = ::pclose(shell);
     if (result == 0) return OkStatus();
     const bool has_exited = WIFEXITED(result);
     return Unavailable("batch {}: the command {} {}", batch_->id,
