@@ -167,9 +167,11 @@ StatusOr<bool> Exporter::ReadStored(const std::string& path,
 
 // Seconds that are not whole can still have all their chunks, as those that were loaded after a
 // raise of the ttl. A deletion there must reach the file.
-StatusOr<ExpiredChunks> Exporter::FindExpiredChunks(TakenBatch batch) {
-  ASSIGN_OR_RETURN(const Epoch first_whole, settings_.first_whole());
-  std::erase_if(batch.chunks, [&](const ChunkKey& key) { return key.epoch >= first_whole; });
+StatusOr<ExpiredChunks> Exporter::FindExpiredChunks(TakenBatch batch, Examine examine) {
+  if (examine == Examine::kOldChunks) {
+    ASSIGN_OR_RETURN(const Epoch first_whole, settings_.first_whole());
+    std::erase_if(batch.chunks, [&](const ChunkKey& key) { return key.epoch >= first_whole; });
+  }
   std::set<ChunkKey> unread(batch.chunks.begin(), batch.chunks.end());
   const auto note = [&](const ChunkKey& key, const Bytes& /*lines*/) {
     unread.erase(key);
@@ -180,14 +182,14 @@ StatusOr<ExpiredChunks> Exporter::FindExpiredChunks(TakenBatch batch) {
   return ExpiredChunks(unread, /*has_numbers=*/!settings_.parquet && settings_.with_key);
 }
 
-Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each,
-                            ExportedFile* file) {
+Status Exporter::ReadEvents(const TakenBatch& batch, Examine examine,
+                            const ExportMember::Visitor& each, ExportedFile* file) {
   ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
   if (id.revision == 0) return source_->reader()(batch, each, &file->damaged);
   const WindowFiles names = NamesOf(batch.window.first.value());
   const std::string path = names.FileName(id.number);
   ASSIGN_OR_RETURN(file->erased_from, files_.ErasedFrom(names, id.number));
-  ASSIGN_OR_RETURN(const ExpiredChunks expired, FindExpiredChunks(batch));
+  ASSIGN_OR_RETURN(const ExpiredChunks expired, FindExpiredChunks(batch, examine));
   const bool has_expired = !expired.empty();
   const bool is_erased = !file->erased_from.empty();
   KeptEventSet kept({.is_parquet = settings_.parquet.has_value(), .with_key = settings_.with_key});
@@ -219,6 +221,9 @@ Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor
     return each(key, is_erased ? kept.Take(key, lines) : std::move(lines));
   };
   RETURN_IF_ERROR(source_->reader()(rest, take_rest, &file->damaged));
+  if (unread.size() > file->damaged && HasKeys(settings_)) {
+    return Unavailable("chunks of the file {} have gone while it was rewritten", path);
+  }
   if (is_erased && !is_read) {
     ++file->damaged;
     const std::lock_guard lock(mutex_);
@@ -227,18 +232,15 @@ Status Exporter::ReadEvents(const TakenBatch& batch, const ExportMember::Visitor
                     "cannot be read, and nothing else records which events were erased",
                     path));
   }
-  if (unread.empty() || !HasKeys(settings_)) return OkStatus();
-  // The next attempt takes those events from the stored file.
-  ASSIGN_OR_RETURN(const Epoch first_whole, settings_.first_whole());
-  if (unread.begin()->epoch >= first_whole) return OkStatus();
-  return Unavailable("events of the file {} have expired while it was rewritten", path);
+  return OkStatus();
 }
 
-StatusOr<Bytes> Exporter::ReadAsLines(const TakenBatch& batch, ExportedFile* file) {
+StatusOr<Bytes> Exporter::ReadAsLines(const TakenBatch& batch, Examine examine,
+                                      ExportedFile* file) {
   const std::unique_ptr<EventFile> events = EventFile::Make(settings_.packing);
   const EventLines form{.with_key = settings_.with_key};
   RETURN_IF_ERROR(ReadEvents(
-      batch,
+      batch, examine,
       [&](const ChunkKey& key, Bytes lines) -> Status {
         CheckKeyParts(key, lines);
         ASSIGN_OR_RETURN(lines, form.Of(ToString(key), std::move(lines)));
@@ -252,8 +254,8 @@ StatusOr<Bytes> Exporter::ReadAsLines(const TakenBatch& batch, ExportedFile* fil
   return events->Take();
 }
 
-StatusOr<Bytes> Exporter::ReadAsParquet(const TakenBatch& batch, ExportedFile* file,
-                                        CountsByColumn* counts) {
+StatusOr<Bytes> Exporter::ReadAsParquet(const TakenBatch& batch, Examine examine,
+                                        ExportedFile* file, CountsByColumn* counts) {
   std::vector<ExportColumn> columns = *settings_.parquet;
   TableVersion version;
   if (settings_.is_table) {  // another process may have added some
@@ -262,7 +264,7 @@ StatusOr<Bytes> Exporter::ReadAsParquet(const TakenBatch& batch, ExportedFile* f
   }
   ParquetEvents events(columns, /*has_dictionaries=*/settings_.is_table);
   RETURN_IF_ERROR(ReadEvents(
-      batch,
+      batch, examine,
       [&events](const ChunkKey& key, const Bytes& lines) {
         events.Add(key, lines);
         return OkStatus();
@@ -326,17 +328,27 @@ std::vector<std::string> Exporter::ColumnWarnings() const {
 
 StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch) {
   ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
-  ExportedFile counted{.late = batch.late};
+  ExportedFile counted;
   CountsByColumn columns;
-  ASSIGN_OR_RETURN(Bytes bytes, settings_.parquet ? ReadAsParquet(batch, &counted, &columns)
-                                                  : ReadAsLines(batch, &counted));
+  const auto read = [&](Examine examine) {
+    counted = {.late = batch.late};
+    return settings_.parquet ? ReadAsParquet(batch, examine, &counted, &columns)
+                             : ReadAsLines(batch, examine, &counted);
+  };
+  StatusOr<Bytes> bytes = read(Examine::kOldChunks);
+  // A later deletion may have replaced a chunk. Its events stay until the next revision, or they
+  // would be lost if the remainder expired before that.
+  if (id.revision > 0 && bytes.status().code() == StatusCode::kUnavailable) {
+    bytes = read(Examine::kAllChunks);
+  }
+  RETURN_IF_ERROR(bytes.status());
   const auto is_wanted = [&] { return !source_->batches().IsLost(batch); };
   if (!is_wanted())
     return Aborted("batch {} belongs to another member of the export's consumer group now",
                    batch.id);
   const WindowFiles names = NamesOf(batch.window.first.value());
   const FinishedFile finished =
-      FinishFile(std::move(counted), names.FileName(id.number), std::move(bytes));
+      FinishFile(std::move(counted), names.FileName(id.number), *std::move(bytes));
   if (settings_.is_table) RETURN_IF_ERROR(table_.RestoreFiles());
   RETURN_IF_ERROR(files_.PutFile(names, {.number = id.number, .revision = id.revision},
                                  finished.content.get(), is_wanted));

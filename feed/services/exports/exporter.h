@@ -91,6 +91,8 @@ class Exporter {
 
  private:
   using CountsByColumn = std::map<std::string, ColumnCounts>;  // by ExportColumn::Text
+  // Which chunks a rewrite reads in advance, to learn whether the cluster still has them.
+  enum class Examine : std::uint8_t { kOldChunks, kAllChunks };  // old: before first_whole
 
   // Returns the last time window with events that a continuous export has written, without its
   // seconds before `since`.
@@ -99,17 +101,17 @@ class Exporter {
   StatusOr<std::string> MakeFile(const TakenBatch& batch);
   // Calls `each` with the batch's events, and counts them in `file`. When a file is rewritten, its
   // expired events come from the stored file. If `carillon erase` has changed the stored file,
-  // events that it lacks are left out.
-  Status ReadEvents(const TakenBatch& batch, const ExportMember::Visitor& each, ExportedFile* file);
+  // events that it lacks are left out. UNAVAILABLE: also if a further chunk is gone.
+  Status ReadEvents(const TakenBatch& batch, Examine examine, const ExportMember::Visitor& each,
+                    ExportedFile* file);
   // Returns the chunks of the batch that have expired, or are gone otherwise.
-  // Cost: it reads the batch's chunks before ExportSettings::first_whole.
-  StatusOr<ExpiredChunks> FindExpiredChunks(TakenBatch batch);
+  StatusOr<ExpiredChunks> FindExpiredChunks(TakenBatch batch, Examine examine);
   // Calls `visit` with the events of the file at `path`. False: it is missing, or cannot be read.
   StatusOr<bool> ReadStored(const std::string& path,
                             const std::function<Status(const KeyedEvent&)>& visit);
   // These two update the counts in `file`, and return the file's bytes.
-  StatusOr<Bytes> ReadAsLines(const TakenBatch& batch, ExportedFile* file);
-  StatusOr<Bytes> ReadAsParquet(const TakenBatch& batch, ExportedFile* file,
+  StatusOr<Bytes> ReadAsLines(const TakenBatch& batch, Examine examine, ExportedFile* file);
+  StatusOr<Bytes> ReadAsParquet(const TakenBatch& batch, Examine examine, ExportedFile* file,
                                 CountsByColumn* counts);
   void CountColumns(const CountsByColumn& counts, const std::string& path);
   StatusOr<std::string> MakeManifest(const TakenBatch& batch);

@@ -85,8 +85,7 @@ Status FeedMembers::Do(const v1::Batch& batch) {
   for (const std::string& text : batch.chunks()) {
     const ChunkKey key = *ParseChunkKey(text);
     RETURN_IF_ERROR(ReadInto(key, &chunks));
-    const bool may_have_expired = key.epoch < client_->Edges(group_.bucket).whole;
-    if (may_have_expired && !chunks.contains(text)) unread.insert(key);
+    if (!chunks.contains(text)) unread.insert(key);
   }
   removed_.insert(batch.removed().begin(), batch.removed().end());
   BatchId id = *ParseBatchId(batch.id());
@@ -96,8 +95,8 @@ Status FeedMembers::Do(const v1::Batch& batch) {
     file.chunks[*ParseChunkKey(key)] = events;
     chunks_[key] = events;
   }
-  // As Exporter with --with-key: a revision takes the expired chunks from the stored file, and a
-  // repeated first version leaves that file as it is.
+  // As Exporter with --with-key: a revision takes the chunks that are gone from the stored file,
+  // and a repeated first version leaves that file as it is.
   File& stored = files_[id];
   if (file.revision == 0 && !stored.chunks.empty()) return OkStatus();
   const ExpiredChunks expired(unread, /*has_numbers=*/true);
