@@ -9,6 +9,7 @@
 #include "ring/changes/rack_spread.h"
 #include "ring/placement/hash_ring.h"
 #include "ring/placement/placement.h"
+#include "ring/state/bucket_ttl.h"
 #include "tests/sim/cluster/checkers/replica_checker.h"
 
 namespace carillon {
@@ -287,10 +288,11 @@ void ClusterWorld::CountRacks() {
 
 namespace {
 
-// How many nodes keep the key of `chunk` for an expired chunk, which no stat shows. 0 if a manifest
-// lists the bytes of `chunk`: only bytes without a commit may lose to others.
+// How many nodes keep the key of `chunk` for an expired chunk, which no stat shows. Before `whole`,
+// any node may have kept it when it pulled, and have dropped it since. 0 if a manifest lists the
+// bytes of `chunk`: only bytes without a commit may lose to others.
 std::size_t ExpiredRivals(const std::vector<std::unique_ptr<ClusterNode>>& nodes,
-                          const ChunkRef& ref, const ChunkInfo& chunk) {
+                          const ChunkRef& ref, const ChunkInfo& chunk, Epoch whole) {
   const ManifestScan scan{.bucket = ref.bucket,
                           .range = EpochsFrom(ref.key.epoch.value(), ref.key.epoch.value() + 1)};
   std::size_t rivals = 0;
@@ -304,7 +306,7 @@ std::size_t ExpiredRivals(const std::vector<std::unique_ptr<ClusterNode>>& nodes
         if (line.key == ref.key && line.value_crc == chunk.value_crc) return 0;
       }
     }
-    rivals += SaysExpired(store.ReadChunk(ref).status()) ? 1 : 0;
+    rivals += ref.key.epoch < whole || SaysExpired(store.ReadChunk(ref).status()) ? 1 : 0;
   }
   return rivals;
 }
@@ -339,7 +341,8 @@ void ClusterWorld::CheckDropped(const ClusterNode& by, PartitionId partition,
     const bool one_is_enough = shared_.settings.rule_changes || shared_.has_lost_segments;
     const std::size_t wanted = one_is_enough ? 1 : 2;
     if (copies[i] >= wanted) continue;
-    if (copies[i] + ExpiredRivals(nodes_, refs[i], chunks[i]) >= wanted) continue;
+    const Epoch whole = EdgesOf(*shared_.ring.newest(), refs[i].bucket, now).whole;
+    if (copies[i] + ExpiredRivals(nodes_, refs[i], chunks[i], whole) >= wanted) continue;
     return shared_.Complain(
         fmt::format("I1: node {} drops {} of partition {}, which {} others have", by.number(),
                     ToString(refs[i].key), partition, copies[i]));
