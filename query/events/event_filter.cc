@@ -47,8 +47,13 @@ StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& cond
     return InvalidArgument(
         "expected a condition only, without other SQL clauses; use carillon sql for queries");
   }
-  return std::unique_ptr<EventFilter>(
+  std::unique_ptr<EventFilter> filter(
       new EventFilter(std::move(text), std::move(query), std::move(warn)));
+  const std::chrono::microseconds first(filter->query_->times.first);
+  const auto start = std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch());
+  constexpr std::chrono::seconds kRounding(1);  // of now(), as by date_trunc
+  filter->begins_now_ = first >= start - kRounding && first <= start + kRounding;
+  return filter;
 }
 
 StatusOr<sql::Result> EventFilter::Run(const ChunkKey& key, ByteSpan events,

@@ -27,9 +27,10 @@ class EventFilter {
   static StatusOr<std::unique_ptr<EventFilter>> Make(const std::string& condition, WallTime now,
                                                      Warn warn = {});
 
-  // For a reader that keeps running: now() and relative times count from each call of Choose.
-  // `clock` outlives the filter, here and below.
-  void FollowClock(const Clock* clock) { present_ = clock; }
+  // For a reader that keeps running: now() and relative times count from each call of Choose,
+  // unless the range of times begins at now(): `time > now()` means "from the start on". `clock`
+  // outlives the filter, here and below.
+  void FollowClock(const Clock* clock) { present_ = begins_now_ ? nullptr : clock; }
   // For a thread that has other clients to serve: Choose fails when it has taken `limit`.
   void LimitTime(const Clock* clock, Duration limit) {
     timer_ = clock;
@@ -58,6 +59,7 @@ class EventFilter {
   const std::shared_ptr<const sql::Query> query_;
   mutable std::shared_ptr<const sql::Query> current_;  // as parsed in the second `parsed_at_`
   mutable std::uint64_t parsed_at_ = 0;
+  bool begins_now_ = false;
   const Clock* present_ = nullptr;
   const Clock* timer_ = nullptr;
   Duration time_limit_{};

@@ -1,13 +1,9 @@
 #include "tools/carillon/event_question.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "base/model/event_name.h"
 #include "base/text/json_writer.h"
-#include "base/time/event_time.h"
-#include "query/parser/sql.h"
-#include "tools/carillon/session.h"
 
 namespace carillon {
 
@@ -50,20 +46,6 @@ std::string ConditionOfOptions(const std::string& where, const std::string& grep
   }
   const std::string contains = fmt::format("event::text ILIKE '%{}%'", pattern);
   return where.empty() ? contains : fmt::format("({}\n) AND {}", where, contains);
-}
-
-StatusOr<std::unique_ptr<EventFilter>> MakeFollowerFilter(const std::string& condition) {
-  const WallTime now = SystemClock().WallNow();
-  ASSIGN_OR_RETURN(auto filter, EventFilter::Make(condition, now, PrintWarning));
-  const std::int64_t now_us =
-      std::chrono::duration_cast<std::chrono::microseconds>(now.time_since_epoch()).count();
-  ASSIGN_OR_RETURN(const auto query, sql::ParseSql("SELECT event FROM events WHERE " + condition,
-                                                   {.now_us = now_us}));
-  // The margin is for now() that is rounded to a second.
-  const std::int64_t first = query->times.first;
-  const bool begins_now = first >= now_us - kSecondUs && first <= now_us + kSecondUs;
-  if (!begins_now) filter->FollowClock(&SystemClock());
-  return filter;
 }
 
 }  // namespace carillon

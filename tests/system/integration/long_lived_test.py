@@ -241,6 +241,17 @@ class FollowerTest(LongLivedTest):
         notice = next(line for line in stream if b"missed" in line)
         self.assertRegex(json.loads(notice)["notice"], "this tail" + MISSED)
 
+    def test_a_tail_over_http_keeps_its_start_for_a_condition_that_begins_at_now(self):
+        connection = self.node.connect()
+        self.addCleanup(connection.close)
+        self.store(9, age=30)
+        connection.request("GET", "/v1/events?follow=1&from=-1m&where="
+                           + urllib.parse.quote("time > now()"))
+        stream = connection.getresponse()
+        self.time.advance(2)
+        self.store(0)
+        self.assertIn(b'"n": 0', next(line for line in stream if b'"n"' in line))
+
     def test_now_in_the_condition_of_a_follower_is_the_present(self):
         where = ("--from", "-1m", "--where", "time BETWEEN now() - interval '1 hour' AND now()")
         followers = [self.run_command("tail", *where), self.run_command("consume", "all", *where)]

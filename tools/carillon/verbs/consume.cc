@@ -14,7 +14,6 @@
 #include "feed/groups/group_message.h"
 #include "query/events/event_lines.h"
 #include "tools/carillon/batch_reader.h"
-#include "tools/carillon/event_question.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -244,7 +243,10 @@ Outcome RunConsume(Session* session, const ConsumeOptions& options) {
   }
   EventLines lines{.with_key = options.with_key};
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(lines.where, MakeFollowerFilter(options.where));
+    ASSIGN_OR_USAGE(auto where,
+                    EventFilter::Make(options.where, SystemClock().WallNow(), PrintWarning));
+    where->FollowClock(&SystemClock());
+    lines.where = std::move(where);
   }
   Instant end = Instant::max();
   if (!options.run_for.empty()) {

@@ -191,7 +191,9 @@ Outcome RunTail(Session* session, const TailOptions& options) {
   if (options.with_second) printer.AddSecond();
   const std::string condition = ConditionOfOptions(options.where, options.grep);
   if (!condition.empty()) {
-    ASSIGN_OR_USAGE(auto where, MakeFollowerFilter(condition));
+    ASSIGN_OR_USAGE(auto where,
+                    EventFilter::Make(condition, SystemClock().WallNow(), PrintWarning));
+    where->FollowClock(&SystemClock());
     printer.SetFilter(std::move(where));
   }
   constexpr std::uint64_t kHintSeconds = 300;
