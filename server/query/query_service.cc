@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/model/expired_entries.h"
 #include "base/process/process_tuning.h"
 #include "base/process/resource_limits.h"
 #include "base/text/units.h"
@@ -10,6 +11,7 @@
 #include "query/plan/source_codec.h"
 #include "query/plan/versions.h"
 #include "query/result/too_large.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/local/node_runtime.h"
 #include "server/query/columns/column_keeper.h"
 #include "server/query/counts/count_keeper.h"
@@ -119,7 +121,13 @@ QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runt
       views_(std::make_unique<DefinitionCache>(&runtime->store, kViewsBucket)),
       tokens_(std::make_unique<HourTokenCache>(&runtime->store, &runtime->feed)),
       view_checker_(std::make_unique<ViewChecker>(&runtime->store, tokens_.get())),
-      counts_(std::make_unique<CountIndex>(&runtime->store, &runtime->feed, tokens_.get())),
+      counts_(std::make_unique<CountIndex>(&runtime->store, &runtime->feed, tokens_.get(),
+                                           [node, runtime](const std::string& bucket) {
+                                             const SharedState state = node->state();
+                                             return SecondsWithExpiredEntries(
+                                                 RecordedTtlPast(*state, bucket).changes,
+                                                 runtime->store.NowSeconds());
+                                           })),
       days_(options.cache_bytes / 3),
       parts_({.node = node,
               .store = &runtime->store,

@@ -9,6 +9,7 @@
 
 #include "base/checksum.h"
 #include "base/hash.h"
+#include "base/model/expiry.h"
 #include "query/columns/column_maker.h"
 #include "ring/changes/bucket_change.h"
 
@@ -142,13 +143,18 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
   std::optional<ColumnStamp> stamp;
   std::uint64_t expires_at = 0;
   if (goal >= ColumnGoal::kComplete) {
-    ASSIGN_OR_RETURN(expires_at, FirstExpiry(hour));
+    ASSIGN_OR_RETURN(const LiveEntries live, FindLiveEntries(hour));
+    expires_at = live.first_expiry;
     if (expires_at != 0 && expires_at <= std::max(now, step.must_outlast)) {
       files_->Remove(hour);
       return ColumnUpkeep::Look{.result = Looked::kExpiring};
     }
     ASSIGN_OR_RETURN(const auto listed, BeginStamp(hour, owners, expires_at));
     stamp = ColumnStamp{.stored = stored, .listed = listed};
+    // Digests also count expired entries, so no token changes if a load writes one of those again.
+    const bool may_have_expired =
+        EpochsOfHour(hour.hour).first < buckets_->Edges(hour.bucket).whole;
+    if (may_have_expired && live.count < stored.count) stamp->listed.reset();
   }
   // Another builder may have completed an hour, so its end is the sign to forget it.
   std::erase_if(refused_, [&](const auto& one) {
@@ -192,10 +198,10 @@ StatusOr<std::optional<ColumnStamp::Listed>> ColumnBuilder::BeginStamp(
                              .chunks = {}};
 }
 
-// Each entry has its own expiry, which includes any extension by a longer ttl. 0: never.
-StatusOr<std::uint64_t> ColumnBuilder::FirstExpiry(const HourName& hour) const {
+// Each entry has its own expiry, which includes any extension by a longer ttl.
+StatusOr<ColumnBuilder::LiveEntries> ColumnBuilder::FindLiveEntries(const HourName& hour) const {
   constexpr std::size_t kPageEntries = 2000;
-  std::uint64_t first = 0;
+  LiveEntries live;
   ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, store_->HeldPartitions());
   for (const PartitionId partition : partitions) {
     Bytes after;
@@ -203,15 +209,14 @@ StatusOr<std::uint64_t> ColumnBuilder::FirstExpiry(const HourName& hour) const {
       if (*threads_.stopping) return Cancelled("the node is shutting down");
       ASSIGN_OR_RETURN(EntryPage page,
                        store_->ListEntries(partition, hour.bucket, hour.hour, after, kPageEntries));
+      live.count += page.entries.size();
       for (const SyncEntry& entry : page.entries) {
-        if (entry.expire_at != 0 && (first == 0 || entry.expire_at < first)) {
-          first = entry.expire_at;
-        }
+        live.first_expiry = EarlierExpiry(live.first_expiry, entry.expire_at);
       }
       after = std::move(page.next);
     } while (!after.empty());
   }
-  return first;
+  return live;
 }
 
 Status ColumnBuilder::List(const ChunkOwners& owners, Survey* survey) {

@@ -53,7 +53,11 @@ class ColumnBuilder {
   StatusOr<std::optional<ColumnStamp::Listed>> BeginStamp(const HourName& hour,
                                                           const ChunkOwners& owners,
                                                           std::uint64_t expires_at) const;
-  StatusOr<std::uint64_t> FirstExpiry(const HourName& hour) const;
+  struct LiveEntries {
+    std::uint64_t count = 0;
+    std::uint64_t first_expiry = 0;  // 0: never
+  };
+  StatusOr<LiveEntries> FindLiveEntries(const HourName& hour) const;
   Status List(const ChunkOwners& owners, Survey* survey);
   Status Sort(const ChunkInfo& chunk, Survey* survey);
   Status KeepIntactBlocks(const Survey& survey, const ColumnFiles::Numbers& removed);

@@ -36,14 +36,35 @@ struct CountIndex::Call {
   }
 };
 
-CountIndex::CountIndex(BucketStore* store, SharedFeed* feed, HourTokenCache* tokens)
-    : store_(store), feed_(feed), tokens_(tokens) {
-  feed_->SetListener(this,
-                     [this](const Feed::News& news, std::uint64_t) { cache_.HandleNews(news); });
+CountIndex::CountIndex(BucketStore* store, SharedFeed* feed, HourTokenCache* tokens,
+                       FindDoubtful find_doubtful)
+    : store_(store),
+      feed_(feed),
+      tokens_(tokens),
+      find_doubtful_(std::move(find_doubtful)),
+      salt_(static_cast<std::uint64_t>(store->clock().WallNow().time_since_epoch().count())) {
+  feed_->SetListener(this, [this](const Feed::News& news, std::uint64_t) {
+    if (ChangeOf(news, "").has_gap) ++salt_;
+    cache_.HandleNews(news);
+  });
 }
 
 CountIndex::~CountIndex() {
   feed_->SetListener(this, nullptr);
+}
+
+EpochSet CountIndex::DoubtfulSeconds(const std::string& bucket) const {
+  return find_doubtful_ ? find_doubtful_(bucket) : EpochSet();
+}
+
+StatusOr<HoursAnswer> CountIndex::ReadTokens(const std::string& bucket, const EpochRange& range) {
+  const std::uint64_t salt = salt_;
+  ASSIGN_OR_RETURN(HoursAnswer hours, tokens_->Refresh(bucket, range));
+  const EpochSet doubtful = DoubtfulSeconds(bucket);
+  for (auto& [hour, token] : hours.tokens) {
+    if (doubtful.Overlaps(EpochsOfHour(hour))) token.low += salt;
+  }
+  return hours;
 }
 
 // Compares the tokens if they are older than `max_age`. nullopt: no block may be used now.
@@ -56,7 +77,7 @@ std::optional<CountIndex::Call> CountIndex::Begin(const std::string& bucket, Dur
       .at = store_->clock().Now(), .epoch = store_->NowSeconds(), .ttl = properties->ttl_seconds};
   if (cache_.AgeOfTokens(bucket, now).value_or(max_age) >= max_age) {
     const std::shared_ptr<const ChangeWatch> watch = cache_.StartWatch(bucket);
-    const StatusOr<HoursAnswer> hours = tokens_->Refresh(bucket, kEveryEpoch);
+    const StatusOr<HoursAnswer> hours = ReadTokens(bucket, kEveryEpoch);
     if (!hours.ok() || hours->partial || !cache_.Compare(bucket, hours->tokens, *watch, now))
       return std::nullopt;
   }
@@ -152,7 +173,7 @@ StatusOr<CountIndex::Entries> CountIndex::Make(const Call& call, std::uint64_t s
   const std::shared_ptr<const ChangeWatch> watch = cache_.StartWatch(call.bucket);
   HoursAnswer hours;
   if (step == kStepOfHours) {
-    ASSIGN_OR_RETURN(hours, tokens_->Refresh(call.bucket, range));
+    ASSIGN_OR_RETURN(hours, ReadTokens(call.bucket, range));
   }
   Entries made;
   std::uint64_t first = range.first.value();
@@ -198,7 +219,7 @@ bool CountIndex::Adopt(const Call& call, const Fetch& fetch, const EpochSet& mis
                 [&](const auto& hour) { return !missing.Overlaps(EpochsOfHour(hour.first)); });
   if (fetched.empty()) return false;
   const std::shared_ptr<const ChangeWatch> watch = cache_.StartWatch(call.bucket);
-  const StatusOr<HoursAnswer> hours = tokens_->Refresh(call.bucket, EpochsOfDay(day));
+  const StatusOr<HoursAnswer> hours = ReadTokens(call.bucket, EpochsOfDay(day));
   if (!hours.ok() || hours->partial) return false;
   Entries adopted;
   for (auto& [number, hour] : fetched) {
@@ -222,10 +243,12 @@ CountIndex::Progress CountIndex::AddSome(const std::string& bucket, const Fetch&
     missing.Add(WholeHoursOf(one));
   }
   cache_.EraseCached(bucket, store_->clock().Now(), &missing);
+  const EpochSet doubtful = DoubtfulSeconds(bucket);
   Progress progress = Progress::kComplete;
   while (const std::optional<EpochRange> last = missing.LastIn(kEveryEpoch)) {
     const std::uint64_t day = (last->limit.value() - 1) / kDaySeconds;
-    if (!fetch || store_->Ownership()(bucket, OwnerKeyOf(day))) {
+    if (!fetch || doubtful.Overlaps(EpochsOfDay(day)) ||
+        store_->Ownership()(bucket, OwnerKeyOf(day))) {
       const EpochRange hours = *Bridged(missing, call->occupied).LastIn(EpochsOfDay(day));
       const StatusOr<Entries> made = Make(*call, kStepOfHours, hours);
       if (!made.ok()) break;

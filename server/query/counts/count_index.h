@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <optional>
 #include <string>
@@ -20,8 +21,13 @@ class CountIndex {
   // cancelled query, the Read or AddSome in progress stops.
   using Check = std::function<Status()>;
 
+  // Returns the seconds of a bucket whose tokens can miss a commit (SecondsWithExpiredEntries).
+  // Their blocks rely on the change feed alone: they outlast no gap, and no other node takes them.
+  using FindDoubtful = std::function<EpochSet(const std::string& bucket)>;
+
   // `store`, `feed`, and `tokens` must outlive this object.
-  CountIndex(BucketStore* store, SharedFeed* feed, HourTokenCache* tokens);
+  CountIndex(BucketStore* store, SharedFeed* feed, HourTokenCache* tokens,
+             FindDoubtful find_doubtful = {});
   ~CountIndex();
   CountIndex(const CountIndex&) = delete;
   CountIndex& operator=(const CountIndex&) = delete;
@@ -59,6 +65,8 @@ class CountIndex {
   struct Call;
 
   std::optional<Call> Begin(const std::string& bucket, Duration max_age, const Check& check);
+  EpochSet DoubtfulSeconds(const std::string& bucket) const;
+  StatusOr<HoursAnswer> ReadTokens(const std::string& bucket, const EpochRange& range);
   Status ReadLevel(const Call& call, std::uint64_t step, const EpochSet& wanted,
                    BlockReader* reader, EpochSet* left);
   StatusOr<Entries> Make(const Call& call, std::uint64_t step, const EpochRange& range);
@@ -67,6 +75,9 @@ class CountIndex {
   BucketStore* const store_;
   SharedFeed* const feed_;
   HourTokenCache* const tokens_;
+  const FindDoubtful find_doubtful_;
+  // Is added to doubtful tokens. It differs in each process, and after each gap of the feed.
+  std::atomic<std::uint64_t> salt_;
   CountCache cache_;
 };
 

@@ -84,6 +84,30 @@ class TtlChangesTest(replication.ReplicationTest):
         self.export("keyed", hour, "--with-key")
         self.assertEqual(self.exported("keyed"), [2, 3])
 
+    def test_queries_see_expired_events_that_are_loaded_again_after_a_raise(self):
+        def counts():
+            return [self.node.output("sql", "--as", "csv", f"SELECT count({what}) FROM events "
+                                     f"WHERE epoch >= {hour}").split()[1] for what in ("*", "id")]
+
+        def files(folder):
+            return glob.glob(f"{self.root}/*/{folder}/**/*.{folder}", recursive=True)
+
+        hour, path = self.hour(7), os.path.join(self.root, "events.ndjson")
+        with open(path, "w", encoding="utf-8") as file:
+            file.writelines(json.dumps({"id": id, "timestamp": hour + start + id // 10}) + "\n"
+                            for start in (0, 3000) for id in range(1000))
+        self.node.output("bucket", "set", "events", "--columns", "off")
+        self.node.output("load", path)
+        self.restart(at=hour + 8 * DAY + 600)
+        self.ttl("30d")
+        self.node.output("bucket", "set", "events", "--columns", "on")
+        self.wait_until(lambda: counts() == [b"1000"] * 2 and files("columns") and files("counts"),
+                        "the node has summaries of the remaining events", 180)
+        self.node.output("load", path)
+        self.assertEqual(counts(), [b"2000"] * 2)
+        self.restart()
+        self.assertEqual(counts(), [b"2000"] * 2)
+
     def test_followers_remember_hidden_events(self):
         def consume(group):
             lines = self.node.output("consume", group, "--for", 1).splitlines()

@@ -6,10 +6,27 @@
 #include <utility>
 #include <vector>
 
+#include "base/model/expired_entries.h"
+
 namespace carillon {
 namespace {
 
 constexpr std::uint64_t kDay = 86'400;
+
+TEST(TtlChangesTest, ExpiredEntriesOutlastARaiseOnlyForAWhile) {
+  constexpr std::uint64_t kRaise = 100 * kDay;
+  const std::vector<TtlChange> changes = {{0, 8 * kDay}, {kRaise, 0}};
+  const auto has = [&](std::uint64_t second, std::uint64_t now) {
+    return SecondsWithExpiredEntries(changes, now).Overlaps(EpochsFrom(second, second + 1));
+  };
+  EXPECT_TRUE(has(kRaise - 8 * kDay, kRaise));
+  EXPECT_TRUE(has(kRaise - 20 * kDay, kRaise + 10 * kDay));
+  EXPECT_FALSE(has(kRaise - 7 * kDay, kRaise));
+  EXPECT_FALSE(has(kRaise - 30 * kDay, kRaise));
+  EXPECT_FALSE(has(kRaise - 8 * kDay, kRaise + 20 * kDay));
+  const std::vector<TtlChange> shortened = {{0, 8 * kDay}, {kRaise, kDay}};
+  EXPECT_TRUE(SecondsWithExpiredEntries(shortened, kRaise).empty());
+}
 
 TEST(TtlChangesTest, ARaiseExtendsTheRecordsThatHaveNotExpired) {
   struct Row {
