@@ -14,6 +14,7 @@ import ssl
 import subprocess
 import threading
 import time
+import tomllib
 
 import control_plane
 import kubelet
@@ -30,16 +31,19 @@ WAIT_SECONDS = 240
 
 
 class RenderingTest(support.NodeTest):
-    def render(self, *settings):
-        """The objects of the chart with all optional parts, by kind and name."""
+    def run_helm(self, *settings, command=("template",)):
         helm = os.path.join(control_plane.PROGRAMS, "helm")
         if not os.path.exists(helm):
             self.skipTest("Helm is not installed")
         settings = ("image=x", "prometheus.enabled=true", "collectors.replicas=1",
                     "collectors.tlsSecret=tls", "backup.destination=s3://b", *settings)
-        done = self.assert_done(subprocess.run(
-            [helm, "template", "c", CHART, "--namespace=logs", "--set=" + ",".join(settings)],
-            capture_output=True, env={"HOME": self.root}, check=False))
+        return subprocess.run(
+            [helm, *command, "c", CHART, "--namespace=logs", "--set=" + ",".join(settings)],
+            capture_output=True, text=True, env={"HOME": self.root}, check=False)
+
+    def render(self, *settings):
+        """The objects of the chart with all optional parts, by kind and name."""
+        done = self.assert_done(self.run_helm(*settings))
         return {(one["kind"], one["metadata"]["name"]): one
                 for one in yaml.safe_load_all(done.stdout) if one}
 
@@ -57,6 +61,51 @@ class RenderingTest(support.NodeTest):
         self.assertEqual(objects["Service", "c-collector"]["spec"]["type"], "LoadBalancer")
         self.assertIn("localhost", objects["Certificate", "c-node"]["spec"]["dnsNames"])
         self.assertGreater(objects["StatefulSet", "c-node"]["spec"]["minReadySeconds"], 30)
+
+    def test_every_pod_has_the_node_selector(self):
+        def selectors(*settings):
+            objects = self.render("agent.enabled=true", "zones={1,2}", *settings)
+            return {name: one["spec"]["template"]["spec"].get("nodeSelector")
+                    for (_, name), one in objects.items() if "template" in one.get("spec", {})}
+
+        own = {"c-node-1": {"topology.kubernetes.io/zone": "1"},
+               "c-node-2": {"topology.kubernetes.io/zone": "2"},
+               "c-agent": {"kubernetes.io/os": "linux"}}
+        for name, selector in selectors().items():
+            self.assertEqual(selector, own.get(name), name)
+        for name, selector in selectors("nodeSelector.pool=7").items():
+            self.assertEqual(selector, {"pool": "7", **own.get(name, {})}, name)
+        self.assertEqual(selectors("nodeSelector.pool=7", "agent.nodeSelector.a=b")["c-agent"],
+                         {"a": "b", **own["c-agent"]})
+
+    def test_wrong_values_are_refused_and_unknown_ones_are_named(self):
+        for settings in ("image={a}", "nodes=0", "nodes=many", "storage.size=10GB", "zones=a",
+                         "service.type=nodeport", "agent.enabled=no", "zones={a,b},restartZone=c"):
+            done = self.run_helm(settings)
+            self.assertNotEqual(done.returncode, 0, settings)
+            self.assertIn(re.findall(r"(\w+)[\w.]*=", settings)[-1], done.stderr)
+        objects = self.render("zones={0,1}", "restartZone=0")
+        self.assertEqual([objects["StatefulSet", f"c-node-{zone}"]["spec"]["updateStrategy"]["type"]
+                          for zone in "01"], ["RollingUpdate", "OnDelete"])
+        done = self.assert_done(self.run_helm("node=5", "agent.enable=true",
+                                              command=("install", "--dry-run=client")))
+        self.assertEqual(re.findall(r"WARNING: the chart has no value (\S+),", done.stdout),
+                         ["node", "agent.enable"])
+
+    def test_the_schema_has_every_value(self):
+        chart = pathlib.Path(CHART)
+        schema = json.loads((chart / "values.schema.json").read_text())["properties"]
+        values = yaml.safe_load((chart / "values.yaml").read_text())
+        self.assertEqual(schema.keys(), values.keys())
+        for key, rule in schema.items():
+            if "properties" in rule:
+                self.assertEqual(rule["properties"].keys(), values[key].keys())
+
+    def test_the_spool_of_the_agent_is_small_unless_its_configuration_sets_it(self):
+        for settings, size in (((), 1024), (("agent.config=spool_mib = 64",), 64)):
+            objects = self.render("agent.enabled=true", *settings)
+            config = tomllib.loads(objects["ConfigMap", "c-agent"]["data"]["agent.toml"])
+            self.assertEqual(config["spool_mib"], size)
 
     def test_the_agent_runs_with_its_rendered_configuration(self):
         self.assertNotIn(("DaemonSet", "c-agent"), self.render("agent=null"))
@@ -93,7 +142,7 @@ class RenderingTest(support.NodeTest):
 
     def test_the_reused_values_of_0_4_0_suffice(self):
         added = ("serviceAccountName", "tolerations", "service", "jobs", "collectors.service",
-                 "backup.resources")
+                 "backup.resources", "nodeSelector")
         objects = self.render(*(f"{key}=null" for key in added))
         self.assertEqual(objects["Service", "c"]["spec"]["type"], "ClusterIP")
 
@@ -349,6 +398,24 @@ class ChartTest(support.NodeTest):
         self.assertIn("the upgrade is refused", self.kubelet.logs())
         self.assertEqual({pod for pod in self.kubelet.of("node") if pod.is_ready}, others)
         self.deploy("--no-hooks", config=good, restartZone="a")
+
+    def test_a_cluster_that_never_formed_is_upgraded_and_one_that_is_down_is_not(self):
+        self.issue_all()
+        self.values.update(nodes=3, zones=[], backup={}, collectors={})
+        self.assert_done(self.upgrade(image=kubelet.MISSING_IMAGE))
+        self.wait_until(lambda: len(self.kubelet.of("node")) == 3, "the pods exist")
+        self.assert_done(self.upgrade(image="carillon", config="typo = 1\n"))
+        self.wait_until(lambda: [pod.restarts >= 0 for pod in self.kubelet.of("node")]
+                        == [True] * 3, self.kubelet.logs)
+        self.deploy(config=VALUES["config"])
+
+        pods = set(self.kubelet.of("node"))
+        self.kubelet.down = pods
+        self.wait_until(lambda: not self.plane.items("statefulsets", "apis/apps/v1")[0]["status"]
+                        .get("readyReplicas"), "no node is ready")
+        self.assertNotEqual(self.upgrade(image="newer").returncode, 0)
+        self.assertIn("the upgrade is refused", self.kubelet.logs())
+        self.assertEqual(set(self.kubelet.of("node")), pods)
 
     def test_the_notes_work_and_a_bad_upgrade_stops(self):
         self.check_hooks_without_a_cluster()

@@ -20,6 +20,7 @@ from harness import namespaces, process, support
 CLONE_NEWNS = 0x20000
 DOMAIN = "default.svc.cluster.local"
 HOSTS_BYTES = 4096
+MISSING_IMAGE = "missing"  # its pods stay pending
 RESTART_SECONDS = 2
 
 
@@ -98,6 +99,7 @@ class Kubelet:
         self.pods = {}  # by uid
         self.namespaces = (network.add(f"pod{n}", n) for n in range(1, namespaces.TEST_HOST))
         self.objects = {}
+        self.down = set()  # pods whose processes are killed, and not started again
         stop = threading.Event()
         thread = threading.Thread(target=self.run, args=(stop,))
         thread.start()
@@ -160,6 +162,13 @@ class Kubelet:
                             {"gracePeriodSeconds": 0, "preconditions": {"uid": uid}})
 
     def keep(self, pod):
+        if pod.container["image"] == MISSING_IMAGE:
+            return
+        if pod in self.down:
+            pod.process.kill()
+            pod.is_ready = False
+            self.report(pod, "Running")
+            return
         code = pod.process.process.poll() if pod.process else None
         policy = pod.manifest["spec"]["restartPolicy"]
         if code is not None and (policy == "Never" or (policy == "OnFailure" and code == 0)):
