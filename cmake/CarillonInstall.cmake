@@ -92,19 +92,6 @@ write_basic_package_version_file(${made}/CarillonConfigVersion.cmake COMPATIBILI
 install(FILES ${made}/CarillonConfig.cmake ${made}/CarillonConfigVersion.cmake COMPONENT dev
   DESTINATION ${config_dir})
 
-# Events in PostgreSQL, where its headers are. Built by a target of its own, so installed only when
-# it is asked for.
-if(TARGET carillon_fdw)
-  set(of_postgresql COMPONENT postgresql EXCLUDE_FROM_ALL)
-  install(TARGETS carillon_fdw LIBRARY DESTINATION lib/postgresql/15/lib ${of_postgresql})
-  install(FILES tools/postgres/carillon.control tools/postgres/carillon--1.0.sql ${of_postgresql}
-    DESTINATION ${CMAKE_INSTALL_DATADIR}/postgresql/15/extension)
-  install(FILES tools/postgres/carillon--1.0.sql tools/postgres/private.sql ${of_postgresql}
-    DESTINATION ${CMAKE_INSTALL_DATADIR}/carillon-postgresql)
-  install(PROGRAMS tools/postgres/private-server ${of_postgresql}
-    DESTINATION ${CMAKE_INSTALL_DATADIR}/carillon-postgresql)
-endif()
-
 # Debian packages: `cpack` in the build folder, or tools/package, which checks them as well.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "Carillon maintainers <maintainers@carillon.example>")
@@ -153,13 +140,15 @@ debian_package(dev libcarillon-dev libdevel
   "C++ client of the Carillon event store
 Writes events to a Carillon ring and reads them back. For CMake:
 find_package(Carillon), target Carillon::client.")
-if(TARGET carillon_fdw)
+if(TARGET carillon_fdw)  # tools/postgres installs its files
   list(APPEND CPACK_COMPONENTS_ALL postgresql)
   debian_package(postgresql carillon-postgresql database
     "events of a Carillon store as tables of PostgreSQL
 A foreign data wrapper, and the private server that carillon psql opens. Nodes
 compute filters, groups, and aggregates.")
-  set(CPACK_DEBIAN_POSTGRESQL_PACKAGE_DEPENDS "carillon, postgresql-15")
+  get_target_property(servers carillon_fdw POSTGRES_VERSIONS)
+  list(JOIN servers " | postgresql-" servers)
+  set(CPACK_DEBIAN_POSTGRESQL_PACKAGE_DEPENDS "carillon, postgresql-${servers}")
 endif()
 # libcurl only recommends ca-certificates, which S3 needs. Any tenant can ask for uap-core's rules.
 set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "adduser, ca-certificates")

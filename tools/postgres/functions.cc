@@ -3,6 +3,7 @@
 
 #include "tools/postgres/columns.h"
 #include "tools/postgres/functions.h"
+#include "tools/postgres/versions.h"
 
 namespace carillon::postgres {
 namespace {
@@ -86,7 +87,7 @@ bool AppendInstant(NodeSql* sql, Expr* local) {
 
 // Nodes change the case of letters as the locale C.UTF-8 does, and English ones do the same.
 bool MapsCaseAsNodes(Oid collation) {
-  if (collation != DEFAULT_COLLATION_OID || default_locale.provider == COLLPROVIDER_ICU ||
+  if (collation != DEFAULT_COLLATION_OID || !HasLocaleOfLibc() ||
       GetDatabaseEncoding() != PG_UTF8) {
     return false;
   }

@@ -5,6 +5,7 @@
 #include "tools/postgres/columns.h"
 #include "tools/postgres/functions.h"
 #include "tools/postgres/time_bounds.h"
+#include "tools/postgres/versions.h"
 
 namespace carillon::postgres {
 namespace {
@@ -309,7 +310,7 @@ bool IsSendable(Oid type) {
 }
 
 bool IsBytewise(Oid collation) {
-  return OidIsValid(collation) && lc_collate_is_c(collation);
+  return OidIsValid(collation) && SortsAsC(collation);
 }
 
 }  // namespace carillon::postgres

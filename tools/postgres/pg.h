@@ -64,8 +64,13 @@ extern "C" {
 #include <utils/timestamp.h>
 #include <utils/varlena.h>
 #include <utils/wait_event.h>
+#if PG_MAJORVERSION_NUM >= 18
+#include <commands/explain_format.h>
+#include <commands/explain_state.h>
+#endif
 }
 #pragma GCC diagnostic pop
-// PostgreSQL has hundreds of node types, and callbacks without a prototype.
+// PostgreSQL has hundreds of node types, callbacks without a prototype, and macros in GNU C.
+#pragma GCC diagnostic ignored "-Wpedantic"
 #pragma GCC diagnostic ignored "-Wswitch-enum"
 #pragma GCC diagnostic ignored "-Wcast-function-type"

@@ -4,6 +4,7 @@
 #include "tools/postgres/options.h"
 #include "tools/postgres/plan.h"
 #include "tools/postgres/settings.h"
+#include "tools/postgres/versions.h"
 
 namespace carillon::postgres {
 namespace {
@@ -13,21 +14,25 @@ constexpr double kRowsOfTable = 1e6;
 constexpr Cost kCostOfRequest = 10;
 constexpr Cost kCostOfRow = 0.02;
 
+void AddScanPath(PlannerInfo* root, RelOptInfo* relation, List* keys) {
+  const PathEstimate estimate = {.rows = relation->rows,
+                                 .startup = kCostOfRequest,
+                                 .total = kCostOfRequest + relation->rows * kCostOfRow};
+  add_path(relation, NewScanPath(root, relation, estimate, keys));
+}
+
 // The path of ORDER BY time DESC, which nodes answer from the end.
 void AddNewestFirst(PlannerInfo* root, RelOptInfo* relation, Oid table) {
   if (root->query_pathkeys == NIL || !PushesDown()) return;
   auto* key = static_cast<PathKey*>(linitial(root->query_pathkeys));
-  if (key->pk_strategy != BTGreaterStrategyNumber || key->pk_eclass->ec_has_volatile) return;
+  if (!IsDescending(key) || key->pk_eclass->ec_has_volatile) return;
   ListCell* cell = nullptr;
   foreach (cell, key->pk_eclass->ec_members) {
     const auto* member = static_cast<EquivalenceMember*>(lfirst(cell));
     if (!IsA(member->em_expr, Var)) continue;
     const auto* var = reinterpret_cast<const Var*>(member->em_expr);
     if (var->varno != static_cast<int>(relation->relid) || !IsTime(table, var->varattno)) continue;
-    const Cost total = kCostOfRequest + relation->rows * kCostOfRow;
-    add_path(relation, reinterpret_cast<Path*>(create_foreignscan_path(
-                           root, relation, nullptr, relation->rows, kCostOfRequest, total,
-                           list_make1(key), relation->lateral_relids, nullptr, NIL)));
+    AddScanPath(root, relation, list_make1(key));
     return;
   }
 }
@@ -111,10 +116,7 @@ void EstimateRows(PlannerInfo* root, RelOptInfo* relation, Oid table) {
 }
 
 void AddScanPaths(PlannerInfo* root, RelOptInfo* relation, Oid table) {
-  const Cost total = kCostOfRequest + relation->rows * kCostOfRow;
-  add_path(relation, reinterpret_cast<Path*>(create_foreignscan_path(
-                         root, relation, nullptr, relation->rows, kCostOfRequest, total, NIL,
-                         relation->lateral_relids, nullptr, NIL)));
+  AddScanPath(root, relation, NIL);
   AddNewestFirst(root, relation, table);
 }
 

@@ -4,6 +4,7 @@
 #include "tools/postgres/aggregates.h"
 #include "tools/postgres/plan.h"
 #include "tools/postgres/settings.h"
+#include "tools/postgres/versions.h"
 
 namespace carillon::postgres {
 namespace {
@@ -115,9 +116,8 @@ void AddGroupPaths(PlannerInfo* root, UpperRelationKind stage, RelOptInfo* input
   }
   output->fdw_private = plan;
   const double rows = plan->keys == 0 ? 1 : kGroups;
-  add_path(output,
-           reinterpret_cast<Path*>(create_foreign_upper_path(
-               root, output, target, rows, kCostOfAnswer, kCostOfAnswer, NIL, nullptr, NIL)));
+  add_path(output, NewGroupPath(root, output, target,
+                                {.rows = rows, .startup = kCostOfAnswer, .total = kCostOfAnswer}));
 }
 
 ForeignScan* MakeGroupScan(RelOptInfo* relation, List* targets) {

@@ -11,6 +11,7 @@
 #include "tools/postgres/scan.h"
 #include "tools/postgres/scan_plan.h"
 #include "tools/postgres/values.h"
+#include "tools/postgres/versions.h"
 #include "tools/postgres/waiting.h"
 
 namespace carillon::postgres {
@@ -122,13 +123,6 @@ NodeRows::State TryNext(ForeignScanState* node) {
   if (state == NodeRows::State::kFailed) Report(scan->source->rows);
   if (state == NodeRows::State::kRow) Fill(scan, row, slot);
   return state;
-}
-
-// InvalidOid: the table is not read through a view. A grouped scan has one table, too.
-Oid ViewOwnerOf(const ForeignScanState* node) {
-  const auto* plan = reinterpret_cast<const ForeignScan*>(node->ss.ps.plan);
-  const auto table = static_cast<Index>(bms_next_member(plan->fs_relids, -1));
-  return exec_rt_fetch(table, node->ss.ps.state)->checkAsUser;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 import glob
 import json
 import os
+import pathlib
 import re
 import subprocess
 import time
@@ -39,6 +40,21 @@ class ClientsTest(postgres.PostgresTest):
     def test_a_directory_whose_path_is_too_long_for_a_socket(self):
         self.run_psql([self.start()], "--", "-qAtXc", "SELECT 7", prefix="carillon-psql-" * 9)
         self.assertEqual((self.psql.stdout.read(), self.psql.wait()), (b"7\n", 0))
+
+    def test_the_data_of_another_version_of_postgresql_is_set_aside(self):
+        node = self.start()
+        self.run_psql([node], "--", "-qAtXc", "SHOW server_version_num")
+        version = int(self.psql.stdout.read()) // 10000
+        self.assertEqual(str(version), os.environ.get("CARILLON_PSQL_VERSION", str(version)))
+        self.psql.wait()
+        data = pathlib.Path(self.folder, "data")
+        self.wait_until(lambda: not (data / "postmaster.pid").exists(), "the server has stopped")
+        (data / "PG_VERSION").write_text("14\n")
+        done = self.assert_done(node.cli("psql", "--data", self.folder, "--http", node.http, "--",
+                                         "-qAtXc", "SELECT count(*) FROM events"))
+        self.assertEqual(done.stdout, b"0\n")
+        self.assertIn(f"the old database is now in {data}.14", done.stderr.decode())
+        self.assertEqual((data / "PG_VERSION").read_text(), f"{version}\n")
 
     def run_example(self, command, text="", **options):
         """Its output, with the address and the password of this test's server."""
