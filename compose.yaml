@@ -1,7 +1,8 @@
-# Three nodes and a collector on this machine: docker compose up --wait. Then, as on any ring:
+# Three nodes, a collector, and PostgreSQL on this machine: docker compose up --wait. Then:
 #   docker compose logs tenant      # has the key that events come with
 #   curl -u KEY: 127.0.0.1:7490/v1/events -d '{"type":"WEB","user":7}'
 #   docker compose exec node1 carillon read --from -5m
+#   docker compose logs postgresql  # has the login for Grafana and other clients
 # Inside this network nothing asks who calls: publish only what you mean to.
 name: carillon
 
@@ -62,4 +63,15 @@ services:
     depends_on: {tenant: {condition: service_completed_successfully}}
     volumes: [collector:/var/lib/carillon-collector]
 
-volumes: {node1: {}, node2: {}, node3: {}, collector: {}}
+  # This cluster has neither users nor TLS, so all clients share one login.
+  postgresql:
+    image: carillon
+    pull_policy: never
+    restart: unless-stopped
+    environment: {CARILLON_ENDPOINT: "node1:7480,node2:7480,node3:7480"}
+    command: carillon psql --listen 0.0.0.0:5433 --data /var/lib/carillon/postgresql
+    ports: ["127.0.0.1:5433:5433"]
+    depends_on: {ring: {condition: service_completed_successfully}}
+    volumes: [postgresql:/var/lib/carillon]
+
+volumes: {node1: {}, node2: {}, node3: {}, collector: {}, postgresql: {}}

@@ -52,7 +52,7 @@ function(install_unit component name)
   string(REPLACE "/usr/local/bin" "${CMAKE_INSTALL_FULL_BINDIR}" unit "${unit}")
   string(REPLACE "/etc/carillon" "${CMAKE_INSTALL_FULL_SYSCONFDIR}/carillon" unit "${unit}")
   file(WRITE ${made}/${name} "${unit}")
-  install(FILES ${made}/${name} DESTINATION ${units} COMPONENT ${component})
+  install(FILES ${made}/${name} DESTINATION ${units} COMPONENT ${component} ${ARGN})
 endfunction()
 install_unit(node carillond.service)
 install_unit(node carillon-replicate@.service)
@@ -61,6 +61,7 @@ install_unit(node carillon-backup-prune.service)
 install_unit(node carillon-backup-prune.timer)
 install_unit(collector carillon-collector.service)
 install_unit(collector carillon-agent.service)
+install_unit(postgresql carillon-postgresql.service EXCLUDE_FROM_ALL)
 install(FILES cluster-config/carillond.toml DESTINATION ${configuration} COMPONENT node)
 install(FILES ${package_dir}/collector.toml DESTINATION ${configuration} COMPONENT collector)
 install(DIRECTORY cluster-config/production COMPONENT node
@@ -144,11 +145,12 @@ if(TARGET carillon_fdw)  # tools/postgres installs its files
   list(APPEND CPACK_COMPONENTS_ALL postgresql)
   debian_package(postgresql carillon-postgresql database
     "events of a Carillon store as tables of PostgreSQL
-A foreign data wrapper, and the private server that carillon psql opens. Nodes
-compute filters, groups, and aggregates.")
+A foreign data wrapper, the private server that carillon psql opens, and a
+service for Grafana and other clients. Nodes compute filters, groups, and
+aggregates.")
   get_target_property(servers carillon_fdw POSTGRES_VERSIONS)
   list(JOIN servers " | postgresql-" servers)
-  set(CPACK_DEBIAN_POSTGRESQL_PACKAGE_DEPENDS "carillon, postgresql-${servers}")
+  set(CPACK_DEBIAN_POSTGRESQL_PACKAGE_DEPENDS "adduser, carillon, postgresql-${servers}")
 endif()
 # libcurl only recommends ca-certificates, which S3 needs. Any tenant can ask for uap-core's rules.
 set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "adduser, ca-certificates")

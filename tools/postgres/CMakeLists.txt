@@ -71,8 +71,8 @@ file(CONFIGURE OUTPUT ${folder}/versions CONTENT "${versions}")
 add_custom_target(carillon_fdw DEPENDS ${modules})
 set_target_properties(carillon_fdw PROPERTIES POSTGRES_VERSIONS "${majors}")
 
-set(scripts private-server)
-set(files carillon--1.0.sql private.sql)
+set(scripts private-server admit-user)
+set(files carillon--1.0.sql private.sql service.sh service.sql)
 install(PROGRAMS ${scripts} DESTINATION share/carillon-postgresql ${of_package})
 install(FILES ${files} ${folder}/versions DESTINATION share/carillon-postgresql ${of_package})
 

@@ -1,3 +1,4 @@
+#include "tools/postgres/login.h"
 #include "tools/postgres/plan.h"
 #include "tools/postgres/scan.h"
 #include "tools/postgres/settings.h"
@@ -7,6 +8,7 @@ PG_MODULE_MAGIC;
 
 PGDLLEXPORT void _PG_init() {  // NOLINT(bugprone-reserved-identifier): so PostgreSQL wants it
   carillon::postgres::DefineSettings();
+  carillon::postgres::CheckLoginsOfService();
 }
 
 PG_FUNCTION_INFO_V1(carillon_handler);

@@ -2,6 +2,8 @@
 
 #include <string_view>
 
+#include "tools/postgres/login.h"
+
 namespace carillon::postgres {
 namespace {
 
@@ -97,6 +99,7 @@ TableOptions OptionsOfTable(Oid table) {
 }
 
 NodeEndpoint DoorOfServer(Oid server, Oid view_owner) {
+  if (const NodeEndpoint* login = SessionLogin()) return *login;
   List* options = GetForeignServer(server)->options;
   const auto text = [](const char* option) { return option == nullptr ? "" : option; };
   const char* nodes = Find(options, "nodes");

@@ -17,7 +17,8 @@ TableOptions OptionsOfTable(Oid table);
 // Returns the node addresses of a foreign server, and the credentials from a user mapping, if any.
 // It uses the mapping of `view_owner`, the owner of the PostgreSQL view being read, if that user
 // has one, and otherwise that of the current user. If the server's option `session_mapping` is
-// true, it uses only the mapping of the session user.
+// true, it uses only the mapping of the session user. In the service, the session's login replaces
+// all of these.
 NodeEndpoint DoorOfServer(Oid server, Oid view_owner = InvalidOid);
 const char* BucketOfServer(Oid server);
 // The column's `field` option: the path of its value in an event, as SQL, such as

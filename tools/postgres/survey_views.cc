@@ -42,19 +42,11 @@ Reader* NewOfServer(FunctionCallInfo fcinfo) {
 // The node lists the views that the user may see.
 void AwaitViewList(ViewList* list) {
   constexpr long kOk = 200;
-  HttpExchange& exchange = list->exchange;
-  Protected([&] { exchange.Get("/v1/views"); });
-  while (exchange.state() == HttpExchange::State::kUnderWay) {
-    WaitFor(exchange.descriptor());
-    Protected([&] { exchange.Work(); });
+  if (AwaitGet(&list->exchange, "/v1/views", &list->error) != kOk) {
+    ereport(ERROR, errcode(ERRCODE_FDW_ERROR),
+            errmsg("cannot list views: %s", list->error.c_str()));
   }
-  const bool has_failed = exchange.state() == HttpExchange::State::kFailed;
-  Protected([&] {
-    list->error = has_failed ? exchange.error() : DetailOf(*exchange.received());
-    list->names = ViewNamesOf(*exchange.received());
-  });
-  if (!has_failed && exchange.status() == kOk) return;
-  ereport(ERROR, errcode(ERRCODE_FDW_ERROR), errmsg("cannot list views: %s", list->error.c_str()));
+  Protected([&] { list->names = ViewNamesOf(*list->exchange.received()); });
 }
 
 void AddRow(FunctionCallInfo fcinfo, const char* first, const char* second,

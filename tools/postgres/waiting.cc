@@ -2,6 +2,7 @@
 
 #include "base/model/partial_warning.h"
 #include "tools/postgres/protected.h"
+#include "tools/postgres/rows/answer_text.h"
 
 namespace carillon::postgres {
 
@@ -10,6 +11,17 @@ void WaitFor(int descriptor) {
                     PG_WAIT_EXTENSION);
   ResetLatch(MyLatch);
   CHECK_FOR_INTERRUPTS();  // an error closes the connection, and the node gives up
+}
+
+long AwaitGet(HttpExchange* exchange, const char* path, std::string* error) {
+  Protected([&] { exchange->Get(path); });
+  while (exchange->state() == HttpExchange::State::kUnderWay) {
+    WaitFor(exchange->descriptor());
+    Protected([&] { exchange->Work(); });
+  }
+  const bool has_failed = exchange->state() == HttpExchange::State::kFailed;
+  Protected([&] { *error = has_failed ? exchange->error() : DetailOf(*exchange->received()); });
+  return has_failed ? 0 : exchange->status();
 }
 
 void Report(const NodeRows& rows) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "tools/postgres/rows/node_rows.h"
@@ -10,6 +11,10 @@ namespace carillon::postgres {
 
 // Waits until the descriptor is readable, or the statement is cancelled.
 void WaitFor(int descriptor);
+
+// Sends a GET, and waits for the response. Returns its HTTP status, or 0 if there is none. Unless
+// the status is 200, `error` has the reason.
+long AwaitGet(HttpExchange* exchange, const char* path, std::string* error);
 
 // Raises the error with which a query has failed.
 [[noreturn]] void Report(const NodeRows& rows);

@@ -6,6 +6,7 @@ import re
 import shlex
 import shutil
 import subprocess
+import tempfile
 
 from harness import cluster, namespaces, support
 
@@ -114,7 +115,9 @@ class HostsTest(support.NodeTest):
         self.environment["CARILLON_ENDPOINT"] = namespaces.PREFIX + "1:7480"
         address = {"node1": 1, "node2": 2, "node3": 3, "collector": 4}
         said = {}
-        for name, words in services().items():
+        commands = services()
+        postgresql = commands.pop("postgresql")
+        for name, words in commands.items():
             words = [word.replace("/var/lib", os.path.join(self.root, name)) for word in words]
             if name in address:
                 self.serve(name, words, f"{namespaces.PREFIX}{address[name]}",
@@ -130,6 +133,20 @@ class HostsTest(support.NodeTest):
         self.run_at_admin(f"curl -sf --retry 9 --retry-all-errors -u {key}: {events}")
         self.wait_until(lambda: '"user":7' in self.run_at_admin("carillon read --from -5m"),
                         lambda: self.log_of("collector"))
+        if os.path.exists(os.path.join(support.BINARIES, "../postgres/private-server")):
+            self.check_postgresql(postgresql)
+
+    def check_postgresql(self, words):
+        # As root, the server runs under another account, which cannot enter the test's directory.
+        folder = self.enterContext(tempfile.TemporaryDirectory(dir="/tmp"))
+        address = namespaces.PREFIX + "4"
+        server = self.spawn(*words[:-1], folder, environment=self.environment,
+                            stdout=subprocess.PIPE, before=self.hosts[address].before)
+        self.addCleanup(support.poll, lambda: not os.path.exists(f"{folder}/data/postmaster.pid"))
+        self.addCleanup(server.communicate)
+        self.addCleanup(server.terminate)
+        url = server.stdout.readline().decode().strip().replace("0.0.0.0", address)
+        self.assertEqual(self.run_at_admin(f"psql {url} -qAtXc 'SELECT type FROM events'"), "WEB\n")
 
 
 if __name__ == "__main__":

@@ -23,6 +23,7 @@ from harness import collector, namespaces, programs, support
 
 CHART = os.path.join(support.REPOSITORY, "cluster-config", "helm")
 SERVICE = f"c.{kubelet.DOMAIN}"
+POSTGRESQL = f"c-postgresql.{kubelet.DOMAIN}"
 VALUES = {"image": "carillon", "certManager": False, "nodes": 5, "zones": ["b", "a", "c"],
           "drainSeconds": 3, "minReadySeconds": 3,
           "config": support.SMALL_SEGMENTS + "partitions = 16\nmax_moving = 16\n",
@@ -64,7 +65,8 @@ class RenderingTest(support.NodeTest):
 
     def test_every_pod_has_the_node_selector(self):
         def selectors(*settings):
-            objects = self.render("agent.enabled=true", "zones={1,2}", *settings)
+            objects = self.render("agent.enabled=true", "postgresql.enabled=true", "zones={1,2}",
+                                  *settings)
             return {name: one["spec"]["template"]["spec"].get("nodeSelector")
                     for (_, name), one in objects.items() if "template" in one.get("spec", {})}
 
@@ -142,8 +144,8 @@ class RenderingTest(support.NodeTest):
 
     def test_the_reused_values_of_0_4_0_suffice(self):
         added = ("serviceAccountName", "tolerations", "service", "jobs", "collectors.service",
-                 "backup.resources", "nodeSelector")
-        objects = self.render(*(f"{key}=null" for key in added))
+                 "backup.resources", "nodeSelector", "postgresql.storage", "postgresql.service")
+        objects = self.render(*(f"{key}=null" for key in added), "postgresql.enabled=true")
         self.assertEqual(objects["Service", "c"]["spec"]["type"], "ClusterIP")
 
     def test_rules_see_only_their_release(self):
@@ -380,6 +382,21 @@ class ChartTest(support.NodeTest):
                 "--cacert", self.certs / "ca.crt", "--user", f"admin:{password}",
                 "--header", "Accept: text/html", url))
 
+    def issue_for_postgresql(self):
+        """As root, its server runs under another account, which must reach its volume."""
+        for directory in (self.root, os.path.dirname(self.root)):
+            os.chmod(directory, 0o711)
+        self.issue("node", "postgresql", "--host", POSTGRESQL)
+
+    def check_postgresql(self):
+        keys = self.plane.call("GET", "secrets/c-keys")[1]["data"]
+        done = self.assert_done(subprocess.run(
+            ["psql", f"host={POSTGRESQL} port=5433 user=admin sslmode=verify-full "
+             f"sslrootcert={self.certs}/ca.crt", "-qAtXc", "SELECT count(*) FROM events"],
+            env={**os.environ, "PGPASSWORD": base64.b64decode(keys["admin-password"])},
+            capture_output=True, check=False))
+        self.assertEqual(done.stdout, b"0\n")
+
     def check_collector_drains(self):
         pod, = self.kubelet.of("collector")
         self.plane.call("DELETE", f"pods/{pod.name}")
@@ -420,8 +437,10 @@ class ChartTest(support.NodeTest):
     def test_the_notes_work_and_a_bad_upgrade_stops(self):
         self.check_hooks_without_a_cluster()
         self.issue_all()
-        self.deploy(nodes=3, backup={})
+        self.issue_for_postgresql()
+        self.deploy(nodes=3, backup={}, postgresql={"enabled": True})
         self.check_notes()
+        self.check_postgresql()
         self.check_collector_drains()
         self.check_a_typo_stops_at_the_first_zone()
 

@@ -10,6 +10,7 @@ import http.client
 import os
 import pathlib
 import re
+import socket
 import ssl
 import subprocess
 import threading
@@ -72,6 +73,10 @@ class Pod:
     def probe(self):
         if "readinessProbe" not in self.container:
             return True
+        if "tcpSocket" in self.container["readinessProbe"]:
+            with socket.socket() as probe:
+                port = self.container["readinessProbe"]["tcpSocket"]["port"]
+                return probe.connect_ex((self.address, port)) == 0
         get = self.container["readinessProbe"]["httpGet"]
         if get["scheme"] == "HTTPS":  # a kubelet does not verify certificates
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -113,6 +118,9 @@ class Kubelet:
         finally:
             for pod in self.pods.values():
                 if pod.process:
+                    if pod.container["name"] == "postgresql":  # only its script stops the server
+                        pod.process.process.terminate()
+                        pod.process.process.wait()
                     pod.process.kill()
 
     def of(self, component):

@@ -1,5 +1,6 @@
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
@@ -9,6 +10,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/loopback.h"
 #include "client/transport/security.h"
 #include "net/login/token.h"
 #include "tools/carillon/child_node.h"
@@ -21,6 +23,8 @@ struct PsqlOptions {
   std::string data;
   std::string http;
   std::string listen;
+  std::string tls_certificate;
+  std::string tls_key;
   bool owner = false;
   std::vector<std::string> arguments;
 };
@@ -36,7 +40,9 @@ const VerbText kPsqlText = {
         "  carillon psql\n"
         "  carillon psql -- --csv -c \"SELECT page, count(*) FROM web\n"
         "    WHERE time > now() - interval '1 hour' GROUP BY page\"\n"
-        "  carillon psql --listen 127.0.0.1:5433    for Grafana and others, until Ctrl-C",
+        "  carillon psql --listen 127.0.0.1:5433    for Grafana and others, until Ctrl-C\n"
+        "  carillon psql --listen 0.0.0.0:5433 --tls-certificate tls.crt --tls-key tls.key\n"
+        "                                           the service for all users of the cluster",
 };
 
 // Where nodes answer HTTP unless told otherwise: the port behind that of gRPC.
@@ -90,8 +96,40 @@ Status PassLogin(const Session& session) {
   return OkStatus();
 }
 
+// The service passes its clients' logins on, so it gets only the authority of the nodes.
+Status PassServiceFiles(const Session& session, const PsqlOptions& options) {
+  ASSIGN_OR_RETURN(const Login login, session.MakeLogin());
+  RETURN_IF_ERROR(ClientSecurity::Open({.certs = login.certs}).status());
+  ASSIGN_OR_RETURN(const std::vector<std::string> nodes, ParseEndpoints(options.http));
+  if (login.certs.empty() && !std::ranges::all_of(nodes, IsLoopback)) {
+    return FailedPrecondition("passwords go to other machines only by TLS: give --certs");
+  }
+  for (const std::string& file : {options.tls_certificate, options.tls_key}) {
+    if (::access(file.c_str(), R_OK) != 0) {
+      return FailedPrecondition("cannot read {}: {}", file, std::strerror(errno));
+    }
+  }
+  SetVariable("CARILLON_PSQL_CERTS", login.certs);
+  SetVariable("CARILLON_PSQL_TLS_CERTIFICATE", options.tls_certificate);
+  SetVariable("CARILLON_PSQL_TLS_KEY", options.tls_key);
+  return OkStatus();
+}
+
+StatusOr<bool> IsService(const PsqlOptions& options) {
+  if (options.tls_certificate.empty() && options.tls_key.empty()) return false;
+  if (options.tls_certificate.empty() || options.tls_key.empty() || options.listen.empty()) {
+    return InvalidArgument("the service needs --listen, --tls-certificate, and --tls-key");
+  }
+  if (options.owner || !options.arguments.empty()) {
+    return InvalidArgument("the service takes neither --owner nor arguments for psql");
+  }
+  RETURN_IF_ERROR(ParseEndpoints(options.listen).status());
+  return true;
+}
+
 // Becomes the script that starts the server and PostgreSQL's psql.
 Outcome RunPsql(const Session& session, PsqlOptions options) {
+  ASSIGN_OR_USAGE(const bool is_service, IsService(options));
   const std::string server = FindServer();
   if (server.empty()) {
     return FailedPrecondition(
@@ -105,13 +143,13 @@ Outcome RunPsql(const Session& session, PsqlOptions options) {
   if (options.data.empty()) options.data = DefaultFolder(options.http, bucket);
   std::error_code error;
   options.data = std::filesystem::absolute(options.data, error).lexically_normal().string();
-  RETURN_IF_ERROR(PassLogin(session));
+  RETURN_IF_ERROR(is_service ? PassServiceFiles(session, options) : PassLogin(session));
   SetVariable("CARILLON_PSQL_FOLDER", options.data);
   SetVariable("CARILLON_PSQL_NODES", options.http);
   SetVariable("CARILLON_PSQL_BUCKET", bucket);
   SetVariable("CARILLON_PSQL_ROLE", options.owner ? "postgres" : "reader");
   SetVariable("CARILLON_PSQL_LISTEN", options.listen);
-  std::vector<std::string> arguments = {server, "run"};
+  std::vector<std::string> arguments = {server, is_service ? "serve" : "run"};
   arguments.insert(arguments.end(), options.arguments.begin(), options.arguments.end());
   std::vector<char*> pointers;
   for (std::string& argument : arguments) pointers.push_back(argument.data());
@@ -129,6 +167,9 @@ void AddPsql(CommandParser* parser, Session* session) {
                            "arguments for PostgreSQL's psql, after --");
   verb.Value("--listen", &options->listen,
              "HOST:PORT on which to accept other clients; prints their password");
+  verb.Value("--tls-certificate", &options->tls_certificate,
+             "with --listen: clients connect by TLS, and log in as users of the cluster");
+  verb.Value("--tls-key", &options->tls_key, "the file with the key of that certificate");
   verb.Flag("--owner", &options->owner,
             "connect as the owner, who may change tables and create views");
   verb.Value("--http", &options->http,

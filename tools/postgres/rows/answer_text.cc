@@ -5,6 +5,8 @@
 #include <charconv>
 #include <cstdint>
 
+#include "base/model/system_buckets.h"
+
 namespace carillon::postgres {
 namespace {
 
@@ -44,6 +46,18 @@ std::vector<std::string> FirstListOf(std::string_view line) {
     if (one.get(text) == simdjson::SUCCESS) strings.emplace_back(text);
   }
   return strings;
+}
+
+// The member "name" of each object of a list.
+std::vector<std::string> NamesIn(simdjson::simdjson_result<simdjson::dom::element> list) {
+  std::vector<std::string> names;
+  simdjson::dom::array objects;
+  if (list.get(objects) != simdjson::SUCCESS) return names;
+  for (const simdjson::dom::element object : objects) {
+    std::string_view name;
+    if (object["name"].get(name) == simdjson::SUCCESS) names.emplace_back(name);
+  }
+  return names;
 }
 
 // The number of the escape at `at`; nothing else than "\uXXXX" is asked for.
@@ -107,17 +121,18 @@ std::string DetailOf(std::string_view body) {
 }
 
 std::vector<std::string> ViewNamesOf(std::string_view body) {
-  std::vector<std::string> names;
   simdjson::dom::parser parser;
-  simdjson::dom::array views;
-  if (parser.parse(simdjson::padded_string(body))["views"].get(views) != simdjson::SUCCESS) {
-    return names;
-  }
-  for (const simdjson::dom::element view : views) {
-    std::string_view name;
-    if (view["name"].get(name) == simdjson::SUCCESS) names.emplace_back(name);
-  }
-  return names;
+  return NamesIn(parser.parse(simdjson::padded_string(body))["views"]);
+}
+
+NodeUser UserOfBucketList(std::string_view body) {
+  simdjson::dom::parser parser;
+  const auto list = parser.parse(simdjson::padded_string(body));
+  std::string_view name;
+  if (list["user"].get(name) != simdjson::SUCCESS) return {};
+  NodeUser user{.name = std::string(name), .buckets = NamesIn(list["buckets"])};
+  std::erase_if(user.buckets, [](const std::string& bucket) { return IsSystemBucket(bucket); });
+  return user;
 }
 
 std::string_view CleanJson(std::string_view json, std::string* scratch) {

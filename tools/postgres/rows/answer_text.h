@@ -34,6 +34,14 @@ std::string DetailOf(std::string_view body);
 // The names in the response to GET /v1/views.
 std::vector<std::string> ViewNamesOf(std::string_view body);
 
+struct NodeUser {
+  std::string name;                  // empty: the caller is anonymous
+  std::vector<std::string> buckets;  // those that it may see, without the cluster's own
+};
+
+// The caller in the response to GET /v1/buckets.
+NodeUser UserOfBucketList(std::string_view body);
+
 // Makes `json` valid for PostgreSQL's jsonb: \u0000 and lone surrogates become U+FFFD. Returns
 // `json` itself, or `*scratch`.
 std::string_view CleanJson(std::string_view json, std::string* scratch);
