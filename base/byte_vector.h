@@ -6,6 +6,8 @@
 
 #ifdef __SSE2__
 #include <emmintrin.h>
+#elif defined(__aarch64__)
+#include <arm_neon.h>
 #endif
 
 // 16 bytes that are compared at once. The compiler turns `==`, `|`, and `&` into SSE2 or NEON.
@@ -21,7 +23,7 @@ inline ByteVector LoadBytes(const char* from) {
 }
 
 // Returns a mask in which bit i is set if byte i of a comparison's result is true. MatchBits uses
-// it on processors without SSE2: a multiplication gathers one bit of each of 8 bytes.
+// it on other processors: a multiplication gathers one bit of each of 8 bytes.
 inline unsigned PortableMatchBits(ByteVector matches) {
   static_assert(std::endian::native == std::endian::little);
   std::uint64_t halves[2];
@@ -36,6 +38,13 @@ inline unsigned PortableMatchBits(ByteVector matches) {
 inline unsigned MatchBits(ByteVector matches) {
 #ifdef __SSE2__
   return static_cast<unsigned>(_mm_movemask_epi8(std::bit_cast<__m128i>(matches)));
+#elif defined(__aarch64__)
+  // Each byte keeps the bit of its position, and three pairwise additions sum up each half.
+  const auto positions = std::bit_cast<uint8x16_t>(vdupq_n_u64(0x8040201008040201));
+  uint8x16_t bits = vandq_u8(vcltzq_s8(std::bit_cast<int8x16_t>(matches)), positions);
+  bits = vpaddq_u8(bits, bits);
+  bits = vpaddq_u8(bits, bits);
+  return vgetq_lane_u16(vreinterpretq_u16_u8(vpaddq_u8(bits, bits)), 0);
 #else
   return PortableMatchBits(matches);
 #endif

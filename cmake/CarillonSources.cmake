@@ -17,6 +17,11 @@ function(carillon_generate_protos target)
   set(out ${PROJECT_BINARY_DIR}/proto)
   file(GLOB protos CONFIGURE_DEPENDS ${root}/carillon/v1/*.proto)
   file(MAKE_DIRECTORY ${out})
+  set(plugin $<TARGET_FILE:gRPC::grpc_cpp_plugin>)
+  if(CMAKE_CROSSCOMPILING)  # that one is for the other processor
+    find_program(CARILLON_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
+    set(plugin ${CARILLON_GRPC_PLUGIN})
+  endif()
   set(messages)
   set(services)
   foreach(proto ${protos})
@@ -24,7 +29,7 @@ function(carillon_generate_protos target)
     set(stem ${out}/carillon/v1/${name})
     add_custom_command(OUTPUT ${stem}.pb.h ${stem}.pb.cc ${stem}.grpc.pb.h ${stem}.grpc.pb.cc
       COMMAND protobuf::protoc -I ${root} --cpp_out ${out} --grpc_out ${out}
-        --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> ${proto}
+        --plugin=protoc-gen-grpc=${plugin} ${proto}
       DEPENDS ${proto} protobuf::protoc VERBATIM)
     list(APPEND messages ${stem}.pb.h ${stem}.pb.cc)
     list(APPEND services ${stem}.grpc.pb.h ${stem}.grpc.pb.cc)

@@ -6,20 +6,23 @@ import subprocess
 import time
 
 DEADLINE_SOURCE = "deadline_shim.c"
+SYSROOT = os.environ.get("CARILLON_SYSROOT", "")  # set if the programs run under qemu
+COMPILER = "aarch64-linux-gnu-gcc" if SYSROOT else "gcc"
 
 
 def build(folder, *sources):
     """Returns the path of a library in `folder`, compiled once from C files of this package."""
     library = os.path.join(folder, sources[0].replace(".c", ".so"))
     if not os.path.exists(library):
-        subprocess.run(["gcc", "-O1", "-Wall", "-shared", "-fPIC", "-o", library, *sources, "-ldl"],
-                       cwd=os.path.dirname(os.path.realpath(__file__)), check=True, timeout=60)
+        subprocess.run(
+            [COMPILER, "-O1", "-Wall", "-shared", "-fPIC", "-o", library, *sources, "-ldl"],
+            cwd=os.path.dirname(os.path.realpath(__file__)), check=True, timeout=60)
     return library
 
 
 def moved_clock(folder, moment):
     """The variables with which a program takes `moment` for now. `folder` gets a library."""
-    found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    found = glob.glob(SYSROOT + "/usr/lib/*/faketime/libfaketimeMT.so.1")
     if not found:
         raise AssertionError("faketime is missing: run tools/setup test")
     return {"LD_PRELOAD": f"{found[0]}:{build(folder, DEADLINE_SOURCE)}",
