@@ -186,6 +186,8 @@ class Victoria:
 
 Engine = Carillon | Victoria
 NEWEST, COLD = "a common word, the newest 100", "a trace id anywhere, cold"
+# A node makes the column `_level` only for the buckets in which a query has used it.
+FIRST_LEVELS = "the first chart by level, once"
 ERASURE = "erasing a user, with the rebuild"
 
 
@@ -246,6 +248,9 @@ def drop_from_page_cache(root: str) -> None:
 
 def measure(engine: Engine, is_wanted: Callable[[str], bool]) -> dict[str, Figure]:
     figures = {"ingest": Figure(settled_cost(engine, lambda: load(engine)))}
+    if is_wanted(FIRST_LEVELS):
+        figures[FIRST_LEVELS] = Figure(settled_cost(
+            engine, lambda: engine.by_level(engine.anywhere("published")), rest=25))
     for name, (values, search) in searches(engine).items():
         if not is_wanted(name):
             continue
