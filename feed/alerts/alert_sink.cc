@@ -79,6 +79,9 @@ Status AlertSink::ReadState() {
 // The buckets of the definition decide who sees the rows, so the query may not come to read others.
 Status AlertSink::MayRead(const std::string& bucket) const {
   if (std::ranges::find(alert_.buckets, bucket) == alert_.buckets.end()) {
+    if (!store_->FindBucket(bucket)) {
+      return NotFound("no bucket '{}', and no view or event type of that name", bucket);
+    }
     return FailedPrecondition("the query now also reads the bucket '{}': create the alert again",
                               bucket);
   }

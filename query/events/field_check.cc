@@ -110,6 +110,17 @@ std::string ArrowsTo(std::span<const std::string> parts, const FieldSurvey& surv
   return std::ranges::any_of(survey.fields(), is_at_parts) ? arrows : "";
 }
 
+// Returns a reader that has met those of `paths` which the events have.
+EventReader SearchFields(const std::vector<FieldPath>& paths, ByteSpan ndjson) {
+  EventReader reader(paths);
+  std::vector<Value> values(paths.size());
+  ForEachEvent(ndjson, [&](std::string_view event) {
+    reader.Read(event, event.size(), values);
+    return std::ranges::any_of(values, &Value::is_null);
+  });
+  return reader;
+}
+
 }  // namespace
 
 std::uint32_t FieldIdOf(const FieldPath& path) {
@@ -156,12 +167,7 @@ void FieldCheck::Add(ByteSpan ndjson, const std::vector<std::uint32_t>& absent) 
   });
   const auto is_absent = [&](const FieldPath& path) { return Contains(absent, FieldIdOf(path)); };
   if (std::ranges::all_of(missing_, is_absent)) return;
-  EventReader reader(missing_);
-  std::vector<Value> values(missing_.size());
-  ForEachEvent(ndjson, [&](std::string_view event) {
-    reader.Read(event, event.size(), values);
-    return std::ranges::any_of(values, &Value::is_null);
-  });
+  const EventReader reader = SearchFields(missing_, ndjson);
   std::vector<FieldPath> left;
   for (std::size_t i = 0; i < missing_.size(); ++i) {
     if (!reader.HasMet(i)) left.push_back(missing_[i]);
@@ -169,6 +175,16 @@ void FieldCheck::Add(ByteSpan ndjson, const std::vector<std::uint32_t>& absent) 
   if (left.size() == missing_.size()) return;
   missing_ = std::move(left);
   DropAlternatives();
+}
+
+void FieldCheck::AddOtherType(const std::string& type, ByteSpan ndjson) {
+  constexpr std::size_t kMaxTypes = 3;
+  const EventReader reader = SearchFields(missing_, ndjson);
+  for (std::size_t i = 0; i < missing_.size(); ++i) {
+    if (!reader.HasMet(i)) continue;
+    std::set<std::string>& types = other_types_[FieldIdOf(missing_[i])];
+    if (types.size() < kMaxTypes) types.insert(type);
+  }
 }
 
 void FieldCheck::SurveyStrings(std::string_view event) {
@@ -198,6 +214,9 @@ std::string FieldCheck::HintFor(const FieldPath& path) const {
     if (arrows.empty()) continue;
     return fmt::format("; it is inside the string {0}: write {0}::jsonb{1}", NameInQuery(name),
                        arrows);
+  }
+  if (const auto types = other_types_.find(FieldIdOf(path)); types != other_types_.end()) {
+    hint += fmt::format("; it belongs to another type: {}", fmt::join(types->second, ", "));
   }
   const std::vector<std::string> nearest = NearestFields(path, survey_);
   if (!nearest.empty()) hint += fmt::format("; did you mean {}?", fmt::join(nearest, " or "));

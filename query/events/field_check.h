@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,9 @@ class FieldCheck {
   // Looks for the missing fields in the events of `ndjson`. `absent`: the ids (FieldIdOf) of fields
   // that the caller knows to be absent from these events. It can save a second scan.
   void Add(ByteSpan ndjson, const std::vector<std::uint32_t>& absent = {});
+  // Looks for the missing fields in events of a type that the query's table lacks. The warnings
+  // then name that type.
+  void AddOtherType(const std::string& type, ByteSpan ndjson);
 
   bool has_events() const { return survey_.events() > 0; }
   // Whether the search can stop, because each field of the query was found in some event. Of the
@@ -46,6 +50,7 @@ class FieldCheck {
   std::vector<FieldPath> missing_;
   FieldSurvey survey_;                             // fields in the first events of each chunk
   std::map<std::string, FieldSurvey> in_strings_;  // fields of JSON objects inside strings
+  std::map<std::uint32_t, std::set<std::string>> other_types_;  // that have a field, by its id
 };
 
 }  // namespace carillon::sql

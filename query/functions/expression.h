@@ -89,7 +89,7 @@ struct Expression {
   std::uint32_t slot = 0;  // kSlot, kAggregate
   Value constant;          // a string in it points into `text`
   // For a column reference (kSlot): the column's name, for warnings. For a constant that was
-  // written as a string: that string.
+  // written as a string: that string. For the kIn of ConditionOfTypeTable: the table's name.
   std::shared_ptr<const std::string> text;
   // For a string constant that is compared with a field: the time that the string spells. For a
   // string that was converted to a date: its full time, if it has a time of day.

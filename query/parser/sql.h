@@ -8,16 +8,10 @@
 
 #include "base/status.h"
 #include "query/plan/query.h"
+#include "query/plan/type_table.h"
 #include "query/plan/view.h"
 
 namespace carillon::sql {
-
-// A name in FROM that stands for the events of some types.
-struct TypeTable {
-  std::string name;
-  std::string bucket;
-  std::vector<std::string> types;
-};
 
 struct SqlOptions {
   std::int64_t now_us = 0;                // what now() is

@@ -134,6 +134,7 @@ Status SelectReader::PullUp(const Query& inner) {
   for (const Output& output : copy.outputs) {
     if (reader_.IsEvent(output.value)) table.bucket = inner.bucket;
   }
+  if (std::optional<TypeTable> types = TypeTableIn(inner)) table.types = std::move(types->types);
   table.columns = std::move(copy.outputs);
   table.order = std::move(copy.order);
   input.bucket = inner.bucket;
@@ -313,8 +314,9 @@ Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
   table.bucket = types ? types->bucket : name;
   inputs_.back().bucket = table.bucket;
   if (types) {
+    table.types = types->types;
     inputs_.back().filters.push_back(
-        reader_.HasType(static_cast<std::uint32_t>(inputs_.size() - 1), types->types));
+        reader_.HasType(static_cast<std::uint32_t>(inputs_.size() - 1), *types));
   }
   return OkStatus();
 }

@@ -101,11 +101,8 @@ Expression ExpressionReader::FieldNamedEvent(const Expression& event) {
   return field;
 }
 
-Expression ExpressionReader::HasType(std::uint32_t table, const std::vector<std::string>& types) {
-  std::vector<Expression> arguments = {ColumnOf({.source = Column::Source::kType, .table = table})};
-  for (const std::string& type : types)
-    arguments.push_back(Expression::Constant(Value::Text(type)));
-  return Expression::Of(Op::kIn, Kind::kBool, std::move(arguments));
+Expression ExpressionReader::HasType(std::uint32_t table, const TypeTable& types) {
+  return ConditionOfTypeTable(types, ColumnOf({.source = Column::Source::kType, .table = table}));
 }
 
 std::vector<SortKey> ExpressionReader::InputOrder() {

@@ -112,8 +112,8 @@ class ExpressionReader {
   // The columns of `*` or `table.*`.
   StatusOr<std::vector<Output>> ReadStar(const Node& node);
   bool IsEvent(const Expression& expression) const;
-  // Builds the condition `type IN (types)` on the events of the FROM table with the index `table`.
-  Expression HasType(std::uint32_t table, const std::vector<std::string>& types);
+  // Builds the condition that selects `types` among the events of the FROM table number `table`.
+  Expression HasType(std::uint32_t table, const TypeTable& types);
   // Returns sort keys for the order of the input rows, which the first table of FROM decides: the
   // order of a subquery's rows, or else `time` for events. Empty: the rows have no order.
   std::vector<SortKey> InputOrder();

@@ -9,9 +9,6 @@
 namespace carillon::sql {
 namespace {
 
-// In a join of buckets, `time` and its like are those of this one.
-constexpr std::string_view kBucketOfEvents = "events";
-
 bool IsBuiltIn(const FieldPath& name) {
   return (name.parts.size() == 1 || name.parts[0] == "event") &&
          std::ranges::find(kBuiltInColumns, name.parts[0], &NamedColumn::name) !=
@@ -41,8 +38,18 @@ bool Scope::HasColumn(std::string_view name) const {
                              [&](const Table& table) { return table.Find(name) != nullptr; });
 }
 
-bool Scope::ReadsBucket(const std::string& bucket) const {
-  return std::ranges::find(tables_, bucket, &Table::bucket) != tables_.end();
+bool Scope::ReadsAllEventsOf(const Table& other) const {
+  return std::ranges::any_of(tables_, [&](const Table& table) {
+    return table.bucket == other.bucket && (table.types.empty() || table.types == other.types);
+  });
+}
+
+Status Scope::RefuseAsAmbiguous(const std::string& name,
+                                std::span<const std::uint32_t> tables) const {
+  std::vector<std::string> names;
+  names.reserve(tables.size());
+  for (const std::uint32_t i : tables) names.push_back(fmt::format("{}.{}", tables_[i].name, name));
+  return InvalidArgument("{} may be in several tables: write {}", name, fmt::join(names, " or "));
 }
 
 std::optional<std::uint32_t> Scope::TakeQualifier(FieldPath* name) const {
@@ -73,7 +80,7 @@ StatusOr<std::vector<std::uint32_t>> Scope::TablesWithField(const FieldPath& nam
   for (std::uint32_t i = 0; i < tables_.size(); ++i) {
     bool may_have = tables_[i].has_fields();
     if (!tables_[i].bucket.empty()) {
-      ASSIGN_OR_RETURN(may_have, stages_->HasField(tables_[i].bucket, name));
+      ASSIGN_OR_RETURN(may_have, stages_->HasField(tables_[i].bucket, tables_[i].types, name));
     }
     if (may_have) found.push_back(i);
   }
@@ -89,7 +96,7 @@ StatusOr<bool> Scope::IsOuter(const FieldPath& name) const {
     if (outer->TakeQualifier(&rest)) return true;
     const bool has_column = !outer->TablesWithColumn(name).empty();
     const bool has_other_fields = std::ranges::any_of(outer->tables_, [&](const Table& table) {
-      return table.has_fields() && (table.bucket.empty() || !ReadsBucket(table.bucket));
+      return table.has_fields() && (table.bucket.empty() || !ReadsAllEventsOf(table));
     });
     if (!has_column && !has_other_fields) continue;
     if (!has_fields) return true;
@@ -119,7 +126,9 @@ StatusOr<std::optional<std::uint32_t>> Scope::TableOf(FieldPath* name) const {
   std::vector<std::uint32_t> found = TablesWithColumn(*name);
   const auto has_bucket = [this](std::uint32_t i) { return !tables_[i].bucket.empty(); };
   if (found.size() > 1 && IsBuiltIn(*name) && std::ranges::all_of(found, has_bucket)) {
-    std::erase_if(found, [this](std::uint32_t i) { return tables_[i].bucket != kBucketOfEvents; });
+    // In a join of buckets, `time` and its like are those of `events`.
+    const auto is_other = [this](std::uint32_t i) { return tables_[i].bucket != kBucketOfEvents; };
+    if (!std::ranges::all_of(found, is_other)) std::erase_if(found, is_other);
   } else if (found.empty()) {
     if (std::ranges::find(tables_, text, &Table::name) != tables_.end()) {
       return InvalidArgument("{} is a table, not a column: name one of its columns", text);
@@ -133,8 +142,11 @@ StatusOr<std::optional<std::uint32_t>> Scope::TableOf(FieldPath* name) const {
     }
   }
   if (found.size() == 1) return std::optional(found[0]);
-  return InvalidArgument("{0} may be in several tables: write {1}.{0} or the like", text,
-                         tables_[found.empty() ? 0 : found[0]].name);
+  if (!found.empty()) return RefuseAsAmbiguous(text, found);
+  return InvalidArgument(
+      "no table in FROM has the field {} in its newest events: if older events have it, write "
+      "the table's name before it",
+      text);
 }
 
 }  // namespace carillon::sql

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +13,7 @@
 // A bucket has no list of fields. So a name belongs to a table that is known to have such a column,
 // or else to the only bucket. If several buckets could have the field, in a join or in a subquery
 // and the query around it, the name belongs to the bucket whose newest events contain the field.
+// An event type in FROM counts as a bucket of its own.
 namespace carillon::sql {
 
 struct NamedColumn {
@@ -31,6 +33,7 @@ struct Table {
   std::string name = {};
   bool is_bucket = false;                 // it has the built-in columns
   std::string bucket = {};                // it has the fields of this bucket's events
+  std::vector<std::string> types = {};    // if not empty, only those of these types
   std::vector<Output> columns = {};       // of a SELECT or a function
   std::vector<Output> synonyms = {};      // further names, which `*` leaves out
   std::vector<std::string> merged = {};   // columns that USING has merged with another table's
@@ -68,7 +71,8 @@ class Scope {
   std::optional<std::uint32_t> TakeQualifier(FieldPath* name) const;
   std::vector<std::uint32_t> TablesWithColumn(const FieldPath& name) const;
   StatusOr<std::vector<std::uint32_t>> TablesWithField(const FieldPath& name) const;
-  bool ReadsBucket(const std::string& bucket) const;
+  bool ReadsAllEventsOf(const Table& other) const;
+  Status RefuseAsAmbiguous(const std::string& name, std::span<const std::uint32_t> tables) const;
 
   Stages* const stages_;
   const Scope* const outer_;

@@ -83,19 +83,22 @@ void Stages::NoteEstimates(const Result& rows) {
   if (!rows.estimated.empty()) Warn("the result depends on an estimate in a subquery");
 }
 
-StatusOr<bool> Stages::HasField(const std::string& bucket, const FieldPath& path) {
-  if (!samples_.contains(bucket)) {
+StatusOr<bool> Stages::HasField(const std::string& bucket, const std::vector<std::string>& types,
+                                const FieldPath& path) {
+  const std::pair key(bucket, types);
+  if (!samples_.contains(key)) {
+    const TypeTable table{.name = "sampled", .bucket = bucket, .types = types};
     ASSIGN_OR_RETURN(
         const auto newest,
-        ParseSql("SELECT event FROM any_bucket WHERE epoch >= 0 ORDER BY time DESC LIMIT 1000",
-                 {}));
+        ParseSql("SELECT event FROM sampled WHERE epoch >= 0 ORDER BY time DESC LIMIT 1000",
+                 {.type_table = types.empty() ? nullptr : &table}));
     const auto query = std::make_shared<Query>(*newest);
     query->bucket = bucket;
     ASSIGN_OR_RETURN(Result sample, Read(query));
-    samples_.emplace(bucket, std::move(sample));
+    samples_.emplace(key, std::move(sample));
   }
   EventReader reader({ResolveLogColumn(path)});
-  return std::ranges::any_of(samples_.at(bucket).rows, [&](const std::vector<Value>& row) {
+  return std::ranges::any_of(samples_.at(key).rows, [&](const std::vector<Value>& row) {
     Value value;
     return reader.Read(row[0].text, row[0].text.size(), {&value, 1}) && !value.is_null();
   });

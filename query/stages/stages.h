@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "query/parser/sql.h"
@@ -60,8 +61,10 @@ class Stages {
   // Adds a warning to the final answer if `rows`, a subquery's result that an expression will use,
   // contains approximate values.
   void NoteEstimates(const Result& rows);
-  // Whether one of the newest events of `bucket` has the field.
-  StatusOr<bool> HasField(const std::string& bucket, const FieldPath& path);
+  // Whether one of the newest events of `bucket` has the field. If there are `types`, only their
+  // events count.
+  StatusOr<bool> HasField(const std::string& bucket, const std::vector<std::string>& types,
+                          const FieldPath& path);
 
   // Runs `relation`, the statement's outermost query, and returns its rows with the warnings of all
   // stages. With EXPLAIN, returns the plans of the queries over buckets instead. Call it last.
@@ -74,9 +77,9 @@ class Stages {
   const Limits* const limits_;
   Warnings warnings_;
   int sources_read_ = 0;
-  std::vector<std::string> plan_;                          // lines for EXPLAIN
-  std::map<std::string, Result> samples_;                  // by bucket
-  std::map<std::string, std::optional<TypeTable>> types_;  // by name
+  std::vector<std::string> plan_;                                               // lines for EXPLAIN
+  std::map<std::pair<std::string, std::vector<std::string>>, Result> samples_;  // of HasField
+  std::map<std::string, std::optional<TypeTable>> types_;                       // by name
 };
 
 }  // namespace carillon::sql

@@ -175,21 +175,24 @@ StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new, Alert* 
   if (!call.run_query) return Unimplemented("SQL is not available on this node");
   std::mutex mutex;
   std::set<std::string> buckets;
+  // A node of version 0.5 cannot run an alert on an event type.
+  const bool reads_types = !alert->anomalies && call.host->state()->level >= kLevel6;
   Status unknown;
   QueryCaller caller = QueryCallerOf(call);
   caller.may_read = [&](const std::string& bucket, const std::string& /*view*/) -> Status {
     const std::lock_guard lock(mutex);
-    RETURN_IF_ERROR(unknown);
+    if (!reads_types) RETURN_IF_ERROR(unknown);
     RETURN_IF_ERROR(call.require(Right::kRead, bucket));
     if (is_new) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, bucket));
-    // A query would take the name for an event type, and fail whenever there are no such events.
+    // After this error, the query looks for an event type of that name.
     if (!call.store()->FindBucket(bucket)) {
       unknown = InvalidArgument(
           "no bucket or view '{0}': for an event type, write FROM events WHERE type = '{0}'",
           bucket);
+      return unknown;
     }
     buckets.insert(bucket);
-    return unknown;
+    return OkStatus();
   };
   const AlertState none;
   ASSIGN_OR_RETURN(AlertEvaluation evaluation,

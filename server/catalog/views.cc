@@ -11,6 +11,7 @@
 #include "query/plan/fingerprint.h"
 #include "query/plan/versions.h"
 #include "ring/changes/bucket_change.h"
+#include "server/catalog/alerts.h"
 #include "server/catalog/bucket_rules.h"
 #include "server/catalog/unknown_fields.h"
 #include "server/query/views/view_pieces.h"
@@ -50,6 +51,38 @@ StatusOr<std::string> CheckViewSql(const std::string& text, bool is_upgraded) {
         "view");
   }
   return query->bucket;
+}
+
+// Returns the SELECT of a view with the definition of the event type that its FROM names, because
+// the view outlives the events by which that name is found. Other SQL stays as it is.
+StatusOr<std::string> WithTypesDefined(const CatalogCall& call, const std::string& text) {
+  const auto query = sql::ParseSql(text, {});
+  if (!query.ok() || !call.run_query) return text;
+  const std::string& name = (*query)->bucket;
+  if (name.empty() || call.store()->FindBucket(name) ||
+      !call.store()->FindBucket(sql::kBucketOfEvents) ||
+      !call.May(Right::kRead, sql::kBucketOfEvents)) {
+    return text;
+  }
+  ASSIGN_OR_RETURN(const QueryRows types,
+                   call.run_query(sql::kListTypesSql, {}, QueryCallerOf(call)));
+  if (types.is_partial) return ListIsPartial();
+  const std::optional<sql::TypeTable> table = sql::TypeTableOf(name, types.result.rows);
+  if (!table) return text;
+  std::string defined = sql::WithTypeTableDefined(*table, text);
+  if (sql::ParseSql(defined, {}).ok()) return defined;
+  return InvalidArgument(
+      "a view with WITH cannot select FROM an event type: write FROM events WHERE type = '{}'",
+      table->types[0]);
+}
+
+// Unlike CheckBucketOpen, it does not only advise a new bucket, which would hide an event type.
+Status CheckViewSource(const CatalogCall& call, const std::string& source) {
+  if (call.store()->FindBucket(source)) return CheckBucketOpen(call, source);
+  return NotFound(
+      "no bucket '{0}', and no event type of that name: create the bucket, or for a type without "
+      "events write FROM events WHERE type = '{0}'",
+      source);
 }
 
 void AddViewWarnings(const BucketStore& store, v1::View* view) {
@@ -259,16 +292,18 @@ Status CreateView(const CatalogCall& call, const v1::CreateViewRequest& request,
   RETURN_IF_ERROR(Validate(BucketProperties{.ttl_seconds = request.ttl_seconds()}));
   RETURN_IF_ERROR(CheckSecond("since", request.since()));
   const bool is_upgraded = call.host->state()->level >= kLevel4;
-  ASSIGN_OR_RETURN(const std::string source, CheckViewSql(request.sql(), is_upgraded));
+  v1::CreateViewRequest resolved = request;
+  ASSIGN_OR_RETURN(*resolved.mutable_sql(), WithTypesDefined(call, request.sql()));
+  ASSIGN_OR_RETURN(const std::string source, CheckViewSql(resolved.sql(), is_upgraded));
   if (!call.May(Right::kAdmin, name) || !call.May(Right::kAdmin, kViewsBucket)) {
     RETURN_IF_ERROR(call.require(Right::kAdmin, source));
   }
   RETURN_IF_ERROR(CheckCanDefine(call, kViewKind));
-  RETURN_IF_ERROR(CheckBucketOpen(call, source));
-  const std::string line = sql::EncodeView(name, {.sql = sql::SqlToStore(request.sql()),
+  RETURN_IF_ERROR(CheckViewSource(call, source));
+  const std::string line = sql::EncodeView(name, {.sql = sql::SqlToStore(resolved.sql()),
                                                   .since = request.since(),
                                                   .is_of_version_4 = is_upgraded});
-  ASSIGN_OR_RETURN(const std::string stored, StoreViewBesideOthers(call, request, source, line));
+  ASSIGN_OR_RETURN(const std::string stored, StoreViewBesideOthers(call, resolved, source, line));
   for (const std::string& warning : FindUnknownFields(call, request.sql())) {
     response->mutable_view()->add_warnings(warning);
   }

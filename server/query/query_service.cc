@@ -30,36 +30,21 @@ std::size_t ThreadsOf(const QueryOptions& options) {
   return std::min(UsableCores(), kMaxScanThreads);
 }
 
-// Answers a query whose FROM names types of the default bucket; otherwise returns `refusal`. The
-// types must have events in the query's range of time, so that a misspelled bucket stays an error.
+// Answers a query whose FROM names event types; otherwise returns `refusal`.
 StatusOr<QueryAnswer> AnswerOverTypes(const NodeContext& parts, QueryRequest request,
                                       const CancelFlag& cancelled,
                                       const QueryService::Progress& progress,
                                       const Status& refusal) {
-  const WallTime now = parts.clock->WallNow();
-  const auto now_us = std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch()).count();
-  const auto query =
-      sql::ParseSql(request.sql, {.now_us = now_us, .parameters = request.parameters});
-  if (!query.ok()) return refusal;
-  const sql::Query& source = sql::SourceOf(**query);
-  const SharedState state = parts.node->state();
-  if (source.bucket.empty() || !state || state->FindBucket(source.bucket) != nullptr) {
-    return refusal;
-  }
-  sql::TimeRange times = source.times;
-  if (!times.has_first() && !request.all) times.first = now_us - kDayUs;
-  const EpochRange seconds = sql::SecondsOf(times);
-  QueryRequest survey = request;
-  survey.sql = fmt::format("SELECT DISTINCT type FROM {} WHERE epoch >= {} AND epoch < {}",
-                           kDefaultBucket, seconds.first.value(), seconds.limit.value());
-  const StatusOr<QueryAnswer> types = QueryRun(parts, survey, cancelled, {}).Answer();
-  if (!types.ok())
-    return types.status().code() == StatusCode::kUnavailable ? types.status() : refusal;
-  std::optional<sql::TypeTable> table = TypeTableOf(source.bucket, types->result);
-  if (!table) return refusal;
-  request.type_table = std::make_shared<sql::TypeTable>(*std::move(table));
+  const auto query = sql::ParseSql(
+      request.sql,
+      {.now_us = request.NowMicros(parts.clock->WallNow()), .parameters = request.parameters});
+  if (!query.ok() || sql::SourceOf(**query).bucket.empty()) return refusal;
+  ASSIGN_OR_RETURN(FoundTypes found,
+                   FindTypeTable(parts, request, cancelled, sql::SourceOf(**query).bucket));
+  if (!found.table) return refusal;
+  request.type_table = std::make_shared<sql::TypeTable>(*std::move(found.table));
   ASSIGN_OR_RETURN(QueryAnswer answer, QueryRun(parts, request, cancelled, progress).Answer());
-  answer.partial = answer.partial || types->partial;
+  answer.partial = answer.partial || found.partial;
   return answer;
 }
 
@@ -189,10 +174,9 @@ CancelFlag QueryService::Ask(QueryRequest request, Progress progress, Done done)
 StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
   StatusOr<QueryAnswer> answer =
       QueryRun(parts_, query.request, query.cancelled, query.progress).Answer();
-  const StatusCode code = answer.status().code();
   if (sql::NeedsStages(answer.status())) {
     answer = AnswerInStages(parts_, query.request, query.cancelled, query.progress);
-  } else if (code == StatusCode::kNotFound || code == StatusCode::kPermissionDenied) {
+  } else if (!answer.ok() && !query.cancelled->load()) {
     answer =
         AnswerOverTypes(parts_, query.request, query.cancelled, query.progress, answer.status());
   }

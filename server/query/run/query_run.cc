@@ -28,6 +28,21 @@ StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& 
   return ViewsOf(*definitions);
 }
 
+StatusOr<FoundTypes> FindTypeTable(const NodeContext& parts, const QueryRequest& request,
+                                   const CancelFlag& cancelled, const std::string& name) {
+  const SharedState state = parts.node->state();
+  if (!state || state->FindBucket(name) != nullptr ||
+      state->FindBucket(sql::kBucketOfEvents) == nullptr ||
+      (request.may_read && !request.may_read(sql::kBucketOfEvents, "").ok())) {
+    return FoundTypes();
+  }
+  QueryRequest survey{
+      .sql = sql::kListTypesSql, .allow_partial = request.allow_partial, .waits = request.waits};
+  ASSIGN_OR_RETURN(const QueryAnswer types,
+                   QueryRun(parts, std::move(survey), cancelled, {}).Answer());
+  return FoundTypes{.table = sql::TypeTableOf(name, types.result.rows), .partial = types.partial};
+}
+
 namespace {
 
 // `text` as nodes compute it. If `source` is a view, `text` is its SELECT.
@@ -89,7 +104,10 @@ Status QueryRun::Plan() {
   owners_ = parts_.store->Owners();
   const BucketProperties* const bucket = owners_->FindBucket(source->bucket);
   if (bucket == nullptr) {
-    return NotFound("no bucket '{}': carillon bucket list shows the buckets", source->bucket);
+    return NotFound(
+        "no bucket '{}', and no view or event type of that name: see carillon bucket list and "
+        "carillon types",
+        source->bucket);
   }
   if (!source->times.has_first() && !request_.all && !request_.since) {
     return InvalidArgument(

@@ -52,12 +52,14 @@ bool QueryState::HasEnough() const {
   return !source->groups && source->wanted_rows() <= partial->rows();
 }
 
-StatusOr<SecondsAnswer> QueryState::ListPage(const EpochRange& range,
-                                             std::uint32_t max_chunks) const {
+StatusOr<SecondsAnswer> QueryState::ListPage(const EpochRange& range, std::uint32_t max_chunks,
+                                             const std::string& types) const {
   return RetryPartialList([&] {
-    return store->ListSeconds(
-        source->bucket, range,
-        {.takes_partial = true, .allow_partial = request->allow_partial, .max_chunks = max_chunks});
+    return store->ListSeconds(source->bucket, range,
+                              {.type = types,
+                               .takes_partial = true,
+                               .allow_partial = request->allow_partial,
+                               .max_chunks = max_chunks});
   });
 }
 

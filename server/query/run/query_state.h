@@ -60,8 +60,9 @@ struct QueryState : QueryInput {
   bool HasEnough() const;
 
   // Lists one page of the seconds in `range`. `max_chunks` limits the size of the page
-  // (ListFilter::max_chunks); 0: the largest size.
-  StatusOr<SecondsAnswer> ListPage(const EpochRange& range, std::uint32_t max_chunks = 0) const;
+  // (ListFilter::max_chunks); 0: the largest size. `types` is ListFilter::type.
+  StatusOr<SecondsAnswer> ListPage(const EpochRange& range, std::uint32_t max_chunks = 0,
+                                   const std::string& types = {}) const;
   // Marks the query's answer as partial if `page` is partial. Also sets the answer's `complete_to`,
   // the newest complete second, from the page's watermarks, unless it is set already.
   void NoteCompleteness(const SecondsAnswer& page);

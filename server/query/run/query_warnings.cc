@@ -1,9 +1,13 @@
 #include "server/query/run/query_warnings.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
+#include <fmt/ranges.h>
+
 #include "base/contains.h"
+#include "base/model/event_name.h"
 #include "query/events/division_check.h"
 #include "query/events/expired_range.h"
 #include "query/events/field_check.h"
@@ -33,32 +37,46 @@ std::vector<ChunkInfo> ChooseSample(const std::vector<ChunkInfo>& chunks, std::u
   return sample;
 }
 
-// Gives some events of the range to `check`. True: these were all. An error only ends the sample.
-template <typename Check>
-bool ReadSample(QueryState* state, bool has_unread, Check* check) {
-  const SampleSize size = has_unread ? kSampleOfUnread : kSampleForHints;
-  const StatusOr<SecondsAnswer> page = state->ListPage(state->SecondsToRead(), size.chunks);
+// Takes the events of a chunk. False: it needs no more.
+using TakeSample = std::function<bool(const ChunkKey& key, ByteSpan ndjson)>;
+
+// Gives some events of the range to `take`: those of `table`, or else of the whole bucket. True:
+// these were all. An error only ends the sample.
+bool ReadSample(QueryState* state, const std::optional<sql::TypeTable>& table, SampleSize size,
+                const TakeSample& take) {
+  const std::string types = table ? NamesOf(fmt::format("{}", fmt::join(table->types, ","))) : "";
+  const StatusOr<SecondsAnswer> page = state->ListPage(state->SecondsToRead(), size.chunks, types);
   if (!page.ok()) return false;
   std::vector<ChunkInfo> chunks;
   for (const Second& second : page->seconds) {
     chunks.insert(chunks.end(), second.chunks.begin(), second.chunks.end());
   }
   for (const auto& [type, chunk] : state->skipped) {
+    if (table && !Contains(table->types, TextOfName(type))) continue;
     if (page->next_from && chunk.key.epoch >= *page->next_from) chunks.push_back(chunk);
   }
   const std::vector<ChunkInfo> sample = ChooseSample(chunks, size.bytes);
   if (sample.empty()) return false;
   const auto values = state->store->GetChunks(state->source->bucket, sample);
   for (const ChunkInfo& chunk : sample) {
-    if (check->is_done() || state->cancelled->load()) return false;
+    if (state->cancelled->load()) return false;
     const StatusOr<SharedBytes> value = state->AwaitValue(values.get());
     if (!value.ok()) return false;
     const StatusOr<Bytes> events =
         state->opener.Open(state->source->bucket, chunk.key, value->view());
-    if (!events.ok()) return false;
-    check->Add(*events);
+    if (!events.ok() || !take(chunk.key, *events)) return false;
   }
   return !page->next_from && !page->partial && sample.size() == chunks.size();
+}
+
+// Gives some events of the query's table to `check`, until it is done. Returns as ReadSample.
+template <typename Check>
+bool CheckSample(QueryState* state, SampleSize size, Check* check) {
+  return ReadSample(state, sql::TypeTableIn(*state->source), size,
+                    [check](const ChunkKey& /*key*/, ByteSpan ndjson) {
+                      check->Add(ndjson);
+                      return !check->is_done();
+                    });
 }
 
 // The SELECT that reads events. A view computes all its aggregates, but those that the query does
@@ -96,9 +114,18 @@ void WarnOfUnknownFields(const sql::Query& query, QueryState* state) {
   if (check.is_done()) return;
   const bool has_stopped =
       state->HasEnough() && (state->WantsNewest() || state->source->order.empty());
-  const bool is_filtered = state->source->chunk_conditions > 0;
-  const bool has_read_all = ReadSample(state, has_stopped || is_filtered, &check);
-  if (has_stopped && !has_read_all) return;
+  const std::optional<sql::TypeTable> table = sql::TypeTableIn(*state->source);
+  const bool is_filtered = state->source->chunk_conditions > (table ? 1U : 0U);
+  const bool has_read_all =
+      CheckSample(state, has_stopped || is_filtered ? kSampleOfUnread : kSampleForHints, &check);
+  if (check.is_done() || (has_stopped && !has_read_all)) return;
+  if (table) {
+    ReadSample(state, std::nullopt, kSampleForHints, [&](const ChunkKey& key, ByteSpan ndjson) {
+      const std::string type = TextOfName(key.type);
+      if (!Contains(table->types, type)) check.AddOtherType(type, ndjson);
+      return true;
+    });
+  }
   for (std::string& text : check.Texts(is_filtered && !has_read_all)) {
     state->answer.warnings.push_back(std::move(text));
   }
@@ -107,7 +134,7 @@ void WarnOfUnknownFields(const sql::Query& query, QueryState* state) {
 void WithdrawNeedlessWarnings(QueryState* state) {
   sql::DivisionCheck check(*state->source);
   if (check.is_done()) return;
-  ReadSample(state, /*has_unread=*/false, &check);
+  CheckSample(state, kSampleForHints, &check);
   check.Withdraw(&state->answer.result.warnings);
 }
 

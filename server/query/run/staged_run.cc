@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "query/events/field_survey.h"
 #include "query/functions/work_budget.h"
 #include "query/plan/query_edits.h"
 #include "query/plan/source_codec.h"
@@ -85,20 +84,17 @@ class StagedRun {
     }
   }
 
-  // Over all time; stored counts answer `select`. Of `source` it takes the bucket, and the
-  // conditions that a chunk's key decides.
-  StatusOr<sql::Result> Survey(std::string_view select, const sql::Query& source) {
-    ASSIGN_OR_RETURN(const auto parsed,
-                     sql::ParseSql(fmt::format("{} FROM any_bucket", select), {}));
+  // Counts the events of all time in the bucket of `source` that meet the conditions which a
+  // chunk's key decides. Stored counts answer that.
+  StatusOr<sql::Result> CountEvents(const sql::Query& source) {
+    ASSIGN_OR_RETURN(const auto parsed, sql::ParseSql("SELECT count(*) FROM any_bucket", {}));
     const auto query = std::make_shared<sql::Query>(*parsed);
     query->bucket = source.bucket;
-    if (query->columns.empty()) {
-      query->columns = source.columns;
-      query->conditions.assign(
-          source.conditions.end() - static_cast<std::ptrdiff_t>(source.chunk_conditions),
-          source.conditions.end());
-      sql::Finalize(query.get());
-    }
+    query->columns = source.columns;
+    query->conditions.assign(
+        source.conditions.end() - static_cast<std::ptrdiff_t>(source.chunk_conditions),
+        source.conditions.end());
+    sql::Finalize(query.get());
     const QueryProgress before = answer_.progress;
     StatusOr<sql::Result> result = Run(query, true);
     answer_.progress = before;
@@ -110,18 +106,23 @@ class StagedRun {
     // Under EXPLAIN, a bound that comes from a subquery is not known.
     bool all = request_.all || source.explain == sql::Explain::kPlan;
     if (!all && !source.times.has_first()) {
-      ASSIGN_OR_RETURN(const sql::Result count, Survey("SELECT count(*)", source));
+      ASSIGN_OR_RETURN(const sql::Result count, CountEvents(source));
       all = count.rows[0][0].integer <= kMaxLookupEvents;
     }
     return Run(query, all);
   }
 
   std::optional<sql::TypeTable> FindTypes(const std::string& name) {
-    if (parts_.node->state()->FindBucket(name) != nullptr) return std::nullopt;
+    turn_.reset();
+    const StatusOr<FoundTypes> found = FindTypeTable(parts_, request_, cancelled_, name);
+    turn_.emplace(parts_.computer->turns());
     // After an error the name stays a bucket, whose source is refused.
-    const StatusOr<sql::Result> types = Survey("SELECT DISTINCT type", {.bucket = kDefaultBucket});
-    if (types.status().code() == StatusCode::kUnavailable) outage_ = types.status();
-    return types.ok() ? TypeTableOf(name, *types) : std::nullopt;
+    if (!found.ok()) {
+      outage_ = found.status();
+      return std::nullopt;
+    }
+    answer_.partial = answer_.partial || found->partial;
+    return found->table;
   }
 
   NodeContext parts_;  // with the limits of this statement
@@ -136,15 +137,6 @@ class StagedRun {
 };
 
 }  // namespace
-
-std::optional<sql::TypeTable> TypeTableOf(const std::string& name, const sql::Result& types) {
-  sql::TypeTable table{.name = name, .bucket = kDefaultBucket, .types = {}};
-  for (const std::vector<sql::Value>& row : types.rows) {
-    const std::string_view type = row[0].text;
-    if (type == name || PlainName(type) == name) table.types.emplace_back(type);
-  }
-  return table.types.empty() ? std::nullopt : std::optional(std::move(table));
-}
 
 StatusOr<QueryAnswer> AnswerInStages(const NodeContext& parts, const QueryRequest& request,
                                      const CancelFlag& cancelled,

@@ -16,9 +16,4 @@ StatusOr<QueryAnswer> AnswerInStages(const NodeContext& parts, const QueryReques
                                      const CancelFlag& cancelled,
                                      const QueryService::Progress& progress);
 
-// An event type of the default bucket can be used as a table in FROM. Returns the types that the
-// table `name` stands for: those called `name`, exactly or after conversion to an unquoted SQL name
-// (PlainName). nullopt: there is none. `types` has a row for each of the bucket's types.
-std::optional<sql::TypeTable> TypeTableOf(const std::string& name, const sql::Result& types);
-
 }  // namespace carillon

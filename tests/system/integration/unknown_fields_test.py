@@ -50,7 +50,6 @@ class UnknownFieldsTest(support.NodeTest):
                     f"SELECT NAME {FROM} AND status < 0",
                     f"SELECT NAME {FROM} LIMIT 1",
                     f"SELECT NAME {FROM} ORDER BY time DESC LIMIT 1",
-                    "SELECT count(NAME) FROM web WHERE time > '-1d'",
                     f"WITH w AS (SELECT * {FROM}) SELECT count(NAME) FROM w",
                     f"SELECT max(n) FROM (SELECT NAME, count(*) AS n {FROM} GROUP BY 1) s",
                     f"SELECT count(NAME) {FROM} UNION SELECT (SELECT count(NAME) {FROM})"):
@@ -59,6 +58,12 @@ class UnknownFieldsTest(support.NodeTest):
                 self.assertEqual(self.warnings(sql.replace("NAME", name)),
                                  [TYPO] if name == "stauts" else [], (sql, name))
         self.assertEqual(self.warnings("SELECT stauts FROM events WHERE time > '-1h'"), [])
+        for name, wanted in (("stauts", [TYPO]), ("status", []), ("error", []),
+                             ("job", [UNKNOWN + "job; it belongs to another type: CRON"])):
+            for sql in (f"SELECT count({name}) FROM web WHERE time > '-1d'",
+                        f"SELECT {name} FROM web WHERE time > '-1d' ORDER BY time DESC LIMIT 1",
+                        f"SELECT (SELECT count({name}) FROM (TABLE web) w WHERE time > '-1d')"):
+                self.assertEqual(self.warnings(sql), wanted, sql)
 
     def test_queries_of_a_cluster(self):
         self.fill(self.start_ring(3, support.SMALL_SEGMENTS + "columns_percent = 0\n")[0])

@@ -108,8 +108,8 @@ TEST(StagesTest, TheNewestEventsDecideWhoseAFieldIs) {
         kShopAndCustomers);
   };
   EXPECT_EQ(answer("plan"), "pro\npro\nfree");
-  EXPECT_THAT(answer("name"), HasSubstr("name may be in several tables"));
-  EXPECT_THAT(answer("nothing"), HasSubstr("nothing may be in several tables"));
+  EXPECT_THAT(answer("name"), HasSubstr("write events.name or customers.name"));
+  EXPECT_THAT(answer("nothing"), HasSubstr("no table in FROM has the field nothing"));
   EXPECT_EQ(answer("customers.name"), "ann\nann\nbob");
 }
 
