@@ -28,6 +28,7 @@ namespace {
 struct Wanted {
   std::string name;
   bool folds = false;
+  bool is_key = false;              // it is part of a nested name: the exact spelling wins
   std::vector<std::size_t> values;  // that are this itself
   std::vector<std::size_t> spares;  // that are this if they are nothing else
   std::vector<Wanted> inside;
@@ -40,7 +41,9 @@ struct Wanted {
   std::size_t needed = 0;                  // of `inside`, those that have values
   std::vector<std::size_t> spares_inside;  // at any depth
   bool has_values = false;                 // here or at any depth
-  std::uint64_t met_in = 0;                // the last event that has it
+  const Wanted* parent = nullptr;
+  std::uint64_t met_in = 0;  // the last event that has it
+  bool is_settled = false;   // in that event, no later member can replace it
 
   static std::size_t IndexOf(std::string_view name) {
     return name.empty() ? 0 : static_cast<unsigned char>(name[0]) % 32;
@@ -98,6 +101,8 @@ void Prepare(Wanted* wanted) {
   wanted->has_values = !wanted->values.empty();
   std::vector<std::size_t>& spares = wanted->spares_inside;
   for (Wanted& one : wanted->inside) {
+    one.parent = wanted;
+    one.is_key = one.is_key || wanted->parent != nullptr;
     Prepare(&one);
     wanted->AllowKey(one.name);
     wanted->needed += one.has_values ? 1 : 0;
@@ -108,6 +113,24 @@ void Prepare(Wanted* wanted) {
   if (!wanted->has_long_key) {
     for (const std::uint64_t sizes : wanted->sizes) wanted->all_sizes |= sizes;
   }
+}
+
+// Takes back what was read for `wanted` in this event.
+void ForgetValues(Wanted* wanted, std::span<Value> values) {
+  wanted->met_in = 0;
+  for (const std::size_t i : wanted->values) values[i] = Value::Null();
+  for (Wanted& one : wanted->inside) ForgetValues(&one, values);
+}
+
+// The quoted name that matches only `key` in the object `in`.
+std::string ExactNameOf(const Wanted& in, std::string_view key) {
+  std::string name;
+  if (in.parent != nullptr) {
+    name = ExactNameOf(*in.parent, in.spelling.empty() ? in.name : in.spelling) + ".";
+  }
+  name.push_back('"');
+  for (const char c : key) name.append(c == '"' ? 2 : 1, c);
+  return name + '"';
 }
 
 }  // namespace
@@ -155,6 +178,7 @@ struct EventReader::State {
   std::optional<LogColumnReader> log_reader;                   // if there are any
   Scratch scratch;
   std::string ambiguity;
+  bool is_ambiguity_of_keys = true;
   std::vector<std::uint32_t> met;  // by path: 1 once an event had it
   std::uint64_t events = 0;
   const char* end = nullptr;  // of the event
@@ -193,7 +217,10 @@ EventReader::EventReader(std::vector<FieldPath> paths) : state_(std::make_unique
       paths[i] = OwnFieldOf(std::move(paths[i]));
     }
     Wanted* wanted = &state_->root;
-    for (const std::string& part : paths[i].parts) wanted = wanted->Child(part, paths[i].folds);
+    for (const std::string& part : paths[i].parts) {
+      wanted = wanted->Child(part, paths[i].folds);
+      wanted->is_key = wanted->is_key || paths[i].is_exact;
+    }
     wanted->values.push_back(i);
     if (paths[i].is_dotted()) state_->AddDotted(paths[i], i);
     if (paths[i].folds && paths[i].parts.size() == 1) {
@@ -215,6 +242,10 @@ Status EventReader::Ambiguity() const {
   return state_->ambiguity.empty() ? OkStatus() : InvalidArgument("{}", state_->ambiguity);
 }
 
+bool EventReader::IsAmbiguityOfKeys() const {
+  return state_->is_ambiguity_of_keys;
+}
+
 Wanted* EventReader::State::Match(std::string_view key, std::vector<Wanted>* among) {
   Wanted* folded = nullptr;
   for (Wanted& one : *among) {
@@ -225,10 +256,15 @@ Wanted* EventReader::State::Match(std::string_view key, std::vector<Wanted>* amo
   }
   if (folded == nullptr) return nullptr;
   if (folded->spelling.empty()) folded->spelling = key;
-  if (folded->spelling != key && ambiguity.empty()) {
-    ambiguity =
-        fmt::format("{} is spelled '{}' in some events and '{}' in others: write \"{}\" or \"{}\"",
-                    folded->name, folded->spelling, key, folded->spelling, key);
+  if (folded->spelling == key) return folded;
+  if (ambiguity.empty() || (is_ambiguity_of_keys && !folded->is_key)) {
+    const std::string_view met = folded->spelling;
+    const std::string_view first = std::max(met, key);  // whichever came first
+    const std::string_view second = std::min(met, key);
+    is_ambiguity_of_keys = folded->is_key;
+    ambiguity = fmt::format("{} matches keys that differ in case; write {} or {} for one of them",
+                            folded->name, ExactNameOf(*folded->parent, first),
+                            ExactNameOf(*folded->parent, second));
   }
   return folded;
 }
@@ -299,9 +335,16 @@ bool EventReader::State::ReadObject(const char* begin, Wanted* wanted, std::span
       if (wanted == &root && other.name.HasKeyAt(0, key)) other.begun_in = events;
     }
     Wanted* const one = Match(key, &wanted->inside);
-    if (one == nullptr || std::exchange(one->met_in, events) == events) return true;
+    if (one == nullptr) return true;
+    const bool settles = !one->is_key || one->name == key;
+    if (one->met_in == events) {
+      if (one->is_settled || !settles) return true;
+      ForgetValues(one, values);
+    }
+    one->met_in = events;
+    one->is_settled = settles;
     is_sound = ReadValue(ScannerAt(value), one, values);
-    if (one->has_values) --missing;
+    if (one->has_values && settles) --missing;
     return is_sound &&
            (missing > 0 || reads_all || !std::ranges::all_of(wanted->spares_inside, is_found));
   };

@@ -42,8 +42,9 @@ inline constexpr int kMaxSplits = 3;
 
 // Reads the values of some fields out of events. One caller at a time.
 //
-// A key with the exact spelling wins over a key that differs in case. Objects and arrays are
-// returned as compact JSON, without spaces or optional escapes (query/values/json_text.h).
+// Of nested keys and keys of ->, the exact spelling wins over one that differs in case. Objects and
+// arrays are returned as compact JSON, without spaces or optional escapes
+// (query/values/json_text.h).
 class EventReader {
  public:
   explicit EventReader(std::vector<FieldPath> paths);
@@ -63,6 +64,9 @@ class EventReader {
   // Returns INVALID_ARGUMENT, with both spellings, if an unquoted name has matched two different
   // spellings in the events read so far.
   Status Ambiguity() const;
+  // Whether Ambiguity concerns only keys of which the exact spelling wins. Such keys often come
+  // from outside, as HTTP headers do, so that a query warns of them instead of failing.
+  bool IsAmbiguityOfKeys() const;
 
  private:
   struct State;

@@ -133,7 +133,10 @@ Status Scan::Add(const ChunkKey& key, std::uint64_t key_hash, ByteSpan ndjson) {
     RETURN_IF_ERROR(partial_->Add(row_, place));
   }
   if (has_events && !partial_->warnings()->has_all_fields()) NoteMissingFields(*reader);
-  return reader->Ambiguity();
+  Status ambiguity = reader->Ambiguity();
+  if (ambiguity.ok() || !reader->IsAmbiguityOfKeys()) return ambiguity;
+  partial_->warnings()->Add(Message(ambiguity));
+  return OkStatus();
 }
 
 void Scan::NoteMissingFields(const EventReader& reader) {
