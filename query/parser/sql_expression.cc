@@ -200,10 +200,7 @@ StatusOr<Expression> ExpressionReader::ReadKind(const Node& node) {
   if (node.type == "SQLValueFunction") return ReadMoment(node);
   if (node.type == "A_Indirection") return ReadSubscript(node);
   if (node.type == "NullTest" || node.type == "BooleanTest") return ReadBoolTest(node);
-  if (node.type == "CoalesceExpr") {
-    ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
-    return Coalesce(std::move(arguments));
-  }
+  if (node.type == "CoalesceExpr") return ReadCoalesce(node);
   if (node.type == "MinMaxExpr") {
     ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
     return Call(node.Text("op") == "IS_GREATEST" ? "greatest" : "least", std::move(arguments),

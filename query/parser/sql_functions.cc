@@ -381,6 +381,27 @@ StatusOr<Expression> ExpressionReader::Cast(const Node& node, const std::string&
               {std::move(cast), Expression::Constant(Value::Integer(size))}, node.location());
 }
 
+StatusOr<Expression> ExpressionReader::ReadCoalesce(const Node& node) {
+  ++open_coalesces_;
+  StatusOr<std::vector<Expression>> arguments = ReadAll(node.List("args"));
+  --open_coalesces_;
+  RETURN_IF_ERROR(arguments.status());
+  return Coalesce(*std::move(arguments));
+}
+
+// PostgreSQL refuses such a function within CASE and coalesce, which suggest a default for no rows.
+StatusOr<Expression> ExpressionReader::ReadRowFunction(const std::string& name, const Node& node) {
+  if (in_aggregate_) return Refuse(node.location(), WhyNoRowsHere(name));
+  if (open_cases_ > 0 || open_coalesces_ > 0) {
+    query_->warnings.push_back(fmt::format(
+        "{} drops each row for which it returns nothing, also within CASE or coalesce; write {}",
+        name,
+        name == "regexp_matches" ? "regexp_match"
+                                 : fmt::format("LEFT JOIN {}(...) ON true", name)));
+  }
+  return select_->ReadRowsInList(node);
+}
+
 StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   const std::string name = NamesOf(node, "funcname").back();
   const int location = node.location();
@@ -388,10 +409,7 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   if (IsAggregate(name)) return ReadAggregate(name, node);
   if (node.Has("over") || IsWindowFunction(name)) return ReadWindowFunction(name, node);
   if (name == "any_element") return ReadAnyElement(node);
-  if (SelectReader::ReturnsRows(name)) {
-    if (!in_aggregate_) return select_->ReadRowsInList(node);
-    return Refuse(location, WhyNoRowsHere(name));
-  }
+  if (SelectReader::ReturnsRows(name)) return ReadRowFunction(name, node);
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
   if (name == "now" && arguments.empty()) return Expression::Constant(Value::Time(options_.now_us));
   if (name == "random" && arguments.empty()) {

@@ -197,6 +197,8 @@ class ExpressionReader {
   StatusOr<Expression> Cast(const Node& node, const std::string& type, Expression value);
   StatusOr<Expression> CastToJson(const Node& argument, Expression value, int location);
   StatusOr<Expression> ReadFunction(const Node& node);
+  StatusOr<Expression> ReadCoalesce(const Node& node);
+  StatusOr<Expression> ReadRowFunction(const std::string& name, const Node& node);
   StatusOr<Expression> ReadMoment(const Node& node);
   StatusOr<Expression> FoldOrCheck(Expression call);
   StatusOr<Expression> AsPrinted(Expression value);
@@ -277,6 +279,7 @@ class ExpressionReader {
   std::vector<NamedElement> elements_;  // of the EXISTS around the expression, outermost first
   int depth_ = 0;
   int open_cases_ = 0;  // within CASE, a failing constant is no error: it may never be evaluated
+  int open_coalesces_ = 0;
   bool null_is_false_ = false;
   bool in_aggregate_ = false;
   bool in_window_ = false;
