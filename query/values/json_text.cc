@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstring>
 
+#include <re2/re2.h>
 #include <simdjson.h>
 
 #include "base/text/json_escapes.h"
@@ -71,6 +72,24 @@ bool AppendRestyled(std::string_view text, JsonStyle style, std::string* out) {
   return json.at() == text.data() + text.size();
 }
 
+// `json` with 0 for each of its numbers. JSON has numbers of any size, and simdjson does not.
+std::string WithZerosForNumbers(std::string_view json) {
+  static const auto* const token = new re2::RE2(
+      R"re(("(?:[^"\\]|\\.)*")|(-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)|((?s:.)))re",
+      re2::RE2::Latin1);
+  std::string zeroed;
+  re2::StringPiece rest(json.data(), json.size());
+  re2::StringPiece string;
+  re2::StringPiece number;
+  re2::StringPiece other;
+  while (re2::RE2::Consume(&rest, *token, &string, &number, &other)) {
+    // The spaces keep a malformed number, such as 1.e5, from becoming another.
+    const re2::StringPiece kept = !number.empty() ? " 0 " : string.empty() ? other : string;
+    zeroed.append(kept.data(), kept.size());
+  }
+  return zeroed;
+}
+
 }  // namespace
 
 std::string_view Restyle(std::string_view json, JsonStyle style, std::string* buffer) {
@@ -97,7 +116,9 @@ std::optional<Value> ValueOfJson(std::string_view json, Scratch* scratch) {
   simdjson::dom::parser own;
   simdjson::dom::parser& parser = json.size() <= kMaxReusedBytes ? reused : own;
   simdjson::dom::element element;
-  if (parser.parse(json.data(), json.size()).get(element) != simdjson::SUCCESS) return std::nullopt;
+  simdjson::error_code error = parser.parse(json.data(), json.size()).get(element);
+  if (error == simdjson::NUMBER_ERROR) error = parser.parse(WithZerosForNumbers(json)).get(element);
+  if (error != simdjson::SUCCESS) return std::nullopt;
   if (std::string_view text; element.get(text) == simdjson::SUCCESS) {
     return Value::Text(scratch->New()->assign(text));
   }
