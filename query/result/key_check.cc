@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
+#include <re2/re2.h>
 
 #include "base/time/event_time.h"
 #include "query/functions/functions.h"
@@ -46,7 +47,16 @@ bool AreNumbersInStrings(std::span<const Value> values) {
   return has_number;
 }
 
+// Whether the name of a field says that its digits are a code, and no quantity.
+bool IsNamedAsCode(const Expression& field) {
+  static const auto* const code = new re2::RE2(
+      R"re((?i)(?:^|[^a-z])(?:zip(?:_?code)?|post(?:al)?_?code|phone(?:_?number)?)"?$)re");
+  return field.op == Op::kSlot && field.text != nullptr &&
+         re2::RE2::PartialMatch(*field.text, *code);
+}
+
 void WarnOfNumberOrder(const Expression& ordered, Warnings* warnings) {
+  if (IsNamedAsCode(ordered)) return;
   warnings->Add(SentenceOf({.problem = Mismatch::Problem::kNumberOrder, .operand = &ordered}));
 }
 
