@@ -1,6 +1,7 @@
 #include "server/query/run/staged_run.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "query/functions/work_budget.h"
 #include "query/plan/query_edits.h"
@@ -43,7 +44,8 @@ class StagedRun {
   // The turn is free meanwhile: the source takes its own.
   StatusOr<sql::Result> Run(std::shared_ptr<const sql::Query> query, bool all) {
     const sql::Query& source = sql::SourceOf(*query);
-    const bool is_of_stream = source.times.first > 0 || !source.view.empty() || request_.all;
+    const bool is_of_stream =
+        !source.times.empty() && (source.times.first > 0 || !source.view.empty() || request_.all);
     QueryRequest request = request_;
     request.all = all;
     request.plan = std::move(query);
@@ -73,9 +75,11 @@ class StagedRun {
     answer_.progress.read.Add(source.progress.read);
     answer_.progress.listed_events += source.progress.listed_events;
     answer_.partial = answer_.partial || source.partial;
-    if (source.complete_to && is_of_stream) {
-      answer_.complete_to =
-          std::min(answer_.complete_to.value_or(*source.complete_to), *source.complete_to);
+    if (is_of_stream) {
+      // nullopt, for no complete second, is the least.
+      answer_.complete_to = std::exchange(has_stream_, true)
+                                ? std::min(answer_.complete_to, source.complete_to)
+                                : source.complete_to;
     }
     for (const std::string& warning : source.warnings) {
       if (std::ranges::find(answer_.warnings, warning) == answer_.warnings.end()) {
@@ -133,6 +137,7 @@ class StagedRun {
   sql::SqlOptions options_;
   std::optional<ComputeTurns::Turn> turn_;  // while the last stage computes
   Status outage_;                           // why it is unknown whether a name is an event type
+  bool has_stream_ = false;                 // a source has set `complete_to`
   QueryAnswer answer_;
 };
 

@@ -256,6 +256,27 @@ class SourcesTest(ShopTest):
             self.assertIn(why, refused.stderr)
         self.assertEqual(self.rows(node, f"SELECT count(*) FROM events WHERE {RECENT}"), [[EVENTS]])
 
+    def test_a_join_is_as_complete_as_its_slowest_input(self):
+        node, now = self.start(), int(time.time())
+        self.load(node)
+        node.output("bucket", "create", "other")
+
+        def seal(bucket, epoch):
+            body = json.dumps({"chunks": [], "seal": {"writer": 7, "epoch": epoch}})
+            with node.client() as client:
+                sealed = client.request("POST", f"/v1/seconds/{now}-1", body, bucket=bucket)
+            self.assertLess(sealed.status, 300, sealed)
+
+        def complete_to(bound):
+            return ask(node, "SELECT count(*) FROM web e JOIN other c ON c.id = e.customer "
+                             f"WHERE e.{RECENT} AND {bound}").json()["complete_to"]
+
+        seal("events", now - 2)
+        self.assertIsNone(complete_to(f"c.{RECENT}"))
+        self.assertEqual(complete_to("true"), now - 2)  # a lookup table
+        seal("other", now - 50)
+        self.assertEqual(complete_to(f"c.{RECENT}"), now - 50)
+
     def test_only_a_small_bucket_needs_no_time_range(self):
         node = self.start()
         lines = b'{"type":"A"}\n' * 100_000 + b'{"type":"B"}'
