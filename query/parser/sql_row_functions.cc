@@ -168,8 +168,10 @@ Status SelectReader::ReadFunctionTable(const Node& item) {
   }
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadSeriesArguments(call));
   if (name == "generate_series" && std::ranges::all_of(arguments, &Expression::is_constant)) {
-    StatusOr<Result> series = SeriesOf(arguments[0].constant, arguments[1].constant,
-                                       arguments[2].constant, context_.stages->limits());
+    Limits limits = context_.stages->limits();
+    limits.rows = std::min(limits.rows, Limits().rows);  // a wrong step must not fill the memory
+    StatusOr<Result> series =
+        SeriesOf(arguments[0].constant, arguments[1].constant, arguments[2].constant, limits);
     RETURN_IF_ERROR(AddRows({{name, TypeOfSeries(arguments)}}, std::move(series)));
   } else {
     RETURN_IF_ERROR(AddMembers(call, std::move(arguments)));

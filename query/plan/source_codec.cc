@@ -306,9 +306,13 @@ StatusOr<Bytes> EncodeSource(const Query& source) {
       kMaxSourceBytes >> 20);
 }
 
+bool IsEncodedSource(ByteSpan shared) {
+  return shared.starts_with(kSourceMark);
+}
+
 StatusOr<std::shared_ptr<const Query>> ReadSharedSource(ByteSpan shared,
                                                         const SqlOptions& options) {
-  if (!shared.starts_with(kSourceMark)) return ParseSql(shared, options);
+  if (!IsEncodedSource(shared)) return ParseSql(shared, options);
   return SourceReader(shared.substr(kSourceMark.size())).Read();
 }
 

@@ -20,4 +20,7 @@ StatusOr<Bytes> EncodeSource(const Query& source);
 // of EncodeSource, or SQL text, which is parsed with ParseSql. INVALID_ARGUMENT: malformed.
 StatusOr<std::shared_ptr<const Query>> ReadSharedSource(ByteSpan shared, const SqlOptions& options);
 
+// Whether `shared` comes from EncodeSource, and is no SQL.
+bool IsEncodedSource(ByteSpan shared);
+
 }  // namespace carillon::sql

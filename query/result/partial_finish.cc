@@ -7,7 +7,6 @@
 #include "query/result/key_check.h"
 #include "query/result/partial.h"
 #include "query/result/result_memory.h"
-#include "query/result/too_large.h"
 
 namespace carillon::sql {
 namespace {
@@ -108,7 +107,7 @@ StatusOr<std::vector<std::uint32_t>> ChooseGroups(const Query& query, const Part
     RETURN_IF_ERROR(CoverMemory(top.memory() + top.BytesOf(keys), &lease));
     top.Add(keys, place);
   }
-  std::vector<std::uint32_t> sorted = top.Sorted(query.offset);
+  ASSIGN_OR_RETURN(std::vector<std::uint32_t> sorted, top.Sorted(query.offset, limits.poll));
   CheckSortKeys(query, top, sorted, warnings);
   for (std::uint32_t& number : sorted) number = static_cast<std::uint32_t>(top.place(number).line);
   return sorted;
@@ -197,7 +196,8 @@ void Partial::AddMarks(const std::vector<bool>& wanted, Result* result) const {
 }
 
 StatusOr<Result> Partial::FinishRows() const {
-  const std::vector<std::uint32_t> sorted = rows_.Sorted(query_->offset);
+  ASSIGN_OR_RETURN(const std::vector<std::uint32_t> sorted,
+                   rows_.Sorted(query_->offset, limits_.poll));
   Result result = EmptyResult(*query_);
   ResultMemory memory(limits_);
   CheckSortKeys(*query_, rows_, sorted, &result.warnings);
@@ -215,10 +215,7 @@ StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
   Result result = EmptyResult(*query_);
   ASSIGN_OR_RETURN(const auto chosen,
                    ChooseGroups(*query_, *this, limits_, &reader, &result.warnings));
-  if (wanted.empty() && chosen.size() > limits_.rows) {
-    return QueryTooLarge("the result has {} rows; the limit is {}: add LIMIT or HAVING",
-                         chosen.size(), limits_.rows);
-  }
+  if (wanted.empty()) RETURN_IF_ERROR(CheckResultRows(chosen.size(), limits_.rows));
   ResultMemory memory(limits_);
   result.rows.reserve(chosen.size());
   for (const std::uint32_t group : chosen) {

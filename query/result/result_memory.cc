@@ -1,5 +1,6 @@
 #include "query/result/result_memory.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "query/result/too_large.h"
@@ -18,6 +19,28 @@ Status CheckResultStrings(std::size_t bytes, std::size_t max_bytes) {
   return QueryTooLarge(
       "the result has more than {} MiB of strings: narrow the query with WHERE or LIMIT",
       max_bytes >> 20);
+}
+
+Status CheckResultRows(std::size_t rows, std::size_t max_rows) {
+  if (rows <= max_rows) return OkStatus();
+  return QueryTooLarge("the result has {} rows; the limit is {}: add LIMIT or HAVING", rows,
+                       max_rows);
+}
+
+Limits IntermediateLimits(Limits limits) {
+  if (limits.budget == nullptr) return limits;
+  limits.rows = INT32_MAX;  // the numbers of rows have 32 bits
+  limits.memory = std::max(limits.memory, limits.budget->limit());
+  return limits;
+}
+
+Status CheckAnswerSize(const Result& answer, const Limits& limits) {
+  RETURN_IF_ERROR(CheckResultRows(answer.rows.size(), limits.rows));
+  std::size_t bytes = 0;
+  for (const std::vector<Value>& row : answer.rows) {
+    for (const Value& value : row) bytes += value.text.size();
+  }
+  return CheckResultStrings(bytes, limits.memory);
 }
 
 Status ResultMemory::AddRow(std::size_t values) {

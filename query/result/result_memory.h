@@ -19,6 +19,14 @@ Status CoverMemory(std::size_t bytes, Lease* lease);
 
 // Returns INVALID_ARGUMENT if `bytes`, the total size of a result's strings, exceeds `max_bytes`.
 Status CheckResultStrings(std::size_t bytes, std::size_t max_bytes);
+// The same for the number of its rows.
+Status CheckResultRows(std::size_t rows, std::size_t max_rows);
+
+// Returns the limits for a result that is only the input of a further step, such as the rows of a
+// window or the groups before HAVING. If there is a budget, it alone limits such a result.
+Limits IntermediateLimits(Limits limits);
+// Returns INVALID_ARGUMENT if `answer` has more rows or more bytes of strings than `limits` allow.
+Status CheckAnswerSize(const Result& answer, const Limits& limits);
 
 // Copies the strings of a final result while it is built, and reserves its memory in
 // Limits::budget. Errors: the budget's, if it refuses; INVALID_ARGUMENT: the strings exceed

@@ -78,10 +78,18 @@ void TopRows::Store(std::size_t number, std::span<const Value> row, const Place&
   }
 }
 
-std::vector<std::uint32_t> TopRows::Sorted(std::uint64_t offset) const {
+StatusOr<std::vector<std::uint32_t>> TopRows::Sorted(std::uint64_t offset,
+                                                     const std::function<Status()>& poll) const {
+  constexpr std::uint64_t kComparisonsPerPoll = 16384;
   std::vector<std::uint32_t> numbers(size());
   std::iota(numbers.begin(), numbers.end(), 0);
-  std::ranges::sort(numbers, ByOrder());
+  Status status;  // after an error all rows tie, which ends the sort soon
+  std::uint64_t comparisons = 0;
+  std::ranges::stable_sort(numbers, [&](std::uint32_t a, std::uint32_t b) {
+    if (++comparisons % kComparisonsPerPoll == 0 && poll && status.ok()) status = poll();
+    return status.ok() && IsBefore(row(a), place(a), b);
+  });
+  RETURN_IF_ERROR(status);
   const auto skipped = static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(offset, size()));
   numbers.erase(numbers.begin(), numbers.begin() + skipped);
   return numbers;

@@ -9,6 +9,7 @@
 #include <span>
 #include <vector>
 
+#include "base/status.h"
 #include "query/plan/query.h"
 
 // Compares rows for ORDER BY, and keeps the first N of them for LIMIT. Pure; one caller at a time.
@@ -64,7 +65,9 @@ class TopRows {
     return heap_.empty() ? std::nullopt : std::optional(heap_.front());
   }
   // Returns the indexes of the kept rows in sort order, without the first `offset` of them.
-  std::vector<std::uint32_t> Sorted(std::uint64_t offset) const;
+  // A long sort calls `poll`, as Limits::poll, and returns its error.
+  StatusOr<std::vector<std::uint32_t>> Sorted(std::uint64_t offset,
+                                              const std::function<Status()>& poll) const;
 
   std::size_t memory() const { return size() * bytes_per_row() + text_bytes_; }
   std::size_t text_bytes() const { return text_bytes_; }  // a part of memory()

@@ -17,7 +17,12 @@ class JoinRun {
   JoinRun(std::span<const Column> columns, std::span<const JoinStep> steps, const Limits& limits,
           Partial* out)
       : columns_(columns), limits_(limits), lease_(limits.budget), out_(out), row_(columns.size()) {
-    for (const JoinStep& step : steps) levels_.push_back({.step = &step});
+    std::uint64_t rows = 0;
+    for (const JoinStep& step : steps) {
+      levels_.push_back({.step = &step});
+      if (step.rows != nullptr) rows += step.rows->rows.size();
+    }
+    max_pairs_ = std::max(max_pairs_, rows * kMaxPairsPerRow);
     for (std::uint32_t slot = 0; slot < columns.size(); ++slot) {
       if (columns[slot].source == Column::Source::kRandom) {
         random_.push_back(slot);
@@ -45,7 +50,7 @@ class JoinRun {
   }
 
  private:
-  static constexpr std::uint64_t kMaxPairs = 100'000'000;
+  static constexpr std::uint64_t kMaxPairsPerRow = 50;
   static constexpr std::uint64_t kPairsPerPoll = 1024;
 
   struct Level {
@@ -116,7 +121,7 @@ class JoinRun {
       if (level.step->rows == nullptr || level.step->rows->rows.empty()) continue;
       most *=
           level.own_keys.empty() ? CandidatesFrom(level, 0) : std::ranges::max(level.candidates);
-      if (most + static_cast<double>(pairs) < kMaxPairs) continue;
+      if (most + static_cast<double>(pairs) < static_cast<double>(max_pairs_)) continue;
       counted_table_ = table;
       RETURN_IF_ERROR(Extend(0, 1));
       pairs_ = pairs;
@@ -148,10 +153,10 @@ class JoinRun {
 
   Status CountPairs(std::uint64_t pairs) {
     pairs_ += pairs;
-    if (pairs_ > kMaxPairs) {
+    if (pairs_ > max_pairs_) {
       return InvalidArgument(
           "{}", WithPsqlHint(fmt::format("the join compares more than {} million pairs of rows",
-                                         kMaxPairs / 1'000'000)));
+                                         max_pairs_ / 1'000'000)));
     }
     return pairs_ % kPairsPerPoll < pairs && limits_.poll ? limits_.poll() : OkStatus();
   }
@@ -237,7 +242,8 @@ class JoinRun {
   std::vector<Value> keys_;
   Place place_;
   std::uint64_t pairs_ = 0;
-  std::size_t counted_table_ = SIZE_MAX;  // within CheckSize: its pairs are counted, not compared
+  std::uint64_t max_pairs_ = 100'000'000;  // more for large tables
+  std::size_t counted_table_ = SIZE_MAX;   // within CheckSize: its pairs are counted, not compared
   Warnings warnings_;
   Scratch scratch_{&warnings_};
 };

@@ -45,7 +45,8 @@ class WindowRun {
         limits_(limits),
         rows_(*rows),
         memory_(memory),
-        lease_(limits.budget) {}
+        lease_(limits.budget),
+        max_steps_(std::max<std::uint64_t>(200'000'000, rows->size() * kMaxStepsPerRow)) {}
 
   Status Run() {
     RETURN_IF_ERROR(CoverMemory(index_bytes(), &lease_));
@@ -71,7 +72,7 @@ class WindowRun {
   bool is_estimate() const { return is_estimate_; }
 
  private:
-  static constexpr std::uint64_t kMaxSteps = 200'000'000;
+  static constexpr std::uint64_t kMaxStepsPerRow = 200;  // the sort takes up to 32 of them
   static constexpr std::uint64_t kStepsPerPoll = 4096;
 
   struct Span {  // of positions
@@ -127,10 +128,10 @@ class WindowRun {
 
   Status CountSteps(std::uint64_t steps) {
     const std::uint64_t before = std::exchange(steps_, steps_ + steps);
-    if (steps_ > kMaxSteps) {
+    if (steps_ > max_steps_) {
       return InvalidArgument(
           "{}", WithPsqlHint(fmt::format("the frames of a window have more than {} million rows",
-                                         kMaxSteps / 1'000'000)));
+                                         max_steps_ / 1'000'000)));
     }
     const bool is_due = before / kStepsPerPoll != steps_ / kStepsPerPoll;
     return is_due && limits_.poll ? limits_.poll() : OkStatus();
@@ -319,6 +320,7 @@ class WindowRun {
   std::vector<std::vector<Value>>& rows_;
   ResultMemory* const memory_;
   Lease lease_;
+  const std::uint64_t max_steps_;
   std::vector<std::uint32_t> sorted_;  // numbers of rows
   std::size_t first_ = 0;              // of the partition at hand
   std::size_t limit_ = 0;

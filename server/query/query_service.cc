@@ -10,6 +10,7 @@
 #include "feed/documents.h"
 #include "query/plan/source_codec.h"
 #include "query/plan/versions.h"
+#include "query/result/result_memory.h"
 #include "query/result/too_large.h"
 #include "ring/state/bucket_ttl.h"
 #include "server/local/node_runtime.h"
@@ -23,6 +24,7 @@ namespace carillon {
 namespace {
 
 constexpr std::size_t kMaxReplyBytes = std::size_t{512} << 20;
+constexpr std::size_t kMaxPartialBytes = std::size_t{240} << 20;  // a connection queues 256 MiB
 constexpr std::size_t kMaxScanThreads = 32;
 
 std::size_t ThreadsOf(const QueryOptions& options) {
@@ -181,6 +183,7 @@ StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
         AnswerOverTypes(parts_, query.request, query.cancelled, query.progress, answer.status());
   }
   if (!answer.ok()) return answer;
+  RETURN_IF_ERROR(sql::CheckAnswerSize(answer->result, options_.limits));
   for (std::string& warning : sql::WarningsOf(answer->result)) {
     answer->warnings.push_back(std::move(warning));
   }
@@ -231,8 +234,11 @@ void QueryService::Compute(const SharedBytes& request, std::function<bool()> kee
   std::unique_lock lock(mutex_);
   const auto share = shares_.emplace(ComputeIdOf(request.view()), cancelled);
   lock.unlock();
-  const sql::Limits limits =
+  sql::Limits limits =
       LimitsOfQuery(options_.limits, WatchRequester(cancelled, std::move(keep_alive)));
+  if (sql::IsEncodedSource(text) || sql::SourceOf(**query).groups) {
+    limits = sql::IntermediateLimits(std::move(limits));
+  }
   const auto reply = [this, share, done = std::move(done)](StatusOr<Computed> computed) {
     {
       const std::lock_guard ended(mutex_);
@@ -245,6 +251,9 @@ void QueryService::Compute(const SharedBytes& request, std::function<bool()> kee
         .missing = std::move(computed->missing),
         .hours = std::move(computed->hours)};
     computed->partial.reset();
+    if (result.partial.size() > kMaxPartialBytes) {  // the requester then reads the chunks itself
+      return done(FailedPrecondition("the partial result is too large to send"));
+    }
     const SharedState now = parts_.node->state();
     if (!now || now->level < kLevel4) result.counts.without_column.clear();
     // Not the query's own budget: its end takes a while, and would come on a thread that serves.

@@ -7,6 +7,7 @@
 #include "query/functions/work_budget.h"
 #include "query/plan/source_codec.h"
 #include "query/plan/versions.h"
+#include "query/result/result_memory.h"
 #include "server/query/run/column_reader.h"
 #include "server/query/run/query_warnings.h"
 #include "server/query/run/summary_readers.h"
@@ -90,10 +91,13 @@ Status QueryRun::Plan() {
     ASSIGN_OR_RETURN(shared_query_, sql::ParseSql(SqlOfShares(views_, *source, shared_sql_),
                                                   {.now_us = now_us_, .was_accepted = true}));
   }
+  sql::Limits limits = limits_;
+  // HAVING and LIMIT can make a small answer of many groups.
+  if (source->groups && !maintains_view_) limits.memory = sql::IntermediateLimits(limits_).memory;
   state_ = std::make_unique<QueryState>(QueryInput{.store = parts_.store,
                                                    .request = &request_,
                                                    .source = source,
-                                                   .limits = limits_,
+                                                   .limits = std::move(limits),
                                                    .cancelled = cancelled_,
                                                    .on_progress = progress_,
                                                    .now = WallSeconds(began_)});

@@ -6,6 +6,7 @@
 #include "query/functions/work_budget.h"
 #include "query/plan/query_edits.h"
 #include "query/plan/source_codec.h"
+#include "query/result/result_memory.h"
 #include "query/stages/stages.h"
 #include "server/query/run/query_run.h"
 
@@ -20,7 +21,8 @@ class StagedRun {
         request_(request),
         cancelled_(std::move(cancelled)),
         progress_(progress) {
-    parts_.limits = LimitsOfQuery(parts_.limits, [flag = cancelled_] { return flag->load(); });
+    parts_.limits = sql::IntermediateLimits(
+        LimitsOfQuery(parts_.limits, [flag = cancelled_] { return flag->load(); }));
     options_.now_us = request.NowMicros(parts_.clock->WallNow());
     options_.parameters = request.parameters;
     options_.views = &views_;

@@ -6,6 +6,7 @@
 
 #include "query/compute.h"
 #include "query/plan/source_codec.h"
+#include "query/result/result_memory.h"
 #include "query/result/too_large.h"
 #include "tests/unit/query/answer.h"
 
@@ -140,6 +141,24 @@ TEST(StagesTest, ChargesItsBudgetAndGivesAllBack) {
                 AllOf(HasSubstr("1 MiB"), HasSubstr("carillon psql")))
         << sql;
     EXPECT_EQ(budget->used(), 0) << sql;
+  }
+}
+
+TEST(StagesTest, OnlyTheBudgetLimitsAStage) {
+  constexpr char kSql[] =
+      "SELECT max(n) FROM (SELECT row_number() OVER (ORDER BY a::text) AS n "
+      "FROM generate_series(1, 90) a, generate_series(1, 90) b) t";
+  const Limits limits{.memory = 10'000,
+                      .rows = 100,
+                      .budget = std::make_shared<Budget>(Budget::Options{.limit = 64 << 20})};
+  EXPECT_FALSE(StagedShop().Answer(kSql, limits).ok());
+  const StatusOr<Result> result = StagedShop().Answer(kSql, IntermediateLimits(limits));
+  ASSERT_EQ(result.status(), OkStatus());
+  EXPECT_EQ(result->rows[0][0].integer, 8100);
+  EXPECT_EQ(CheckAnswerSize(*result, limits), OkStatus());
+  for (const char* large : {"SELECT generate_series(1, 101)", "SELECT lpad('', 10000), 'x'"}) {
+    const Result answer = StagedShop().Answer(large, IntermediateLimits(limits)).value();
+    EXPECT_FALSE(CheckAnswerSize(answer, limits).ok()) << large;
   }
 }
 

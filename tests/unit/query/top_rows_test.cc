@@ -27,13 +27,14 @@ TEST(TopRowsTest, KeepsWhatASortWouldPutFirst) {
     all.resize(std::min<std::uint64_t>(all.size(), wanted));
     std::vector<std::pair<std::string, std::uint64_t>> kept;
     std::size_t bytes = 0;
-    for (const std::uint32_t number : top.Sorted(0)) {
+    const std::vector<std::uint32_t> sorted = top.Sorted(0, {}).value();
+    for (const std::uint32_t number : sorted) {
       kept.emplace_back(top.row(number)[0].text, top.row(number)[1].integer);
       bytes += kept.back().first.size();
     }
     ASSERT_EQ(kept, all) << seed;
     EXPECT_EQ(top.text_bytes(), bytes);
-    EXPECT_EQ(top.Sorted(5).size(), all.size() - std::min<std::size_t>(all.size(), 5));
+    EXPECT_EQ(top.Sorted(5, {})->size(), all.size() - std::min<std::size_t>(all.size(), 5));
   }
 }
 

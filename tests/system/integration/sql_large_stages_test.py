@@ -1,0 +1,44 @@
+"""Joins and windows are limited by the memory of the node, and not by a number of rows."""
+
+import json
+import time
+
+from harness import support
+
+CONFIG = "ballast_mib = 0\nallocate_mib = 1\npartitions = 8\ncolumns_percent = 0\n"
+RECENT = "time > '-6h'"
+SESSIONS = """SELECT count(*) FROM (SELECT time - lag(time) OVER (PARTITION BY u ORDER BY time)
+  AS pause FROM {}) t WHERE pause IS NULL OR pause > interval '30 min'"""
+
+
+class LargeStagesTest(support.NodeTest):
+    def load(self, node, seconds):
+        """Each of 1,000 users has an event a second, with a pause of an hour in the middle."""
+        self.first = (int(time.time()) // 3600 - 4) * 3600
+        lines = "".join(
+            f'{{"timestamp":{self.first + n // 1000 + n // (500 * seconds) * 3600},"type":"WEB",'
+            f'"u":{n % 1000},"ms":{n}}}\n' for n in range(seconds * 1000))
+        node.output("load", "-", stdin=lines.encode())
+
+    def ask(self, node, sql):
+        with node.client() as client:
+            return client.request("POST", "/v1/query", json.dumps({"sql": sql})).json()
+
+    def assert_rows(self, node, sql, rows):
+        answer = self.ask(node, sql)
+        self.assertEqual((answer.get("rows"), answer.get("warnings")), (rows, []), answer)
+
+    def test_a_stage_has_more_rows_than_an_answer(self):
+        nodes = self.start_ring(2, CONFIG + "memory_mib = 8192\n")
+        self.load(nodes[0], 1020)
+        self.assert_rows(nodes[0], SESSIONS.format(f"events WHERE {RECENT}"), [[2000]])
+        self.assert_rows(nodes[1], f"""SELECT count(e.ms) FROM generate_series(
+            to_timestamp({self.first}), to_timestamp({self.first + 7200}), '1 hour') h
+            LEFT JOIN events e ON date_trunc('hour', e.time) = h GROUP BY h ORDER BY h""",
+                         [[510_000], [510_000], [0]])
+        refused = self.ask(nodes[0], f"SELECT (SELECT 1) FROM events WHERE {RECENT}")
+        self.assertIn("the limit is 1000000", refused["detail"])
+
+
+if __name__ == "__main__":
+    support.main()
