@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/reason.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/query_edits.h"
 #include "query/values/compound.h"
@@ -203,8 +204,12 @@ StatusOr<std::shared_ptr<const LookupTable>> SelectReader::TableOf(const Node& n
   std::iota(columns.begin(), columns.end(), 0);
   std::shared_ptr<const LookupTable> table = LookupTableOf(rows, columns, keys);
   if (table == nullptr) {
-    return ReferToPsql(node, fmt::format("the result of the subquery has more than {} MiB",
-                                         LookupTable::kMaxBytes >> 20));
+    return WithReason(
+        ReferToPsql(
+            node,
+            fmt::format("the result of the subquery has more than {} MiB: join it in FROM instead",
+                        LookupTable::kMaxBytes >> 20)),
+        ErrorReason::kQueryTooLarge);
   }
   RETURN_IF_ERROR(reader_.CountBytes(table->bytes().size(), node.location()));
   return table;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string_view>
 #include <utility>
 
 #include "base/reason.h"
@@ -14,5 +15,10 @@ Status QueryTooLarge(fmt::format_string<Args...> format, Args&&... args) {
   return WithReason(InvalidArgument(format, std::forward<Args>(args)...),
                     ErrorReason::kQueryTooLarge);
 }
+
+// What helps if a join or a window is too large. LIMIT does not.
+inline constexpr std::string_view kAdviceForLargeStage =
+    "group the events in a subquery, shorten the time range, or query an exported table (carillon "
+    "export --table) with DuckDB or Trino";
 
 }  // namespace carillon::sql

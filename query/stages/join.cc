@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "query/events/scan.h"
-#include "query/parser/sql.h"
 #include "query/result/result_memory.h"
+#include "query/result/too_large.h"
 #include "query/values/compound.h"
 #include "query/values/lookup_table.h"
 
@@ -154,9 +154,8 @@ class JoinRun {
   Status CountPairs(std::uint64_t pairs) {
     pairs_ += pairs;
     if (pairs_ > max_pairs_) {
-      return InvalidArgument(
-          "{}", WithPsqlHint(fmt::format("the join compares more than {} million pairs of rows",
-                                         max_pairs_ / 1'000'000)));
+      return InvalidArgument("the join compares more than {} million pairs of rows; {}",
+                             max_pairs_ / 1'000'000, kAdviceForLargeStage);
     }
     return pairs_ % kPairsPerPoll < pairs && limits_.poll ? limits_.poll() : OkStatus();
   }

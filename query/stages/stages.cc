@@ -6,6 +6,7 @@
 #include "query/compute.h"
 #include "query/events/log_columns.h"
 #include "query/result/result_memory.h"
+#include "query/result/too_large.h"
 
 namespace carillon::sql {
 namespace {
@@ -28,6 +29,11 @@ std::shared_ptr<const Query> AllOf(const std::shared_ptr<const Query>& view) {
     reader->outputs.push_back({output.name, Expression::SlotLike(number, output.value)});
   }
   return reader;
+}
+
+// The advice behind the colon of a QueryTooLarge error is for a query without stages.
+std::string_view WithoutAdvice(std::string_view refusal) {
+  return refusal.substr(0, refusal.find(':'));
 }
 
 }  // namespace
@@ -74,9 +80,8 @@ StatusOr<std::shared_ptr<Result>> Stages::Keep(StatusOr<Result> result) {
     return std::make_shared<Result>(*std::move(result));
   }
   if (!HasReason(result.status(), ErrorReason::kQueryTooLarge)) return result.status();
-  return InvalidArgument(
-      "a stage of the query is too large (use carillon psql for large joins and windows): {}",
-      Message(result.status()));
+  return InvalidArgument("a stage of the query is too large: {}; {}",
+                         WithoutAdvice(Message(result.status())), kAdviceForLargeStage);
 }
 
 void Stages::NoteEstimates(const Result& rows) {

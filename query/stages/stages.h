@@ -28,7 +28,7 @@ struct Sources {
 };
 
 // Runs any statement, including joins, subqueries, and windows. Errors: as of ParseSql, Partial,
-// and Sources::read. If an intermediate result is too large, the error suggests `carillon psql`.
+// and Sources::read. If an intermediate result is too large, the error has kAdviceForLargeStage.
 StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
                                 const Sources& sources, const Limits& limits);
 
@@ -55,7 +55,7 @@ class Stages {
   // ANALYZE, a query over a bucket is only described, and yields no rows.
   Status Run(Relation* relation);
   // Takes the result of one of the statement's queries, moves its warnings to the final answer, and
-  // returns it. If the query failed because it was too large, the error suggests `carillon psql`.
+  // returns it. If the query failed because it was too large, the error has kAdviceForLargeStage.
   StatusOr<std::shared_ptr<Result>> Keep(StatusOr<Result> result);
   void Warn(std::string_view text) { warnings_.Add(text); }
   // Adds a warning to the final answer if `rows`, a subquery's result that an expression will use,

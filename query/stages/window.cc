@@ -8,6 +8,7 @@
 #include "query/parser/sql.h"
 #include "query/result/key_check.h"
 #include "query/result/result_memory.h"
+#include "query/result/too_large.h"
 #include "query/values/compound.h"
 
 namespace carillon::sql {
@@ -129,9 +130,8 @@ class WindowRun {
   Status CountSteps(std::uint64_t steps) {
     const std::uint64_t before = std::exchange(steps_, steps_ + steps);
     if (steps_ > max_steps_) {
-      return InvalidArgument(
-          "{}", WithPsqlHint(fmt::format("the frames of a window have more than {} million rows",
-                                         max_steps_ / 1'000'000)));
+      return InvalidArgument("the frames of a window have more than {} million rows; {}",
+                             max_steps_ / 1'000'000, kAdviceForLargeStage);
     }
     const bool is_due = before / kStepsPerPoll != steps_ / kStepsPerPoll;
     return is_due && limits_.poll ? limits_.poll() : OkStatus();

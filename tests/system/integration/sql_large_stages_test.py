@@ -1,9 +1,11 @@
 """Joins and windows are limited by the memory of the node, and not by a number of rows."""
 
 import json
+import os
 import time
+import unittest
 
-from harness import support
+from harness import engines, peers, support
 
 CONFIG = "ballast_mib = 0\nallocate_mib = 1\npartitions = 8\ncolumns_percent = 0\n"
 RECENT = "time > '-6h'"
@@ -38,6 +40,28 @@ class LargeStagesTest(support.NodeTest):
                          [[510_000], [510_000], [0]])
         refused = self.ask(nodes[0], f"SELECT (SELECT 1) FROM events WHERE {RECENT}")
         self.assertIn("the limit is 1000000", refused["detail"])
+
+    @unittest.skipUnless(peers.DUCKDB, "no duckdb: tests/system/install_peers")
+    def test_each_advice_of_a_refusal_works(self):
+        node = self.start(config=CONFIG + "memory_mib = 128\n")
+        self.load(node, 100)
+        refusal = self.ask(node, SESSIONS.format(f"events WHERE {RECENT}"))["detail"]
+        self.assertNotIn("LIMIT", refusal)
+
+        self.assertIn("group the events in a subquery", refusal)
+        minutes = f"SELECT u, date_trunc('minute', time) AS time FROM events WHERE {RECENT}"
+        self.assert_rows(node, SESSIONS.format(f"({minutes} GROUP BY 1, 2) m"), [[2000]])
+
+        self.assertIn("shorten the time range", refusal)
+        self.assert_rows(node, SESSIONS.format(f"events WHERE epoch >= {self.first + 3690}"),
+                         [[1000]])
+
+        self.assertIn("(carillon export --table) with DuckDB", refusal)
+        lake = os.path.join(self.root, "lake")
+        node.output("export", lake, "--table", "--every", "1h", "--from", self.first, "--to",
+                    self.first + 7200)
+        view = node.output("export", lake, "--schema-for", "duckdb").decode()
+        self.assertEqual(engines.duckdb(view, [SESSIONS.format("events")]), [[[2000]]])
 
 
 if __name__ == "__main__":

@@ -138,7 +138,7 @@ TEST(StagesTest, ChargesItsBudgetAndGivesAllBack) {
                           "SELECT string_agg('some text', '') OVER (ORDER BY a) "
                           "FROM generate_series(1, 900) a"}) {
     EXPECT_THAT(ToString(StagedShop().Answer(sql, {.budget = budget}).status()),
-                AllOf(HasSubstr("1 MiB"), HasSubstr("carillon psql")))
+                AllOf(HasSubstr("1 MiB"), HasSubstr(std::string(kAdviceForLargeStage))))
         << sql;
     EXPECT_EQ(budget->used(), 0) << sql;
   }
