@@ -36,6 +36,7 @@ struct NamedQuery {
   Node definition;
   SelectContext context;
   std::shared_ptr<Relation> relation;
+  bool has_one_use = false;
 };
 
 namespace {
@@ -83,15 +84,20 @@ Status SelectReader::ReadWith(const Node& select) {
   if (with.Flag("recursive"))
     return ReferToPsql(with,
                        "WITH RECURSIVE is not supported: for a sequence write generate_series");
+  const std::vector<Node> tables = NodesWithin(select, "RangeVar", /*with_subqueries=*/true);
   for (const Node& one : with.List("ctes")) {
+    const auto is_use = [&](const Node& table) {
+      return table.Text("relname") == one.Text("ctename");
+    };
     if (context_.named.size() == kMaxNamedQueries) {
       return ReferToPsql(one, fmt::format("WITH has more than {} queries", kMaxNamedQueries));
     }
-    context_.named.push_back(
-        std::make_shared<NamedQuery>(NamedQuery{.name = std::string(one.Text("ctename")),
-                                                .definition = one,
-                                                .context = context_,
-                                                .relation = {}}));
+    context_.named.push_back(std::make_shared<NamedQuery>(
+        NamedQuery{.name = std::string(one.Text("ctename")),
+                   .definition = one,
+                   .context = context_,
+                   .relation = {},
+                   .has_one_use = std::ranges::count_if(tables, is_use) == 1}));
   }
   return OkStatus();
 }
@@ -159,7 +165,7 @@ Status SelectReader::AddRelation(std::shared_ptr<Relation> relation, bool is_nul
     const Output& output = inner.outputs[number];
     table.columns.push_back({.name = output.name, .value = AddColumn(number, output)});
   }
-  if (relation->rows != nullptr || !inner.order.empty()) {
+  if (relation->rows != nullptr || relation->plan_for != nullptr || !inner.order.empty()) {
     table.order = {
         {.value = AddColumn(kRowNumber, {"ordinality", Expression::Slot(0, Kind::kInteger)})}};
   }
@@ -187,7 +193,7 @@ Status SelectReader::ReadFromItem(const Node& item, JoinKind kind, bool is_nulla
     // With LATERAL, the names of the tables before it must not be taken for its own fields.
     SelectContext nested = Nested();
     if (item.Flag("lateral") && context_.stages != nullptr) nested.outer = &scope_;
-    StatusOr<Relation> inner = SelectReader(nested).Read(item.Get("subquery"));
+    StatusOr<Relation> inner = ReadForOneReader(nested, item.Get("subquery"));
     if (item.Flag("lateral") && HasReason(inner.status(), ErrorReason::kOuterColumn)) {
       return ReferToPsql(
           item,
@@ -274,13 +280,17 @@ Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
   for (std::size_t i = context_.named.size(); i-- > 0;) {
     NamedQuery& named = *context_.named[i];
     if (named.name != name) continue;
-    if (named.relation == nullptr) {
+    std::shared_ptr<Relation> relation = named.relation;
+    if (relation == nullptr) {
       named.context.depth = Nested().depth;
-      ASSIGN_OR_RETURN(Relation read,
-                       SelectReader(named.context).Read(named.definition.Get("ctequery")));
-      named.relation = std::make_shared<Relation>(std::move(read));
+      const Node select = named.definition.Get("ctequery");
+      ASSIGN_OR_RETURN(Relation read, named.has_one_use ? ReadForOneReader(named.context, select)
+                                                        : SelectReader(named.context).Read(select));
+      relation = std::make_shared<Relation>(std::move(read));
+      // The one use may be read twice, as the operand of CASE is.
+      if (relation->plan_for == nullptr) named.relation = relation;
     }
-    RETURN_IF_ERROR(AddRelation(named.relation, is_nullable));
+    RETURN_IF_ERROR(AddRelation(std::move(relation), is_nullable));
     if (Rename(NamesOf(named.definition, "aliascolnames"), &scope_.tables().back()))
       return OkStatus();
     return Refuse(

@@ -6,6 +6,7 @@
 #include "base/reason.h"
 #include "query/events/field_survey.h"
 #include "query/events/log_columns.h"
+#include "query/functions/functions.h"
 #include "query/parser/field_names.h"
 #include "query/parser/sql_reader.h"
 #include "query/plan/versions.h"
@@ -91,6 +92,16 @@ Expression ExpressionReader::SecondOf(const Expression& time) {
 bool ExpressionReader::IsEvent(const Expression& expression) const {
   return expression.op == Op::kSlot &&
          query_->columns[expression.slot].source == Column::Source::kEvent;
+}
+
+Expression ExpressionReader::AsFieldIfOfEvent(Expression value) {
+  if (value.op != Op::kCall || value.function->name != "a field" || !IsEvent(value.arguments[0])) {
+    return value;
+  }
+  FieldPath path = PathOfValues(value.arguments[1].constant, value.arguments[2].constant);
+  // The call does not fail if events spell the name in two ways, and neither does a key of ->.
+  path.is_exact = path.folds && !path.is_dotted();
+  return Field(query_->columns[value.arguments[0].slot].table, std::move(path));
 }
 
 // What `event` means beside a value that no whole event can match.

@@ -27,10 +27,11 @@ void NoteLocations(simdjson::dom::element element, int* least) {
   }
 }
 
-void NoteNodes(simdjson::dom::element element, std::string_view type, std::vector<Node>* nodes) {
+void NoteNodes(simdjson::dom::element element, std::string_view type, bool with_subqueries,
+               std::vector<Node>* nodes) {
   simdjson::dom::array list;
   if (element.get(list) == simdjson::SUCCESS) {
-    for (const simdjson::dom::element one : list) NoteNodes(one, type, nodes);
+    for (const simdjson::dom::element one : list) NoteNodes(one, type, with_subqueries, nodes);
   }
   simdjson::dom::object object;
   if (element.get(object) != simdjson::SUCCESS) return;
@@ -38,8 +39,8 @@ void NoteNodes(simdjson::dom::element element, std::string_view type, std::vecto
     if (member.key == type) {
       nodes->push_back(
           {.type = member.key, .body = Node::Element(simdjson::dom::element(member.value))});
-    } else if (member.key != "subselect") {
-      NoteNodes(member.value, type, nodes);
+    } else if (with_subqueries || member.key != "subselect") {
+      NoteNodes(member.value, type, with_subqueries, nodes);
     }
   }
 }
@@ -92,10 +93,11 @@ int Node::FirstLocation() const {
   return least;
 }
 
-std::vector<Node> NodesWithin(const Node& node, std::string_view type) {
+std::vector<Node> NodesWithin(const Node& node, std::string_view type, bool with_subqueries) {
   if (node.type == type) return {node};
   std::vector<Node> nodes;
-  if (node.body.error() == simdjson::SUCCESS) NoteNodes(node.body.value_unsafe(), type, &nodes);
+  if (node.body.error() == simdjson::SUCCESS)
+    NoteNodes(node.body.value_unsafe(), type, with_subqueries, &nodes);
   return nodes;
 }
 

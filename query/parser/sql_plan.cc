@@ -68,6 +68,9 @@ bool DifferOnlyInArrows(const std::vector<Column>& columns, const Expression& a,
 }  // namespace
 
 StatusOr<Relation> SelectReader::Plan(const Node& select) {
+  for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
+    RETURN_IF_ERROR(PlanWaitingInput(table));
+  }
   const bool has_windows = !reader_.windows().empty();
   const bool is_distinct = is_distinct_ || !distinct_on_.empty();
   const bool groups = query_.groups;

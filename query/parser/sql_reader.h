@@ -48,8 +48,9 @@ Status RefuseAt(std::string_view sql, int location, std::string_view why);
 std::vector<std::string> NamesOf(const Node& node, const char* member);
 
 // Returns the outermost parse tree nodes of the type `type`, such as "ColumnRef", in the expression
-// `node`. Does not look into its subqueries.
-std::vector<Node> NodesWithin(const Node& node, std::string_view type);
+// `node`. Looks into its subqueries only `with_subqueries`.
+std::vector<Node> NodesWithin(const Node& node, std::string_view type,
+                              bool with_subqueries = false);
 
 // Whether an expression has the type jsonb in PostgreSQL, whatever the types of the fields are.
 bool IsWrittenAsJson(const Node& node);
@@ -112,6 +113,9 @@ class ExpressionReader {
   // The columns of `*` or `table.*`.
   StatusOr<std::vector<Output>> ReadStar(const Node& node);
   bool IsEvent(const Expression& expression) const;
+  // If `value` takes a field out of the whole event, returns the column of that field, which the
+  // nodes read much faster. Returns any other expression as it is.
+  Expression AsFieldIfOfEvent(Expression value);
   // Builds the condition that selects `types` among the events of the FROM table number `table`.
   Expression HasType(std::uint32_t table, const TypeTable& types);
   // Returns sort keys for the order of the input rows, which the first table of FROM decides: the

@@ -103,6 +103,11 @@ Status SelectReader::CheckForm(const Node& select) const {
 }
 
 StatusOr<Relation> SelectReader::Read(const Node& select, Use use) {
+  RETURN_IF_ERROR(ReadUnplanned(select, use));
+  return Plan(select);
+}
+
+Status SelectReader::ReadUnplanned(const Node& select, Use use) {
   RETURN_IF_ERROR(CheckForm(select));
   RETURN_IF_ERROR(ReadWith(select));
   reader_.SetNamedWindows(select.List("windowClause"));
@@ -122,8 +127,7 @@ StatusOr<Relation> SelectReader::Read(const Node& select, Use use) {
   ASSIGN_OR_RETURN(query_.limit, ReadCount(select, "limitCount", Query::kNoLimit));
   ASSIGN_OR_RETURN(query_.offset, ReadCount(select, "limitOffset", 0));
   query_.groups = query_.groups || !query_.aggregates.empty() || !query_.having.empty();
-  RETURN_IF_ERROR(Adapt(select, use));
-  return Plan(select);
+  return Adapt(select, use);
 }
 
 Status SelectReader::ReadClauses(const Node& select, Use use) {

@@ -32,6 +32,9 @@ class SelectReader {
   // Translates the parse tree `select`. Returns its query, with its rows if they are already
   // computed. Call it once.
   StatusOr<Relation> Read(const Node& select, Use use = Use::kRows);
+  // As Read, for a SELECT in FROM that has one reader. If it would carry single rows to the last
+  // stage, it waits for that reader (Relation::plan_for).
+  static StatusOr<Relation> ReadForOneReader(SelectContext context, const Node& select);
 
   // ExpressionReader calls the next three functions when an expression contains a subquery or a
   // function call that may return a set of rows.
@@ -60,6 +63,7 @@ class SelectReader {
   Status NeedStages(const Node& node, std::string_view what) const;
   SelectContext Nested() const;
   Status CheckForm(const Node& select) const;
+  Status ReadUnplanned(const Node& select, Use use);
   Status ReadClauses(const Node& select, Use use);
   Status ReadCondition(const Node& node, std::string_view clause, std::vector<Expression>* out);
   Status ReadTargets(const Node& select);
@@ -110,6 +114,12 @@ class SelectReader {
   StatusOr<Expression> LookUpLinked(const Node& node, const SelectReader& inner,
                                     const Relation& relation);
   StatusOr<Expression> LookUpInSet(const Node& node, const Relation& relation, bool is_negated);
+
+  // These leave out the columns of a subquery that nothing reads (sql_narrowing.cc).
+  bool CanWaitForReader();
+  void KeepOnly(std::vector<Output> wanted);
+  std::vector<Expression*> ReadersOfInputs();
+  Status PlanWaitingInput(std::uint32_t table);
 
   // The functions of this section turn the parsed clauses into the queries to run (sql_plan.cc).
   StatusOr<Relation> Plan(const Node& select);

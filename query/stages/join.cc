@@ -249,6 +249,13 @@ class JoinRun {
 
 }  // namespace
 
+std::vector<Expression*> ExpressionsOf(JoinStep* step) {
+  std::vector<Expression*> all;
+  for (Expression& condition : step->on) all.push_back(&condition);
+  if (step->members) all.push_back(&*step->members);
+  return all;
+}
+
 StatusOr<Result> ComputeJoin(Query query, std::span<const JoinStep> steps, const Limits& limits) {
   // To the partial result, the joined rows are those of an inner query.
   const std::vector<Column> columns = query.columns;

@@ -39,6 +39,9 @@ struct JoinStep {
   bool is_counted = false;  // the last column of `rows` counts how often the row occurs
 };
 
+// Returns the expressions of `step`, which read the joined row.
+std::vector<Expression*> ExpressionsOf(JoinStep* step);
+
 // Joins the tables in `steps`, and computes `query` over the joined rows. Column::table and
 // Column::number say where each of its columns comes from. Equalities in JoinStep::on make a hash
 // join. Errors: those of Partial::Add, such as the memory limit; INVALID_ARGUMENT: too many pairs

@@ -99,8 +99,7 @@ class JoinPlanner {
   std::vector<Expression*> Roots() {
     std::vector<Expression*> roots = ReadersOfColumns(&query_);
     for (JoinInput& input : inputs_) {
-      for (Expression& condition : input.step.on) roots.push_back(&condition);
-      if (input.step.members) roots.push_back(&*input.step.members);
+      for (Expression* root : ExpressionsOf(&input.step)) roots.push_back(root);
     }
     return roots;
   }

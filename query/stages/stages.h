@@ -37,6 +37,10 @@ struct Relation {
   std::shared_ptr<const Query> query;  // with `rows`, only its outputs count: names and types
   std::shared_ptr<Result> rows = {};   // null: `query` has not run
   int depth = 0;  // the nesting depth of the SELECTs that `query` was made from
+  // If set, the SELECT waits for its only reader to say what it reads, and `query` has only
+  // outputs. Returns the relation with the columns `wanted`, which are expressions over those
+  // outputs. Call it once, instead of Stages::Run.
+  std::function<StatusOr<Relation>(std::vector<Output> wanted)> plan_for = {};
 };
 
 // Runs the queries (stages) into which one statement is split, such as its subqueries. Collects

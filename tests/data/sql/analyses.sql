@@ -139,3 +139,11 @@ SELECT corr(ms, bytes), covar_samp(price, ms), covar_pop(ms, bytes), regr_slope(
 SELECT extract(epoch FROM percentile_cont(0.5) WITHIN GROUP (ORDER BY d)) FROM (SELECT max(time) - min(time) d FROM events WHERE RECENT GROUP BY visitor) x
 SELECT count(DISTINCT (host, price)), sum(DISTINCT status), avg(DISTINCT status) FROM events WHERE RECENT
 SELECT array_agg(id), string_agg(id, ','), mode() WITHIN GROUP (ORDER BY id), corr(ms, ms), coalesce(array_agg(id), '{}') FROM events WHERE RECENT AND status = 1
+
+-- A subquery with a window computes only what its reader uses.
+SELECT id, event->>'page', ms FROM (SELECT *, row_number() OVER (PARTITION BY host ORDER BY ms DESC, id) AS n FROM events WHERE RECENT) t WHERE n <= 2
+WITH a AS (SELECT *, lag(time) OVER (PARTITION BY customer ORDER BY time) AS before FROM events WHERE RECENT), b AS (SELECT *, count(*) FILTER (WHERE time - before > interval '2 hours') OVER (PARTITION BY customer ORDER BY time) AS visit FROM a) SELECT customer, visit, sum(bytes), (array_agg(page ORDER BY time))[1] FROM b GROUP BY customer, visit
+SELECT count(*) FROM (SELECT *, rank() OVER (ORDER BY ms) FROM events WHERE RECENT) t
+SELECT c.plan, t.page, count(*) FROM customers c LEFT JOIN (SELECT *, rank() OVER (PARTITION BY customer ORDER BY time) AS n FROM events WHERE RECENT) t ON t.customer = c.id AND t.n = 1 GROUP BY ROLLUP (c.plan, t.page)
+SELECT page FROM (SELECT DISTINCT ON (host) *, rank() OVER (ORDER BY time) AS n FROM events WHERE RECENT ORDER BY host, time) t
+WITH a AS (SELECT id, rank() OVER (ORDER BY id DESC) AS n FROM customers) SELECT CASE (SELECT id FROM a WHERE n = 2) WHEN 44 THEN 'last' WHEN 43 THEN 'second' END

@@ -91,6 +91,25 @@ TEST(StagesTest, ReadsOnceWhatIsUsedTwice) {
               ElementsAre("events 3"));
 }
 
+TEST(StagesTest, AWindowCarriesOnlyWhatItsReaderUses) {
+  constexpr char kRanked[] =
+      "SELECT *, row_number() OVER (PARTITION BY who ORDER BY ms DESC) AS n FROM events";
+  for (const char* form :
+       {"SELECT sum(t.ms), count(name) FROM ({}) t WHERE n = 1",
+        "WITH a AS ({}), b AS (SELECT * FROM a WHERE n = 1) SELECT sum(ms), count(name) FROM b",
+        "SELECT sum(ms), count(name) FROM (VALUES (1)) v(n) JOIN ({}) t USING (n)"}) {
+    StagedShop shop;
+    const Result result = shop.Answer(fmt::format(fmt::runtime(form), kRanked)).value();
+    EXPECT_EQ(result.rows[0][0].integer, 50) << form;
+    EXPECT_EQ(result.rows[0][1].integer, 0) << form;
+    EXPECT_EQ(std::ranges::count(shop.last->columns, Column::Source::kEvent, &Column::source), 0)
+        << form;
+  }
+  EXPECT_THAT(RowsSentFor(fmt::format("WITH a AS ({}) SELECT ms, (SELECT max(who) FROM a) FROM a",
+                                      kRanked)),
+              ElementsAre("events 3"));
+}
+
 TEST(StagesTest, ASeriesBoundsTheTimeOfItsEvents) {
   StagedShop shop;
   ASSERT_EQ(
