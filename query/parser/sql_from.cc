@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "base/contains.h"
-#include "base/reason.h"
 #include "base/time/event_time.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/query_edits.h"
@@ -189,19 +188,11 @@ Status SelectReader::ReadFromItem(const Node& item, JoinKind kind, bool is_nulla
     RETURN_IF_ERROR(ReadNamedTable(item, is_nullable));
   } else if (item.type == "RangeFunction") {
     RETURN_IF_ERROR(ReadFunctionTable(item));
+  } else if (item.type == "RangeSubselect" && item.Flag("lateral") && context_.stages != nullptr) {
+    RETURN_IF_ERROR(ReadLateral(item, is_nullable));
   } else if (item.type == "RangeSubselect") {
-    // With LATERAL, the names of the tables before it must not be taken for its own fields.
-    SelectContext nested = Nested();
-    if (item.Flag("lateral") && context_.stages != nullptr) nested.outer = &scope_;
-    StatusOr<Relation> inner = ReadForOneReader(nested, item.Get("subquery"));
-    if (item.Flag("lateral") && HasReason(inner.status(), ErrorReason::kOuterColumn)) {
-      return ReferToPsql(
-          item,
-          "a LATERAL subquery cannot use the tables before it: for the first rows of "
-          "each key, test row_number() OVER (PARTITION BY key ORDER BY ...) of a subquery");
-    }
-    RETURN_IF_ERROR(inner.status());
-    RETURN_IF_ERROR(AddRelation(std::make_shared<Relation>(*std::move(inner)), is_nullable));
+    ASSIGN_OR_RETURN(Relation inner, ReadForOneReader(Nested(), item.Get("subquery")));
+    RETURN_IF_ERROR(AddRelation(std::make_shared<Relation>(std::move(inner)), is_nullable));
   } else {
     return ReferToPsql(item, "FROM takes a bucket, a view, a SELECT, or a function");
   }

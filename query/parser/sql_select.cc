@@ -84,6 +84,12 @@ SelectContext SelectReader::Nested() const {
   return nested;
 }
 
+SelectContext SelectReader::Correlated() const {
+  SelectContext nested = Nested();
+  nested.outer = &scope_;
+  return nested;
+}
+
 Status SelectReader::CheckForm(const Node& select) const {
   if (select.type != "SelectStmt") return Refuse({}, "only SELECT is supported");
   if (select.Has("intoClause")) {
@@ -132,13 +138,15 @@ Status SelectReader::ReadUnplanned(const Node& select, Use use) {
 
 Status SelectReader::ReadClauses(const Node& select, Use use) {
   const std::vector<Node> from = select.List("fromClause");
+  is_in_from_ = true;
   for (const Node& item : from) {
     if (&item != from.data()) RETURN_IF_ERROR(NeedStages(item, "a join"));
     RETURN_IF_ERROR(ReadFromItem(item, JoinKind::kInner, false));
   }
+  is_in_from_ = false;
   if (select.Has("whereClause")) {
     const Node where = select.Get("whereClause");
-    RETURN_IF_ERROR(use == Use::kExists || use == Use::kValue
+    RETURN_IF_ERROR(use == Use::kExists || use == Use::kValue || use == Use::kLateral
                         ? ReadLinkedWhere(where)
                         : ReadCondition(where, "WHERE", &query_.conditions));
   }

@@ -21,8 +21,9 @@ class SelectReader {
   enum class Use : std::uint8_t {
     kRows,
     kSet,     // IN: repeats do not matter
-    kExists,  // this and kValue may be correlated with the outer query
+    kExists,  // this and the following may be correlated with the outer query
     kValue,
+    kLateral,  // as rows
   };
 
   explicit SelectReader(SelectContext context);
@@ -62,6 +63,7 @@ class SelectReader {
   // stages (stages.h). For such SQL, returns an error that names the feature `what`.
   Status NeedStages(const Node& node, std::string_view what) const;
   SelectContext Nested() const;
+  SelectContext Correlated() const;  // as Nested, for a SELECT that may use the tables of this one
   Status CheckForm(const Node& select) const;
   Status ReadUnplanned(const Node& select, Use use);
   Status ReadClauses(const Node& select, Use use);
@@ -113,7 +115,15 @@ class SelectReader {
                                                        std::size_t keys);
   StatusOr<Expression> LookUpLinked(const Node& node, const SelectReader& inner,
                                     const Relation& relation);
+  StatusOr<Expression> LookUpOrJoin(const Node& node, const SelectReader& inner,
+                                    const Relation& relation);
   StatusOr<Expression> LookUpInSet(const Node& node, const Relation& relation, bool is_negated);
+
+  // Subqueries whose first rows are joined to each outer row (sql_lateral.cc).
+  Status AdaptToJoin(const Node& select);
+  Status ReadLateral(const Node& item, bool is_nullable);
+  Status AddLinkedRows(const SelectReader& inner, Relation relation);
+  StatusOr<Expression> JoinFirstRow(const Node& node, const SelectReader& inner, Relation relation);
 
   // These leave out the columns of a subquery that nothing reads (sql_narrowing.cc).
   bool CanWaitForReader();
@@ -152,6 +162,11 @@ class SelectReader {
   // that computes the subquery's value. In each Op::kAggregate node of it, Expression::slot holds
   // an AggregateKind, instead of the index of an aggregate.
   std::optional<Expression> value_of_range_;
+  // Set if the outer query joins this subquery: its LIMIT and OFFSET. The last outputs are then the
+  // inner sides of `links_`.
+  std::optional<JoinStep> joined_as_;
+  bool takes_first_row_ = false;  // a correlated subquery for a value, with LIMIT 1
+  bool is_in_from_ = false;
 };
 
 }  // namespace carillon::sql

@@ -92,7 +92,7 @@ Status SelectReader::Adapt(const Node& select, Use use) {
   if (use == Use::kValue && query_.outputs.size() != 1) {
     return Refuse(select, "the subquery must have one column");
   }
-  if (!links_.empty()) return AdaptLinked(select, use);
+  if (!links_.empty()) return use == Use::kLateral ? AdaptToJoin(select) : AdaptLinked(select, use);
   const bool is_plain =
       !query_.groups && reader_.windows().empty() && !is_distinct_ && distinct_on_.empty();
   if (use == Use::kSet && is_plain && query_.limit == Query::kNoLimit && query_.offset == 0) {
@@ -159,11 +159,13 @@ Status SelectReader::AdaptLinked(const Node& select, Use use) {
                          reader_.windows().empty() && distinct_on_.empty() && query_.offset == 0 &&
                          (!has_limit || query_.limit == 1) && !(exists && query_.groups);
   const bool is_range = links_.size() - keys > (exists ? 1U : 0U) || links_.back().sign == "<>";
+  takes_first_row_ = !exists && !query_.groups && query_.limit == 1;
   if (!is_simple || (is_range && !AdaptToRange(keys, exists))) {
+    if (takes_first_row_) return AdaptToJoin(select);
     return ReferToPsql(
         select,
-        "a subquery that depends on the outer row cannot have GROUP BY, HAVING, or a "
-        "window; with inequalities it can only count one value or find its min or max");
+        "a subquery that depends on the outer row cannot have GROUP BY, HAVING, or a window; with "
+        "inequalities it can only count one value, find its min or max, or have LIMIT 1");
   }
   if (exists && !is_range) query_.outputs.clear();
   if (exists || query_.groups) query_.order.clear();
@@ -278,6 +280,17 @@ StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectRe
   return choice;
 }
 
+// A lookup lets the nodes compute the outer query. If it is too large, a join may still fit.
+StatusOr<Expression> SelectReader::LookUpOrJoin(const Node& node, const SelectReader& inner,
+                                                const Relation& relation) {
+  StatusOr<Expression> value = LookUpLinked(node, inner, relation);
+  if (!inner.takes_first_row_ || !HasReason(value.status(), ErrorReason::kQueryTooLarge))
+    return value;
+  SelectReader again(Correlated());
+  ASSIGN_OR_RETURN(Relation rows, again.Read(node.Get("subselect"), Use::kLateral));
+  return JoinFirstRow(node, again, std::move(rows));
+}
+
 // IN is null, not false, if a null might be the missing match.
 StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, const Relation& relation,
                                                bool is_negated) {
@@ -320,13 +333,12 @@ StatusOr<Expression> SelectReader::ReadSubquery(const Node& node) {
                   : type == "EXPR_SUBLINK"  ? Use::kValue
                   : type == "ARRAY_SUBLINK" ? Use::kRows
                                             : Use::kSet;
-  SelectContext nested = Nested();
-  nested.outer = &scope_;
-  SelectReader inner(std::move(nested));
+  SelectReader inner(Correlated());
   ASSIGN_OR_RETURN(Relation relation, inner.Read(node.Get("subselect"), use));
+  if (inner.joined_as_) return JoinFirstRow(node, inner, std::move(relation));
   RETURN_IF_ERROR(context_.stages->Run(&relation));
   context_.stages->NoteEstimates(*relation.rows);
-  if (!inner.links_.empty()) return LookUpLinked(node, inner, relation);
+  if (!inner.links_.empty()) return LookUpOrJoin(node, inner, relation);
   const std::vector<std::vector<Value>>& rows = relation.rows->rows;
   if (use == Use::kExists) return BoolConstant(!rows.empty());
   if (use == Use::kValue) {

@@ -9,6 +9,30 @@
 namespace carillon::sql {
 namespace {
 
+// Whether the WHERE of `select` compares columns with columns, as a subquery does with the outer
+// row.
+bool ComparesColumns(const Node& select, bool counts_equality) {
+  return std::ranges::any_of(NodesWithin(select.Part("whereClause"), "A_Expr"),
+                             [&](const Node& one) {
+                               return (counts_equality || NamesOf(one, "name").back() != "=") &&
+                                      !NodesWithin(one.Get("lexpr"), "ColumnRef").empty() &&
+                                      !NodesWithin(one.Get("rexpr"), "ColumnRef").empty();
+                             });
+}
+
+// Whether a subquery for a value takes the first row of a range. Version 0.5 can do that only if
+// the value is the sort key.
+bool TakesFirstRowOfRange(const Node& select) {
+  const std::vector<Node> targets = select.List("targetList");
+  const std::vector<Node> sorts = select.List("sortClause");
+  if (!select.Has("limitCount") || targets.size() != 1 || sorts.empty()) return false;
+  const Node key = sorts[0].Get("node");
+  const Node value = targets[0].Get("val");
+  const bool may_be_key = key.type == "A_Const" || key.Hash() == value.Hash() ||
+                          NameOf(key) == NameOf(value) || NameOf(key) == targets[0].Text("name");
+  return !may_be_key && ComparesColumns(select, false);
+}
+
 // `node` itself, without the nodes within it. As types are unknown, it errs towards the newer one.
 SqlVersion VersionOfNode(const Node& node) {
   if (node.type == "FuncCall") return VersionOfFunction(NamesOf(node, "funcname").back());
@@ -21,6 +45,10 @@ SqlVersion VersionOfNode(const Node& node) {
     const Node argument = node.Get("arg");
     if (IsWrittenAsJson(node) && !IsWrittenAsJson(argument) && argument.type != "A_Const")
       version = 5;
+  } else if (node.type == "RangeSubselect") {
+    if (node.Flag("lateral") && ComparesColumns(node.Get("subquery"), true)) version = 6;
+  } else if (node.Text("subLinkType") == "EXPR_SUBLINK") {
+    if (TakesFirstRowOfRange(node.Get("subselect"))) version = 6;
   } else if (node.type == "A_Const") {
     const std::string_view zone = ZoneNameOf(node.Part("sval").Text("sval"));
     if (!zone.empty() && zone.find('%') == std::string_view::npos) version = 5;

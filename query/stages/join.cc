@@ -80,7 +80,8 @@ class JoinRun {
     if (level.step->rows == nullptr) return OkStatus();
     const std::size_t rows = level.step->rows->rows.size();
     if (KeepsRightRows(level.step->kind)) level.has_match.resize(rows);
-    for (const Expression& condition : level.step->on) {
+    for (const Expression& condition :
+         level.step->links.empty() ? level.step->on : level.step->links) {
       for (std::size_t side = 0; side < 2 && condition.op == Op::kEqual; ++side) {
         const Expression& own = condition.arguments[side];
         const Expression& left = condition.arguments[1 - side];
@@ -119,6 +120,7 @@ class JoinRun {
     for (std::size_t table = 0; table < levels_.size(); ++table) {
       const Level& level = levels_[table];
       if (level.step->rows == nullptr || level.step->rows->rows.empty()) continue;
+      if (level.step->limit != Query::kNoLimit) continue;  // it may stop at its first candidate
       most *=
           level.own_keys.empty() ? CandidatesFrom(level, 0) : std::ranges::max(level.candidates);
       if (most + static_cast<double>(pairs) < static_cast<double>(max_pairs_)) continue;
@@ -160,15 +162,19 @@ class JoinRun {
     return pairs_ % kPairsPerPoll < pairs && limits_.poll ? limits_.poll() : OkStatus();
   }
 
-  // Goes on with the next table if the row meets the conditions of this one, and returns that.
-  StatusOr<bool> TryRow(std::size_t table, std::uint64_t count) {
+  StatusOr<bool> Meets(const std::vector<Expression>& conditions) {
     RETURN_IF_ERROR(CountPairs(1));
     scratch_.Clear();
-    for (const Expression& condition : levels_[table].step->on) {
-      if (!Evaluate(condition, row_, &scratch_).is_true()) return false;
-    }
-    RETURN_IF_ERROR(Extend(table + 1, count));
-    return true;
+    return std::ranges::all_of(conditions, [this](const Expression& condition) {
+      return Evaluate(condition, row_, &scratch_).is_true();
+    });
+  }
+
+  // Goes on with the next table if the row meets the conditions of this one, and returns that.
+  StatusOr<bool> TryRow(std::size_t table, std::uint64_t count) {
+    ASSIGN_OR_RETURN(const bool matches, Meets(levels_[table].step->on));
+    if (matches) RETURN_IF_ERROR(Extend(table + 1, count));
+    return matches;
   }
 
   // Both return whether a row has matched.
@@ -185,10 +191,19 @@ class JoinRun {
       RETURN_IF_ERROR(CountPairs(CandidatesFrom(level, row)));
       return true;
     }
+    const JoinStep& step = *level.step;
     bool has_match = false;
-    for (; row < level.step->rows->rows.size();
+    std::uint64_t skipped = 0;
+    std::uint64_t taken = 0;
+    for (; row < step.rows->rows.size() && taken < step.limit;
          row = is_indexed ? level.index.Next(row) : row + 1) {
-      ASSIGN_OR_RETURN(const bool matches, TryRow(table, count * Fill(level, row)));
+      const std::uint64_t repeats = Fill(level, row);
+      if (!step.links.empty()) {
+        ASSIGN_OR_RETURN(const bool is_linked, Meets(step.links));
+        if (!is_linked || skipped++ < step.offset) continue;
+        ++taken;
+      }
+      ASSIGN_OR_RETURN(const bool matches, TryRow(table, count * repeats));
       if (matches && !level.has_match.empty()) level.has_match[row] = true;
       has_match = has_match || matches;
     }
@@ -252,6 +267,7 @@ class JoinRun {
 std::vector<Expression*> ExpressionsOf(JoinStep* step) {
   std::vector<Expression*> all;
   for (Expression& condition : step->on) all.push_back(&condition);
+  for (Expression& link : step->links) all.push_back(&link);
   if (step->members) all.push_back(&*step->members);
   return all;
 }
@@ -275,7 +291,9 @@ StatusOr<Result> ComputeJoin(Query query, std::span<const JoinStep> steps, const
   Partial partial(&query, limits);
   ASSIGN_OR_RETURN(Warnings warnings, JoinRun(columns, steps, limits, &partial).Run());
   for (const JoinStep& step : steps) {
-    for (const Expression& condition : step.on) {
+    std::vector<Expression> conditions = step.on;
+    conditions.insert(conditions.end(), step.links.begin(), step.links.end());
+    for (const Expression& condition : conditions) {
       ForEachSlot(condition, [&](std::uint32_t slot) {
         if (!std::ranges::binary_search(estimated, slot)) return;
         warnings.Add(

@@ -37,16 +37,25 @@ struct JoinStep {
   std::shared_ptr<const Result> rows = {};
   std::optional<Expression> members = {};
   bool is_counted = false;  // the last column of `rows` counts how often the row occurs
+  // Set for a subquery that depends on the earlier tables. Of the `rows` that meet these
+  // conditions, in their order, `offset` are skipped and at most `limit` are taken. Only then `on`
+  // applies.
+  std::vector<Expression> links = {};
+  std::uint64_t offset = 0;
+  std::uint64_t limit = Query::kNoLimit;
+
+  // Whether a condition on the table alone may be applied before the join.
+  bool can_filter_early() const { return !members && links.empty(); }
 };
 
 // Returns the expressions of `step`, which read the joined row.
 std::vector<Expression*> ExpressionsOf(JoinStep* step);
 
 // Joins the tables in `steps`, and computes `query` over the joined rows. Column::table and
-// Column::number say where each of its columns comes from. Equalities in JoinStep::on make a hash
-// join. Errors: those of Partial::Add, such as the memory limit; INVALID_ARGUMENT: too many pairs
-// of rows. Requires: `query` groups if a table stores its repeated rows once with a count
-// (JoinStep::is_counted).
+// Column::number say where each of its columns comes from. Equalities in JoinStep::links, or else
+// in JoinStep::on, make a hash join. Errors: those of Partial::Add, such as the memory limit;
+// INVALID_ARGUMENT: too many pairs of rows. Requires: `query` groups if a table stores its repeated
+// rows once with a count (JoinStep::is_counted).
 StatusOr<Result> ComputeJoin(Query query, std::span<const JoinStep> steps, const Limits& limits);
 
 }  // namespace carillon::sql

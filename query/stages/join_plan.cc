@@ -111,8 +111,8 @@ class JoinPlanner {
       JoinStep& step = inputs_[table].step;
       // The table whose rows need no match.
       const std::size_t optional = step.kind == JoinKind::kRight && table == 1 ? 0 : table;
-      const bool can_filter =
-          !inputs_[optional].step.members && (optional != table || !KeepsRightRows(step.kind));
+      const bool can_filter = inputs_[optional].step.can_filter_early() &&
+                              (optional != table || !KeepsRightRows(step.kind));
       for (Expression& condition : std::exchange(step.on, {})) {
         const bool is_filter = can_filter && TablesOf(condition) == TableBit(optional);
         const bool is_where = step.kind == JoinKind::kInner && !keeps_right_rows_;
@@ -126,7 +126,7 @@ class JoinPlanner {
       const Tables tables = TablesOf(condition);
       const auto last = static_cast<std::size_t>(std::bit_width(tables | 1) - 1);
       JoinInput& input = inputs_[last];
-      if (std::has_single_bit(tables) && !input.step.members) {
+      if (std::has_single_bit(tables) && input.step.can_filter_early()) {
         // A row that the filter removes comes back as nulls at most, which the condition removes.
         if (!IsNullable(last) || !OnNulls(condition).is_true()) input.filters.push_back(condition);
         if (!IsNullable(last)) continue;
@@ -349,7 +349,8 @@ class JoinPlanner {
     if (keeps_right_rows_ || inputs_.size() > kMaxTables) return std::nullopt;
     for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
       JoinStep& step = inputs_[table].step;
-      if (step.members || (table <= main && step.kind != JoinKind::kInner)) return std::nullopt;
+      if (step.members || !step.links.empty() || (table <= main && step.kind != JoinKind::kInner))
+        return std::nullopt;
       if (step.kind != JoinKind::kInner) continue;
       for (Expression& condition : std::exchange(step.on, {})) {
         query_.conditions.push_back(std::move(condition));

@@ -147,3 +147,14 @@ SELECT count(*) FROM (SELECT *, rank() OVER (ORDER BY ms) FROM events WHERE RECE
 SELECT c.plan, t.page, count(*) FROM customers c LEFT JOIN (SELECT *, rank() OVER (PARTITION BY customer ORDER BY time) AS n FROM events WHERE RECENT) t ON t.customer = c.id AND t.n = 1 GROUP BY ROLLUP (c.plan, t.page)
 SELECT page FROM (SELECT DISTINCT ON (host) *, rank() OVER (ORDER BY time) AS n FROM events WHERE RECENT ORDER BY host, time) t
 WITH a AS (SELECT id, rank() OVER (ORDER BY id DESC) AS n FROM customers) SELECT CASE (SELECT id FROM a WHERE n = 2) WHEN 44 THEN 'last' WHEN 43 THEN 'second' END
+
+-- The first rows for each outer row.
+SELECT c.id, v.page, v.time FROM customers c LEFT JOIN LATERAL (SELECT page, time FROM events WHERE RECENT AND customer = c.id ORDER BY time DESC LIMIT 1) v ON true
+SELECT c.name, v.* FROM customers c, LATERAL (SELECT id, ms FROM events e WHERE RECENT AND e.customer = c.id ORDER BY ms DESC, e.id LIMIT 3 OFFSET 1) v WHERE v.ms > 50
+SELECT count(*), count(cart.at), count(buy.at), sum(buy.price) FROM (SELECT visitor, min(time) AS seen FROM events WHERE RECENT GROUP BY 1) s LEFT JOIN LATERAL (SELECT time AS at FROM events WHERE RECENT AND subtype = 'cart' AND visitor = s.visitor AND time BETWEEN seen AND seen + interval '1 day' ORDER BY time LIMIT 1) cart ON true LEFT JOIN LATERAL (SELECT time AS at, price FROM events WHERE RECENT AND subtype = 'purchase' AND visitor = s.visitor AND time > cart.at ORDER BY time LIMIT 1) buy ON true
+SELECT touch.page, count(*), sum(p.price) FROM events p JOIN LATERAL (SELECT page FROM events v WHERE v.RECENT AND v.subtype = 'view' AND v.customer = p.customer AND v.time < p.time ORDER BY v.time DESC LIMIT 1) touch ON touch.page <> 'help' WHERE p.RECENT AND p.subtype = 'purchase' GROUP BY 1
+SELECT (SELECT v.page FROM events v WHERE v.RECENT AND v.visitor = p.visitor AND v.time < p.time ORDER BY v.time DESC LIMIT 1) AS before, count(*) FROM events p WHERE RECENT AND status >= 500 GROUP BY 1
+SELECT id, page FROM events e WHERE RECENT AND (SELECT status FROM events n WHERE n.RECENT AND n.host = e.host AND n.time > e.time ORDER BY n.time LIMIT 1 OFFSET 1) >= 500
+SELECT id, rank() OVER (ORDER BY (SELECT ms FROM events e WHERE RECENT AND e.customer <> c.id AND e.bytes > c.id * 1000 ORDER BY bytes, time LIMIT 1)) FROM customers c
+SELECT c.plan, count(*), max(v.ms) FROM customers c, LATERAL (SELECT ms FROM events WHERE RECENT AND customer >= c.id AND status = 404) v GROUP BY 1
+SELECT c.id, count(v.id) FROM customers c LEFT JOIN LATERAL (SELECT e.id FROM events e WHERE RECENT AND customer = c.id LIMIT 0) v ON true GROUP BY 1
