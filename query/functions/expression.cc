@@ -5,6 +5,7 @@
 #include <absl/container/inlined_vector.h>
 
 #include "base/time/event_time.h"
+#include "query/aggregates/aggregate.h"
 #include "query/functions/comparison.h"
 #include "query/functions/functions.h"
 #include "query/functions/pattern.h"
@@ -300,6 +301,39 @@ Value EvaluateAnyElement(const Expression& expression, std::span<const Value> ro
   return has_null ? Value::Null() : Value::Bool(false);
 }
 
+Value EvaluateFold(const Expression& fold, std::span<const Value> row, Scratch* scratch) {
+  const Value array = EvaluatePart(fold.arguments[0], row, scratch);
+  const Expression& argument = fold.arguments[2];
+  SomeValues bound = {Value::Null(), Value::Integer(0)};
+  for (const Expression& extra : std::span(fold.arguments).subspan(3)) {
+    bound.push_back(EvaluatePart(extra, row, scratch));
+  }
+  Aggregate aggregate;
+  aggregate.kind = static_cast<AggregateKind>(fold.slot % kFoldsDistinct);
+  aggregate.distinct = fold.slot >= kFoldsDistinct;
+  AggregateState state;
+  Scratch texts(scratch->warnings(), scratch->room());  // of one element
+  for (Members members(array, &texts); members.Next(); texts.Clear()) {
+    if (!work_budget.Spend(state.memory() > Scratch::kMaxBytes ? kMaxWork : kWorkOfStep)) break;
+    bound[0] = members.value();
+    ++bound[1].integer;
+    if (!EvaluatePart(fold.arguments[1], bound, &texts).is_true()) continue;
+    const Value value = EvaluatePart(argument, bound, &texts);
+    if (state.Add(aggregate.kind, value)) continue;
+    CountMismatch(scratch->warnings(), {.problem = Mismatch::Problem::kWrongType,
+                                        .operand = &argument,
+                                        .operation = "an aggregate",
+                                        .has = value.kind,
+                                        .wants = Kind::kDouble});
+  }
+  texts.Clear();
+  Value result = state.Result(aggregate, &texts);
+  if (result.text.empty()) return result;
+  const std::size_t first = scratch->size();
+  result.text = scratch->New()->assign(result.text);
+  return scratch->Admit(first) ? result : Value::Null();
+}
+
 // The index misses keys of a wrong type, such as times among numbers. One row stands for all.
 void WarnOfKeyTypes(const Expression& lookup, std::span<const Value> keys, Warnings* warnings) {
   Decoder decoder(lookup.table->bytes());
@@ -494,6 +528,8 @@ Value EvaluateOp(const Expression& expression, std::span<const Value> row, Scrat
       return EvaluateAny(expression, row, scratch);
     case Op::kAnyElement:
       return EvaluateAnyElement(expression, row, scratch);
+    case Op::kFoldElements:
+      return EvaluateFold(expression, row, scratch);
     case Op::kElement:
       return expression.slot < row.size() ? row[expression.slot] : Value::Null();
     case Op::kLookup:

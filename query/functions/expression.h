@@ -48,7 +48,13 @@ enum class Op : std::uint8_t {
   // tested value as kElement 0, and the extra arguments as kElement 1, 2, and so on.
   kAnyElement,
   kElement,
+  // kFoldElements(array, filter, argument, extra...) aggregates `argument` over the elements for
+  // which `filter` holds. `slot` is the AggregateKind, plus kFoldsDistinct. Both expressions read
+  // the element as kElement 0, its position as kElement 1, and the extra arguments from kElement 2
+  // on.
+  kFoldElements,
 };
+inline constexpr std::uint32_t kFoldsDistinct = 256;  // Aggregate::distinct
 
 // Bits for the results of a comparison.
 enum Ordering : std::uint8_t { kIfLess = 1, kIfEqual = 2, kIfGreater = 4 };

@@ -153,6 +153,7 @@ StatusOr<Expression> ExpressionReader::Register(const AggregateCall& call, Aggre
     window.aggregate = std::move(aggregate);
     return AddWindow(call.node, std::move(window), std::move(value));
   }
+  if (folded_) return FoldElements(aggregate, std::move(value), call.node.location());
   value.op = Op::kAggregate;
   value.slot = AddAggregate(std::move(aggregate), query_);
   return value;

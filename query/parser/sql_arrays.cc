@@ -53,18 +53,25 @@ bool ReadsRow(const Expression& leaf) {
          (leaf.op == Op::kElement && leaf.slot >= kOpenElement);
 }
 
-// Makes `condition` the second of the `arguments` of Op::kAnyElement, and adds the further ones.
-void BindOuterValues(std::uint32_t element, Expression* condition,
-                     std::vector<Expression>* arguments) {
-  for (Expression& argument : condition->arguments) BindOuterValues(element, &argument, arguments);
-  if (!ReadsRow(*condition)) return;
-  if (condition->op == Op::kElement && condition->slot == element) {
-    condition->slot = 0;
+// Prepares `body` to be evaluated for each element: it then reads `element` as kElement 0, and the
+// values of the row as further kElement from `first` on. Appends those values to `extras`.
+void BindOuterValues(std::uint32_t element, std::size_t first, Expression* body,
+                     std::vector<Expression>* extras) {
+  for (Expression& argument : body->arguments) BindOuterValues(element, first, &argument, extras);
+  if (!ReadsRow(*body)) return;
+  if (body->op == Op::kElement && body->slot == element) {
+    body->slot = 0;
     return;
   }
-  arguments->push_back(*condition);
-  condition->op = Op::kElement;
-  condition->slot = static_cast<std::uint32_t>(arguments->size() - 2);
+  extras->push_back(*body);
+  body->op = Op::kElement;
+  body->slot = static_cast<std::uint32_t>(first + extras->size() - 1);
+}
+
+bool ReadsElement(const Expression& expression, std::uint32_t element) {
+  return (expression.op == Op::kElement && expression.slot == element) ||
+         std::ranges::any_of(expression.arguments,
+                             [&](const Expression& one) { return ReadsElement(one, element); });
 }
 
 // Makes each use of `array` in `condition` a use of its element. False: it reads something else.
@@ -255,11 +262,70 @@ StatusOr<Expression> ExpressionReader::ReadOverElements(Expression array, NamedE
   // Op::kAnyElement would test a null itself.
   arguments[0] = Expression::Of(Op::kCoalesce, Kind::kJson,
                                 {std::move(array), Expression::Constant(Value::Json("[]"))});
-  BindOuterValues(slot, &*test, &arguments);
+  std::vector<Expression> extras;
+  BindOuterValues(slot, 1, &*test, &extras);
   arguments[1] = *std::move(test);
+  arguments.insert(arguments.end(), extras.begin(), extras.end());
   query_->Require(5);
   return Expression::Of(Op::kIsTrue, Kind::kBool,
                         {Expression::Of(Op::kAnyElement, Kind::kBool, std::move(arguments))});
+}
+
+StatusOr<Expression> ExpressionReader::ReadAggregatesOfElements(Expression array,
+                                                                NamedElement element,
+                                                                const Node& condition,
+                                                                const Node& value) {
+  const std::uint32_t slot = NextElement({}).slot;
+  elements_.push_back(std::move(element));
+  StatusOr<Expression> result = Expression::Constant(Value::Bool(true));
+  if (!condition.type.empty()) result = ReadFilter(condition);
+  if (result.ok()) {
+    std::optional<FoldedArray> outer = std::exchange(
+        folded_,
+        FoldedArray{.array = std::move(array), .element = slot, .condition = *std::move(result)});
+    const bool was_in_aggregate = std::exchange(in_aggregate_, false);
+    result = Read(value);
+    in_aggregate_ = was_in_aggregate;
+    folded_ = std::move(outer);
+  }
+  elements_.pop_back();
+  RETURN_IF_ERROR(result.status());
+  if (ReadsElement(*result, slot) || HasOp(*result, Op::kAggregate) ||
+      HasOp(*result, Op::kWindow)) {
+    return Refuse(value.FirstLocation(),
+                  "a subquery over an array can select its elements only within aggregates, and "
+                  "cannot have a window function");
+  }
+  query_->Require(6);
+  return result;
+}
+
+StatusOr<Expression> ExpressionReader::FoldElements(const Aggregate& aggregate, Expression value,
+                                                    int location) {
+  const FoldedArray& folded = *folded_;  // NOLINT(bugprone-unchecked-optional-access): required
+  const AggregateKind kind = aggregate.kind;
+  if (kind == AggregateKind::kQuantile || kind == AggregateKind::kDiscreteQuantile ||
+      kind == AggregateKind::kSketchedDistinct) {
+    return ReferToPsql(
+        location,
+        "this aggregate is not supported over an array: put the array into the outer FROM");
+  }
+  Expression argument = aggregate.argument.value_or(Expression::Constant(Value::Bool(true)));
+  Expression filter = Expression::Of(Op::kAnd, Kind::kBool, {folded.condition});
+  if (aggregate.filter) filter.arguments.push_back(*aggregate.filter);
+  // PostgreSQL would compute it over the rows of the outer query.
+  if (HasOp(argument, Op::kSlot) && !ReadsElement(argument, folded.element) && !aggregate.filter) {
+    return Refuse(location, "an aggregate over an array must use its elements");
+  }
+  std::vector<Expression> extras;
+  BindOuterValues(folded.element, 2, &filter, &extras);
+  BindOuterValues(folded.element, 2, &argument, &extras);
+  value.op = Op::kFoldElements;
+  value.slot = static_cast<std::uint32_t>(kind) + (aggregate.distinct ? kFoldsDistinct : 0);
+  value.arguments = {folded.array, std::move(filter), std::move(argument)};
+  value.arguments.insert(value.arguments.end(), extras.begin(), extras.end());
+  RETURN_IF_ERROR(CountCopy(value));
+  return value;
 }
 
 StatusOr<Expression> ExpressionReader::ReadPath(std::string_view sign, Expression value,

@@ -117,6 +117,11 @@ Expression ExpressionReader::HasType(std::uint32_t table, const TypeTable& types
 }
 
 std::vector<SortKey> ExpressionReader::InputOrder() {
+  if (folded_) {
+    Expression position = Expression::Of(Op::kElement, Kind::kInteger, {});
+    position.slot = 1;
+    return {{.value = std::move(position)}};
+  }
   if (scope_->tables().empty()) return {};
   const Table& first = scope_->tables()[0];
   const bool is_of_events = first.is_bucket || !first.bucket.empty();

@@ -78,8 +78,8 @@ struct SelectContext {
   int depth = 0;                                        // of the expressions and SELECTs around it
 };
 
-// The current element of an array that an EXISTS subquery iterates over, with the table and column
-// names by which the subquery's condition refers to it.
+// The current element of an array that a subquery iterates over, with the table and column names by
+// which the subquery refers to it.
 struct NamedElement {
   std::string table;
   std::string column;
@@ -140,6 +140,10 @@ class ExpressionReader {
   // true.
   StatusOr<Expression> ReadOverElements(Expression array, NamedElement element,
                                         const Node& condition);
+  // The same for `value`, an expression of aggregates over the elements for which `condition`
+  // holds.
+  StatusOr<Expression> ReadAggregatesOfElements(Expression array, NamedElement element,
+                                                const Node& condition, const Node& value);
 
   // Windows (sql_windows.cc).
   void SetNamedWindows(std::vector<Node> definitions) { named_windows_ = std::move(definitions); }
@@ -176,6 +180,12 @@ class ExpressionReader {
 
  private:
   static constexpr std::size_t kMaxConstantBytes = 1 << 20;  // of a result of constant folding
+
+  struct FoldedArray {
+    Expression array;
+    std::uint32_t element = 0;  // the slot of NextElement
+    Expression condition;
+  };
 
   StatusOr<Expression> ReadKind(const Node& node);
   StatusOr<Expression> ReadConstant(const Node& node);
@@ -229,6 +239,8 @@ class ExpressionReader {
   // Builds a call of a JSON function. `name` lacks the prefix json_ or jsonb_: "build_object".
   StatusOr<Expression> MakeJsonCall(std::string_view name, std::vector<Expression> arguments,
                                     int location);
+  // Returns `value`, which has the type of `aggregate`, as that aggregate over `folded_`.
+  StatusOr<Expression> FoldElements(const Aggregate& aggregate, Expression value, int location);
   StatusOr<Expression> ReadAnyElement(const Node& call);
   StatusOr<Expression> ReadSubscript(const Node& node);
   StatusOr<Expression> ReadIndex(const Node& part, Expression value, int location);
@@ -280,7 +292,8 @@ class ExpressionReader {
   SelectReader* const select_;
   std::vector<Node> named_windows_;
   std::vector<Window> windows_;
-  std::vector<NamedElement> elements_;  // of the EXISTS around the expression, outermost first
+  std::vector<NamedElement> elements_;  // of the subqueries around the expression, outermost first
+  std::optional<FoldedArray> folded_;   // if set, aggregates are over its elements
   int depth_ = 0;
   int open_cases_ = 0;  // within CASE, a failing constant is no error: it may never be evaluated
   int open_coalesces_ = 0;

@@ -1,4 +1,4 @@
-// Functions that return rows: in FROM, in the SELECT list, and under EXISTS.
+// Functions that return rows: in FROM, in the SELECT list, and in a subquery on one row.
 #include <algorithm>
 
 #include "query/parser/sql_select.h"
@@ -32,6 +32,12 @@ const RowFunction* FindRowFunction(std::string_view name) {
     name.remove_prefix(name.find('_') + 1);
   const auto* const found = std::ranges::find(kRowFunctions, name, &RowFunction::name);
   return found == std::end(kRowFunctions) ? nullptr : found;
+}
+
+bool HasAggregateCall(const Node& expression) {
+  return std::ranges::any_of(NodesWithin(expression, "FuncCall"), [](const Node& call) {
+    return IsAggregate(NameOf(call)) || HasAggregateCall(call.Part("args"));
+  });
 }
 
 }  // namespace
@@ -104,10 +110,12 @@ Status SelectReader::AddMembers(const Node& call, std::vector<Expression> argume
   return OkStatus();
 }
 
-bool SelectReader::IsExistsOverArray(const Node& subquery) {
+bool SelectReader::IsOverArray(const Node& subquery) {
   const Node select = subquery.Get("subselect");
   const std::vector<Node> from = select.List("fromClause");
-  if (subquery.Text("subLinkType") != "EXISTS_SUBLINK" || from.size() != 1) return false;
+  const bool is_value = subquery.Text("subLinkType") == "EXPR_SUBLINK";
+  if ((!is_value && subquery.Text("subLinkType") != "EXISTS_SUBLINK") || from.size() != 1)
+    return false;
   const std::vector<Node> functions = from[0].List("functions");
   if (functions.size() != 1 || from[0].Has("coldeflist") || from[0].Flag("ordinality"))
     return false;
@@ -124,12 +132,18 @@ bool SelectReader::IsExistsOverArray(const Node& subquery) {
   }
   const bool keeps_a_row =
       !select.Has("limitCount") || select.Get("limitCount").Part("ival").Number("ival", 0) > 0;
+  const Node targets = select.Part("targetList");
   // Another subquery would take the element for a field of its own.
-  return keeps_a_row && NodesWithin(select.Part("targetList"), "FuncCall").empty() &&
-         std::ranges::all_of(NodesWithin(select.Part("whereClause"), "SubLink"), IsExistsOverArray);
+  const auto has_only_such = [](const Node& part) {
+    return std::ranges::all_of(NodesWithin(part, "SubLink"), IsOverArray);
+  };
+  if (!keeps_a_row || !has_only_such(select.Part("whereClause"))) return false;
+  if (!is_value) return NodesWithin(targets, "FuncCall").empty();
+  return select.List("targetList").size() == 1 && HasAggregateCall(targets) &&
+         has_only_such(targets);
 }
 
-StatusOr<Expression> SelectReader::ReadExistsOverArray(const Node& subquery) {
+StatusOr<Expression> SelectReader::ReadOverArray(const Node& subquery) {
   const Node select = subquery.Get("subselect");
   const Node item = select.List("fromClause")[0];
   const Node call = item.List("functions")[0].List("items")[0];
@@ -147,7 +161,15 @@ StatusOr<Expression> SelectReader::ReadExistsOverArray(const Node& subquery) {
                    : FindRowFunction(NameOf(call))->has_value ? "value"
                                                               : element.table;
   ASSIGN_OR_RETURN(element.value, AsMemberOf(call, array, reader_.NextElement(element.table)));
-  return reader_.ReadOverElements(std::move(array), std::move(element), select.Get("whereClause"));
+  const Node where = select.Get("whereClause");
+  if (subquery.Text("subLinkType") == "EXISTS_SUBLINK") {
+    return reader_.ReadOverElements(std::move(array), std::move(element), where);
+  }
+  const bool was_in_list = std::exchange(is_in_list_, false);
+  StatusOr<Expression> value = reader_.ReadAggregatesOfElements(
+      std::move(array), std::move(element), where, select.List("targetList")[0].Get("val"));
+  is_in_list_ = was_in_list;
+  return value;
 }
 
 Status SelectReader::ReadFunctionTable(const Node& item) {
@@ -162,8 +184,8 @@ Status SelectReader::ReadFunctionTable(const Node& item) {
   ASSIGN_OR_RETURN(const int sides, SideOf(call));
   if ((sides & kOuterSide) != 0) {
     return ReferToPsql(call,
-                       fmt::format("only EXISTS with a plain WHERE can expand an array or object "
-                                   "of the outer row: otherwise put {} into the outer FROM",
+                       fmt::format("only EXISTS and aggregates with a plain WHERE can expand an "
+                                   "array of the outer row: otherwise put {} into the outer FROM",
                                    name));
   }
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadSeriesArguments(call));

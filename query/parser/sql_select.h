@@ -41,6 +41,9 @@ class SelectReader {
   // function call that may return a set of rows.
   StatusOr<Expression> ReadSubquery(const Node& node);
   static bool ReturnsRows(std::string_view function);
+  // Whether `subquery` has the form EXISTS (SELECT FROM unnest(tags) tag WHERE ...), or selects
+  // aggregates from such a FROM. That is an expression on one row, so it needs no separate query.
+  static bool IsOverArray(const Node& subquery);
   // Reads a set-returning function in the SELECT list, and joins its rows to FROM.
   StatusOr<Expression> ReadRowsInList(const Node& call);
 
@@ -90,10 +93,7 @@ class SelectReader {
   StatusOr<Expression> MembersOf(const Node& call, std::vector<Expression> arguments);
   StatusOr<Expression> AsMemberOf(const Node& call, const Expression& members, Expression value);
   Status AddMembers(const Node& call, std::vector<Expression> arguments);
-  // Whether `subquery` has the form EXISTS (SELECT FROM unnest(tags) tag WHERE ...). That is a
-  // condition on one row, so it need not be run as a separate query.
-  static bool IsExistsOverArray(const Node& subquery);
-  StatusOr<Expression> ReadExistsOverArray(const Node& subquery);
+  StatusOr<Expression> ReadOverArray(const Node& subquery);
   Status AddTable(const Node& item, JoinKind kind);
   Status AddRelation(std::shared_ptr<Relation> relation, bool is_nullable);
   Status PullUp(const Query& inner);

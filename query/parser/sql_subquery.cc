@@ -326,7 +326,7 @@ StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, const Relation&
 }
 
 StatusOr<Expression> SelectReader::ReadSubquery(const Node& node) {
-  if (IsExistsOverArray(node)) return ReadExistsOverArray(node);
+  if (IsOverArray(node)) return ReadOverArray(node);
   RETURN_IF_ERROR(NeedStages(node.Part("subselect"), "a subquery in an expression"));
   const std::string_view type = node.Text("subLinkType");
   const Use use = type == "EXISTS_SUBLINK"  ? Use::kExists

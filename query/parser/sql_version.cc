@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "query/parser/parse_tree.h"
-#include "query/parser/sql_reader.h"
+#include "query/parser/sql_select.h"
 #include "query/plan/versions.h"
 #include "query/values/time_text.h"
 
@@ -48,7 +48,7 @@ SqlVersion VersionOfNode(const Node& node) {
   } else if (node.type == "RangeSubselect") {
     if (node.Flag("lateral") && ComparesColumns(node.Get("subquery"), true)) version = 6;
   } else if (node.Text("subLinkType") == "EXPR_SUBLINK") {
-    if (TakesFirstRowOfRange(node.Get("subselect"))) version = 6;
+    if (SelectReader::IsOverArray(node) || TakesFirstRowOfRange(node.Get("subselect"))) version = 6;
   } else if (node.type == "A_Const") {
     const std::string_view zone = ZoneNameOf(node.Part("sval").Text("sval"));
     if (!zone.empty() && zone.find('%') == std::string_view::npos) version = 5;

@@ -128,6 +128,10 @@ bool HasItsArguments(const Expression& expression) {
       return count == 2;
     case Op::kAnyElement:
       return count >= 2 && !HasOp(expression.arguments[1], Op::kSlot);
+    case Op::kFoldElements:
+      return count >= 3 && !HasOp(expression.arguments[1], Op::kSlot) &&
+             !HasOp(expression.arguments[2], Op::kSlot) &&
+             expression.slot % kFoldsDistinct <= static_cast<std::uint32_t>(kLastAggregateKind);
     case Op::kAnd:
     case Op::kOr:
     case Op::kIn:
@@ -230,7 +234,7 @@ class SourceReader {
     One(&key->value);
   }
   void One(Expression* expression) {
-    const Op op = UpTo(Op::kElement);
+    const Op op = UpTo(Op::kFoldElements);
     const Kind kind = UpTo(Kind::kJson);
     const std::uint64_t slot = in_.Varint();
     std::vector<Expression> arguments;

@@ -150,6 +150,7 @@ SqlVersion VersionNeededBy(const Query& query) {
       version = std::max(version, VersionOfFunction(part.function->name));
     if (part.op == Op::kAnyElement && part.arguments.size() > 2)
       version = std::max<SqlVersion>(version, 5);
+    if (part.op == Op::kFoldElements) version = std::max<SqlVersion>(version, 6);
   });
   return version;
 }

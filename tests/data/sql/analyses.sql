@@ -158,3 +158,10 @@ SELECT id, page FROM events e WHERE RECENT AND (SELECT status FROM events n WHER
 SELECT id, rank() OVER (ORDER BY (SELECT ms FROM events e WHERE RECENT AND e.customer <> c.id AND e.bytes > c.id * 1000 ORDER BY bytes, time LIMIT 1)) FROM customers c
 SELECT c.plan, count(*), max(v.ms) FROM customers c, LATERAL (SELECT ms FROM events WHERE RECENT AND customer >= c.id AND status = 404) v GROUP BY 1
 SELECT c.id, count(v.id) FROM customers c LEFT JOIN LATERAL (SELECT e.id FROM events e WHERE RECENT AND customer = c.id LIMIT 0) v ON true GROUP BY 1
+
+-- Aggregates over the array of one event.
+SELECT id, (SELECT sum((i->>'n')::int * price) FROM jsonb_array_elements(items) i), (SELECT count(DISTINCT i->>'sku') FROM jsonb_array_elements(items) i WHERE (i->>'n')::int > 1) FROM events WHERE RECENT AND subtype = 'purchase'
+SELECT page, sum((SELECT coalesce(max((i->>'n')::int), 0) + count(*) FILTER (WHERE i->>'sku' = 's1') FROM jsonb_array_elements(items) i)) FROM events WHERE RECENT GROUP BY 1
+SELECT (SELECT string_agg(t, '+') FROM jsonb_array_elements_text(tags) t), count(*) FROM events WHERE RECENT GROUP BY 1
+SELECT id, (SELECT array_agg(DISTINCT i->>'sku') FROM jsonb_array_elements(items) i), (SELECT jsonb_agg(i->'n' ORDER BY i->>'sku' DESC, (i->>'n')::int) FROM jsonb_array_elements(items) i) FROM events WHERE RECENT AND (SELECT avg((i->>'n')::int) FROM jsonb_array_elements(items) i) >= 2
+SELECT c.plan, count(*) FILTER (WHERE (SELECT bool_and(length(t) <= c.id) FROM jsonb_array_elements_text(e.tags) t)) FROM events e JOIN customers c ON c.id = e.customer WHERE e.RECENT GROUP BY 1
