@@ -49,6 +49,10 @@ const Function* FindFunction(std::string_view name);
 std::span<const Function> TimeFunctions();      // query/functions/time_functions.cc
 std::span<const Function> TextFunctions();      // query/functions/text_functions.cc
 std::span<const Function> CompoundFunctions();  // query/functions/compound_functions.cc
+std::span<const Function> FormatFunctions();    // query/functions/format_functions.cc
+
+// Whether `text` is a template that to_char takes for numbers, such as '990.0'.
+bool IsNumberTemplate(std::string_view text);
 
 // Parses a boolean such as "true", "F", "yes", "off", or "1". nullopt: `text` is no boolean.
 std::optional<Value> ParseBool(std::string_view text);

@@ -38,8 +38,7 @@ constexpr Equivalent kEquivalents[] = {
     {" argmax arg_max max_by ", "last(x, y)"},
     {" argmin arg_min min_by ", "first(x, y)"},
     {" group_concat listagg ", "string_agg(x, separator)"},
-    {" json_object_agg jsonb_object_agg ", "jsonb_agg(jsonb_build_object(key, value))"},
-    {" to_json to_jsonb row_to_json ", "jsonb_build_object('name', x)"},
+    {" to_json to_jsonb ", "jsonb_build_object('name', x)"},
     {" json_extract json_value json_extract_string jsonextractstring get_json_object parse_json ",
      "x::jsonb->>'name'"},
     {" jsonb_path_exists jsonb_path_match ",
@@ -70,7 +69,7 @@ std::string NearestFunction(std::string_view name) {
       "count",      "median",   "percentile_cont", "array_agg",
       "string_agg", "coalesce", "regexp_matches",  "jsonb_array_elements"};
   for (const std::span<const Function> some :
-       {TimeFunctions(), TextFunctions(), CompoundFunctions()}) {
+       {TimeFunctions(), TextFunctions(), CompoundFunctions(), FormatFunctions()}) {
     for (const Function& function : some) {
       if (function.name.find_first_of(" :") == std::string_view::npos)
         known.emplace_back(function.name);

@@ -51,6 +51,8 @@ constexpr NamedAggregate kAggregates[] = {
     {"array_agg", AggregateKind::kArray},
     {"json_agg", AggregateKind::kArray},
     {"jsonb_agg", AggregateKind::kArray},
+    {"json_object_agg", AggregateKind::kArray},
+    {"jsonb_object_agg", AggregateKind::kArray},
     {"string_agg", AggregateKind::kJoined},
     {"corr", AggregateKind::kCorrelation},
     {"covar_samp", AggregateKind::kCovariance},
@@ -225,8 +227,13 @@ StatusOr<Expression> ExpressionReader::MakeOrdered(AggregateCall call) {
     all.pop_back();
   }
   const bool is_joined = aggregate.kind == AggregateKind::kJoined;
-  if (all.size() != (is_joined ? 2 : 1)) {
+  const bool is_object = call.name.ends_with("_object_agg");
+  if (all.size() != (is_joined || is_object ? 2 : 1)) {
     return Refuse(location, fmt::format("{} does not take {} arguments", call.name, all.size()));
+  }
+  if (is_object) {
+    ASSIGN_OR_RETURN(Expression entry, MakeEntry(all[0], all[1], location));
+    all = {std::move(entry)};
   }
   aggregate.distinct = call.node.Flag("agg_distinct") && aggregate.kind != AggregateKind::kFirst;
   if (aggregate.distinct &&
@@ -255,6 +262,7 @@ StatusOr<Expression> ExpressionReader::MakeOrdered(AggregateCall call) {
   aggregate.argument = PackedRowOf(call.order, std::move(all));
   ASSIGN_OR_RETURN(Expression value, Register(call, aggregate));
   if (aggregate.kind == AggregateKind::kFirst) return PartOf(std::move(value), 0, type);
+  if (is_object) return Call(call.name + " of entries", {std::move(value)}, location);
   if (call.name == "array_agg") value.element = type.kind;
   value.time_type = type.time_type;
   return value;

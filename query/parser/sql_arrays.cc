@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "query/functions/functions.h"
-#include "query/parser/sql_reader.h"
+#include "query/parser/sql_select.h"
 #include "query/values/compound.h"
 #include "query/values/json_text.h"
 #include "query/values/letters.h"
@@ -403,6 +403,34 @@ StatusOr<Expression> ExpressionReader::MakeJsonCall(std::string_view name,
   }
   if (!is_object) return list;
   return Call("jsonb_build_object of pairs", {std::move(list)}, location);
+}
+
+StatusOr<Expression> ExpressionReader::MakeEntry(Expression key, Expression value, int location) {
+  ASSIGN_OR_RETURN(Expression text, Call("::text", {std::move(key)}, location));
+  return MakeJsonCall("build_array", {std::move(text), std::move(value)}, location);
+}
+
+StatusOr<Expression> ExpressionReader::ReadRowAsJson(const Node& call) {
+  const std::vector<Node> arguments = call.List("args");
+  const std::vector<std::string> name =
+      arguments.size() == 1 ? NamesOf(arguments[0], "fields") : std::vector<std::string>();
+  const std::vector<Table>& tables = scope_->tables();
+  const bool is_row = name.size() == 1 || (name.size() == 2 && name[1].empty());  // t, or t.*
+  const auto table = is_row ? std::ranges::find(tables, name[0], &Table::name) : tables.end();
+  if (table == tables.end() || table->is_bucket ||
+      select_->MayLackRow(static_cast<std::size_t>(table - tables.begin()))) {
+    return ReferToPsql(call.location(),
+                       "row_to_json takes the name of a subquery or view that no outer join makes "
+                       "optional: write event, or jsonb_build_object('name', x)");
+  }
+  Expression entries = Expression::Of(Op::kArray, Kind::kJson, {});
+  for (const Output& column : table->columns) {
+    RETURN_IF_ERROR(CountCopy(column.value));
+    ASSIGN_OR_RETURN(
+        entries.arguments.emplace_back(),
+        MakeEntry(Expression::Constant(Value::Text(column.name)), column.value, call.location()));
+  }
+  return Call("json_object_agg of entries", {std::move(entries)}, call.location());
 }
 
 // A string is an array beside an array of SQL, or if it is no JSON.

@@ -10,6 +10,7 @@
 #include "query/parser/sql_select.h"
 #include "query/plan/versions.h"
 #include "query/values/letters.h"
+#include "query/values/time_text.h"
 
 namespace carillon::sql {
 namespace {
@@ -112,7 +113,8 @@ std::string_view NearestCast(std::string_view type) {
 
 // Whether PostgreSQL's interval would also have fewer than 24 hours beside its days.
 bool IsDifferenceOfTimes(const Expression& interval) {
-  if (interval.time_type == TimeType::kClock || interval.function == FindFunction("age"))
+  if (interval.time_type == TimeType::kClock || interval.function == FindFunction("age") ||
+      interval.function == FindFunction("justify_interval"))
     return true;
   return interval.op == Op::kCall && interval.function->name == "-" &&
          interval.arguments[0].kind != Kind::kInterval;
@@ -402,6 +404,25 @@ StatusOr<Expression> ExpressionReader::ReadRowFunction(const std::string& name, 
   return select_->ReadRowsInList(node);
 }
 
+// to_char and date_trunc, which are other functions for numbers and for intervals.
+StatusOr<Expression> ExpressionReader::CallByType(const std::string& name,
+                                                  std::vector<Expression> arguments, int location) {
+  if (name == "to_char" && arguments[0].kind != Kind::kTime &&
+      IsNumberTemplate(arguments[1].constant.text)) {
+    return Call("to_char of a number", std::move(arguments), location);
+  }
+  if (name != "date_trunc" || arguments[1].kind != Kind::kInterval) {
+    return Call(name, std::move(arguments), location);
+  }
+  const TimeUnitName* const unit = FindUnit(arguments[0].constant.text);
+  if ((unit == nullptr || unit->micros == kDayUs) && !IsDifferenceOfTimes(arguments[1])) {
+    query_->warnings.emplace_back(
+        "date_trunc counts 24 hours of an interval as a day, which PostgreSQL does not always do; "
+        "write justify_interval around the interval");
+  }
+  return Call("date_trunc of an interval", std::move(arguments), location);
+}
+
 StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   const std::string name = NamesOf(node, "funcname").back();
   const int location = node.location();
@@ -409,6 +430,7 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   if (IsAggregate(name)) return ReadAggregate(name, node);
   if (node.Has("over") || IsWindowFunction(name)) return ReadWindowFunction(name, node);
   if (name == "any_element") return ReadAnyElement(node);
+  if (name == "row_to_json") return ReadRowAsJson(node);
   if (SelectReader::ReturnsRows(name)) return ReadRowFunction(name, node);
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
   if (name == "now" && arguments.empty()) return Expression::Constant(Value::Time(options_.now_us));
@@ -440,6 +462,9 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
        {"build_object", "build_array", "extract_path", "extract_path_text"}) {
     if (name != "json_" + json && name != "jsonb_" + json) continue;
     return MakeJsonCall(json, std::move(arguments), location);
+  }
+  if ((name == "to_char" || name == "date_trunc") && arguments.size() == 2) {
+    return CallByType(name, std::move(arguments), location);
   }
   if (name == "date_part") return Call("extract", std::move(arguments), location);
   // floor(extract(epoch from time) / 300), as Grafana groups, needs no fraction of the second.

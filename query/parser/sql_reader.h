@@ -213,6 +213,8 @@ class ExpressionReader {
   StatusOr<Expression> ReadFunction(const Node& node);
   StatusOr<Expression> ReadCoalesce(const Node& node);
   StatusOr<Expression> ReadRowFunction(const std::string& name, const Node& node);
+  StatusOr<Expression> CallByType(const std::string& name, std::vector<Expression> arguments,
+                                  int location);
   StatusOr<Expression> ReadMoment(const Node& node);
   StatusOr<Expression> FoldOrCheck(Expression call);
   StatusOr<Expression> AsPrinted(Expression value);
@@ -241,6 +243,9 @@ class ExpressionReader {
                                     int location);
   // Returns `value`, which has the type of `aggregate`, as that aggregate over `folded_`.
   StatusOr<Expression> FoldElements(const Aggregate& aggregate, Expression value, int location);
+  // Builds the array [key, value], as json_object_agg collects it.
+  StatusOr<Expression> MakeEntry(Expression key, Expression value, int location);
+  StatusOr<Expression> ReadRowAsJson(const Node& call);
   StatusOr<Expression> ReadAnyElement(const Node& call);
   StatusOr<Expression> ReadSubscript(const Node& node);
   StatusOr<Expression> ReadIndex(const Node& part, Expression value, int location);

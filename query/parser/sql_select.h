@@ -44,6 +44,8 @@ class SelectReader {
   // Whether `subquery` has the form EXISTS (SELECT FROM unnest(tags) tag WHERE ...), or selects
   // aggregates from such a FROM. That is an expression on one row, so it needs no separate query.
   static bool IsOverArray(const Node& subquery);
+  // Whether an outer join may give nulls instead of a row of the table.
+  bool MayLackRow(std::size_t table) const { return IsNullable(inputs_, table); }
   // Reads a set-returning function in the SELECT list, and joins its rows to FROM.
   StatusOr<Expression> ReadRowsInList(const Node& call);
 

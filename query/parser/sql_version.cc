@@ -1,6 +1,7 @@
 // Which version a statement or an expression needs.
 #include <algorithm>
 
+#include "query/functions/functions.h"
 #include "query/parser/parse_tree.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/versions.h"
@@ -35,7 +36,12 @@ bool TakesFirstRowOfRange(const Node& select) {
 
 // `node` itself, without the nodes within it. As types are unknown, it errs towards the newer one.
 SqlVersion VersionOfNode(const Node& node) {
-  if (node.type == "FuncCall") return VersionOfFunction(NamesOf(node, "funcname").back());
+  if (node.type == "FuncCall") {
+    const std::vector<Node> arguments = node.List("args");
+    const bool formats_number = NameOf(node) == "to_char" && arguments.size() == 2 &&
+                                IsNumberTemplate(arguments[1].Part("sval").Text("sval"));
+    return VersionOfFunction(formats_number ? "to_char of a number" : NameOf(node));
+  }
   SqlVersion version = kOldestSqlVersion;
   if (node.type == "ColumnRef") {
     for (const std::string& name : NamesOf(node, "fields")) {

@@ -30,6 +30,16 @@ constexpr auto kNewFunctions = std::to_array<NewName>({
     {"::jsonb", 5},
     {"regexp_matches of a string", 5},
     {kCastToStoredText, 5},
+    {"to_char of a number", 6},
+    {"repeat", 6},
+    {"pg_size_pretty", 6},
+    {"justify_interval", 6},
+    {"date_trunc of an interval", 6},
+    {"json_object_agg", 6},
+    {"json_object_agg of entries", 6},
+    {"jsonb_object_agg", 6},
+    {"jsonb_object_agg of entries", 6},
+    {"row_to_json", 6},
 });
 
 // Earlier versions take these names for ordinary fields.
@@ -98,6 +108,7 @@ bool HasTimeOrInterval(const Expression& expression) {
 }
 
 std::string_view CorrectionOfPart(const Query& source, const Expression& part) {
+  if (part.function == FindFunction("to_char of a number")) return "to_char of numbers";
   const bool compares_field = part.kind == Kind::kBool && part.op != Op::kCall &&
                               std::ranges::any_of(part.arguments, IsUntyped);
   for (const Expression& argument : part.arguments) {

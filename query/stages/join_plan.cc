@@ -84,12 +84,7 @@ class JoinPlanner {
                 [&](std::uint32_t slot) { tables |= TableBit(query_.columns[slot].table); });
     return tables;
   }
-  // Whether an outer join may fill the table's columns with nulls.
-  bool IsNullable(std::size_t table) const {
-    return KeepsLeftRows(inputs_[table].step.kind) ||
-           std::any_of(inputs_.begin() + static_cast<std::ptrdiff_t>(table) + 1, inputs_.end(),
-                       [](const JoinInput& later) { return KeepsRightRows(later.step.kind); });
-  }
+  bool IsNullable(std::size_t table) const { return sql::IsNullable(inputs_, table); }
   Value OnNulls(const Expression& expression) const {
     Scratch scratch;
     Value value = Evaluate(expression, std::vector<Value>(query_.columns.size()), &scratch);
@@ -380,6 +375,13 @@ class JoinPlanner {
 };
 
 }  // namespace
+
+bool IsNullable(std::span<const JoinInput> inputs, std::size_t table) {
+  return KeepsLeftRows(inputs[table].step.kind) ||
+         std::ranges::any_of(inputs.subspan(table + 1), [](const JoinInput& later) {
+           return KeepsRightRows(later.step.kind);
+         });
+}
 
 StatusOr<Relation> PlanJoin(Query query, std::vector<JoinInput> inputs, Stages* stages) {
   return JoinPlanner(std::move(query), std::move(inputs), stages).Plan();

@@ -27,6 +27,9 @@ struct JoinInput {
   std::shared_ptr<Relation> relation = {};
 };
 
+// Whether an outer join may fill the columns of `inputs[table]` with nulls.
+bool IsNullable(std::span<const JoinInput> inputs, std::size_t table);
+
 inline constexpr std::size_t kMaxJoinedTables = 16;
 
 // Plans the join of `inputs`, and returns the relation that yields the rows of `query` over it. In

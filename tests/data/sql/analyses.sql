@@ -165,3 +165,9 @@ SELECT page, sum((SELECT coalesce(max((i->>'n')::int), 0) + count(*) FILTER (WHE
 SELECT (SELECT string_agg(t, '+') FROM jsonb_array_elements_text(tags) t), count(*) FROM events WHERE RECENT GROUP BY 1
 SELECT id, (SELECT array_agg(DISTINCT i->>'sku') FROM jsonb_array_elements(items) i), (SELECT jsonb_agg(i->'n' ORDER BY i->>'sku' DESC, (i->>'n')::int) FROM jsonb_array_elements(items) i) FROM events WHERE RECENT AND (SELECT avg((i->>'n')::int) FROM jsonb_array_elements(items) i) >= 2
 SELECT c.plan, count(*) FILTER (WHERE (SELECT bool_and(length(t) <= c.id) FROM jsonb_array_elements_text(e.tags) t)) FROM events e JOIN customers c ON c.id = e.customer WHERE e.RECENT GROUP BY 1
+
+-- Formatting.
+SELECT page, to_char(avg(bytes), 'FM999,990.0'), pg_size_pretty(sum(bytes)), repeat('#', (count(*) / 20)::int) FROM events WHERE RECENT GROUP BY 1
+SELECT jsonb_object_agg(status, n)->>'404', json_object_agg(status, n ORDER BY n)->>'200' FROM (SELECT status, count(*) AS n FROM events WHERE RECENT GROUP BY 1) t
+SELECT row_to_json(t)->>'host', row_to_json(t.*)->'n' FROM (SELECT host, count(*) AS n FROM events WHERE RECENT GROUP BY 1) t
+SELECT visitor, extract(epoch FROM date_trunc('minute', max(time) - min(time))) FROM events WHERE RECENT GROUP BY 1

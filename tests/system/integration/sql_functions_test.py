@@ -49,6 +49,9 @@ CONSTANTS = {
                  "'Month MON mon|Day DY'", "'FMDD.FMMM.YY'", "'HH12:MI am PM'", "'DDD D Q US'",
                  "'DDth'", "'YYYY-MM-DD\"T\"HH24'", "'YYYY-MM-DDTHH24'", "'WW J TZ'", "'at HH'",
                  "'week IW'", "'FMMS FMSS FMYYYY'", "'SSSS'", "'WW W TZ OF Dyth'", "''"],
+    "digits": ["'9'", "'FM9990.00'", "'9,999.99'", "'FM9G999D99'", "'0999'", "'FM90,909.909'",
+               "'$99.9%'", "'FM0.0\" ms\"'", "'9999999999999999'", "'S99'"],
+    "size": ["10239", "10240", "-10485247", "10485248", "10736893951", "9223372036854775807"],
     "word": ["'7'", "' 7'", "'-2.5'", "'1e3'", "'abc'", "'TRUE'", "'off'", "'2026-12-24'",
              "'2026-02-30'", "'2026-12-24 23:00-05'", "'epoch'"],
 }
@@ -76,6 +79,8 @@ jsonb_typeof(J); jsonb_array_length(J); random() < 1; jsonb_extract_path(J, '1',
 jsonb_extract_path_text(J, 'a'); J - 'a'; jsonb_build_array(J, {s})
 md5(S); sign(N); log({n}, N); {i} & {i}; {i} # {i}; age(T, {local}); T::time + interval {span}
 S::jsonb; T < '2026-03-29 02:30 Europe/Berlin'; substring(S FROM '/(.*?)(/|$)')
+to_char(N, {digits}); to_char(N / 1000, {digits}); repeat(S, {i}); pg_size_pretty({size}::int8)
+pg_size_pretty(N); justify_interval(interval {span} * 40); date_trunc({unit}, interval {span})
 to_date({word}, 'YYYY-MM-DD'); to_date(to_char(T, 'FMMonth DD, YY'), 'Month DD, YY')
 """
 AGGREGATES = """

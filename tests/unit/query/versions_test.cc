@@ -13,17 +13,34 @@ namespace carillon::sql {
 namespace {
 
 TEST(VersionsTest, AStoredViewKeepsItsKeysAndAggregates) {
-  const Views views = {{"v", {.sql = R"(SELECT epoch, to_char(ms, '999') AS a,
-      count(to_char(x, '99')), count(to_char(y, '99')), count(to_char(x, '99')),
+  const Views views = {{"v", {.sql = R"(SELECT epoch, to_char(ms, '999S') AS a,
+      count(to_char(x, '99S')), count(to_char(y, '99S')), count(to_char(x, '99S')),
       count(time::date = '2024-03-07'), count(time::date = '2024-03-07 06:00')
-      FROM events GROUP BY epoch, to_char(ms, '999'))"}}};
+      FROM events GROUP BY epoch, to_char(ms, '999S'))"}}};
   EXPECT_FALSE(ParseSql(views.at("v").sql, {}).ok());
   const auto query = ParseSql("SELECT a FROM v", {.views = &views});
   ASSERT_TRUE(query.ok()) << query.status();
   const Query& view = *(*query)->inner;
   EXPECT_EQ(view.keys.size(), 2U);
   EXPECT_EQ(view.aggregates.size(), 4U);
-  EXPECT_THAT(view.warnings, testing::Contains(testing::HasSubstr("does not accept '999'")));
+  EXPECT_THAT(view.warnings, testing::Contains(testing::HasSubstr("does not accept '999S'")));
+}
+
+TEST(VersionsTest, NewSqlNeedsItsVersionAlsoWithStages) {
+  for (const char* value : {"to_char(ms, '990.0')", "repeat(a, 2)", "json_object_agg(a, b)",
+                            "(SELECT sum(n) FROM unnest(sizes) n)"}) {
+    EXPECT_EQ(VersionNeededBy(fmt::format("SELECT {} FROM a", value)), 6) << value;
+    EXPECT_EQ(VersionNeededBy(fmt::format("SELECT {} FROM a, b", value)), 6) << value;
+  }
+  const auto first_row = [](std::string_view column) {
+    return VersionNeededBy(fmt::format(
+        "SELECT (SELECT {} FROM b WHERE b.t > a.t ORDER BY b.t LIMIT 1) FROM a", column));
+  };
+  EXPECT_EQ(first_row("page"), 6);
+  EXPECT_EQ(first_row("t"), kOldestSqlVersion);
+  EXPECT_EQ(VersionNeededBy("SELECT 1 FROM a, LATERAL (SELECT x FROM b WHERE k = a.k) c"), 6);
+  EXPECT_EQ(VersionNeededBy("SELECT 1 FROM a, LATERAL (SELECT x FROM b WHERE k = 1) c"),
+            kOldestSqlVersion);
 }
 
 TEST(VersionsTest, AnEarlierViewMayHaveMissedNestedValuesOfAQuotedName) {
