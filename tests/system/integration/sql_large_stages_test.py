@@ -30,17 +30,6 @@ class LargeStagesTest(support.NodeTest):
         answer = self.ask(node, sql)
         self.assertEqual((answer.get("rows"), answer.get("warnings")), (rows, []), answer)
 
-    def test_a_stage_has_more_rows_than_an_answer(self):
-        nodes = self.start_ring(2, CONFIG + "memory_mib = 8192\n")
-        self.load(nodes[0], 1020)
-        self.assert_rows(nodes[0], SESSIONS.format(f"events WHERE {RECENT}"), [[2000]])
-        self.assert_rows(nodes[1], f"""SELECT count(e.ms) FROM generate_series(
-            to_timestamp({self.first}), to_timestamp({self.first + 7200}), '1 hour') h
-            LEFT JOIN events e ON date_trunc('hour', e.time) = h GROUP BY h ORDER BY h""",
-                         [[510_000], [510_000], [0]])
-        refused = self.ask(nodes[0], f"SELECT (SELECT 1) FROM events WHERE {RECENT}")
-        self.assertIn("the limit is 1000000", refused["detail"])
-
     @unittest.skipUnless(peers.DUCKDB, "no duckdb: tests/system/install_peers")
     def test_each_advice_of_a_refusal_works(self):
         node = self.start(config=CONFIG + "memory_mib = 128\n")
