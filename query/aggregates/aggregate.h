@@ -71,6 +71,8 @@ struct Aggregate {
   std::optional<Expression> filter;
   double fraction = 0;    // kQuantile, kDiscreteQuantile
   bool distinct = false;  // kArray, kJoined: equal rows count once
+  // Only in the last stage: `argument` yields states of this aggregate (Partial::ForEachState).
+  bool takes_states = false;
   friend bool operator==(const Aggregate&, const Aggregate&) = default;
 };
 

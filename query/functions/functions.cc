@@ -370,7 +370,7 @@ absl::flat_hash_map<std::string_view, const Function*> AllFunctions() {
   absl::flat_hash_map<std::string_view, const Function*> all;
   for (const std::span<const Function> some :
        {std::span<const Function>(kFunctions), TimeFunctions(), TextFunctions(),
-        CompoundFunctions(), FormatFunctions()}) {
+        CompoundFunctions(), FormatFunctions(), StageFunctions()}) {
     for (const Function& function : some) all.emplace(function.name, &function);
   }
   return all;

@@ -50,6 +50,13 @@ std::span<const Function> TimeFunctions();      // query/functions/time_function
 std::span<const Function> TextFunctions();      // query/functions/text_functions.cc
 std::span<const Function> CompoundFunctions();  // query/functions/compound_functions.cc
 std::span<const Function> FormatFunctions();    // query/functions/format_functions.cc
+std::span<const Function> StageFunctions();     // query/functions/stage_functions.cc
+
+// The names of the functions in StageFunctions, which docs/FORMATS.md describes.
+inline constexpr std::string_view kBucketFunction = "the bucket of keys";
+inline constexpr std::string_view kBetweenFunction = "a value between bounds";
+// A double holds all integers and times below it.
+inline constexpr double kMaxExactBound = 0x1p53;
 
 // Whether `text` is a template that to_char takes for numbers, such as '990.0'.
 bool IsNumberTemplate(std::string_view text);

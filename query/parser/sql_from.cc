@@ -14,13 +14,16 @@ namespace carillon::sql {
 namespace {
 
 // A set operation compares a column as GROUP BY compares a key, and so has the same warnings.
-void CheckSetKey(const Expression& key, std::span<const Result* const> results, std::size_t column,
-                 Stages* stages) {
+void CheckSetKey(const Expression& key, std::span<const std::shared_ptr<Spool>> inputs,
+                 std::size_t column, Stages* stages) {
   if (!NeedsKeyCheck(key)) return;
   std::vector<Value> values;
-  for (const Result* result : results) {
-    const std::size_t rows = std::min(result->rows.size(), kMaxCheckedKeys / results.size());
-    for (std::size_t row = 0; row < rows; ++row) values.push_back(result->rows[row][column]);
+  for (const std::shared_ptr<Spool>& input : inputs) {
+    const std::size_t limit = values.size() + kMaxCheckedKeys / inputs.size();
+    input->ForEachRow([&](std::span<const Value> row) {
+      values.push_back(row[column]);
+      return values.size() < limit;
+    });
   }
   Warnings warnings;
   CheckGroupKey(key, values, &warnings);
@@ -63,8 +66,8 @@ bool Rename(const std::vector<std::string>& names, Table* table) {
 // an outer join its columns must also be null where there is no event.
 bool CanPullUp(const Query& inner, bool is_nullable) {
   const std::vector<Value> nulls(inner.columns.size());
-  return !inner.groups && !inner.bucket.empty() && inner.limit == Query::kNoLimit &&
-         inner.offset == 0 && std::ranges::all_of(inner.outputs, [&](const Output& output) {
+  return !inner.groups && !inner.bucket.empty() && !inner.is_cut() &&
+         std::ranges::all_of(inner.outputs, [&](const Output& output) {
            Scratch scratch;
            return !is_nullable || Evaluate(output.value, nulls, &scratch).is_null();
          });
@@ -152,19 +155,19 @@ Status SelectReader::PullUp(const Query& inner) {
 }
 
 Status SelectReader::AddRelation(std::shared_ptr<Relation> relation, bool is_nullable) {
-  if (relation->rows == nullptr && relation->depth > kMaxInner) {
+  if (!relation->stream && relation->depth > kMaxInner) {
     RETURN_IF_ERROR(NeedStages({}, "such a depth of SELECTs"));
-    RETURN_IF_ERROR(context_.stages->Run(relation.get()));
+    context_.stages->Open(relation.get());
   }
   const Query& inner = *relation->query;
-  if (relation->rows == nullptr) depth_ = std::max(depth_, relation->depth);
-  if (relation->rows == nullptr && CanPullUp(inner, is_nullable)) return PullUp(inner);
+  if (!relation->stream) depth_ = std::max(depth_, relation->depth);
+  if (!relation->stream && CanPullUp(inner, is_nullable)) return PullUp(inner);
   Table& table = scope_.tables().back();
   for (std::uint32_t number = 0; number < inner.outputs.size(); ++number) {
     const Output& output = inner.outputs[number];
     table.columns.push_back({.name = output.name, .value = AddColumn(number, output)});
   }
-  if (relation->rows != nullptr || relation->plan_for != nullptr || !inner.order.empty()) {
+  if (relation->stream || relation->plan_for != nullptr || !inner.order.empty()) {
     table.order = {
         {.value = AddColumn(kRowNumber, {"ordinality", Expression::Slot(0, Kind::kInteger)})}};
   }
@@ -173,12 +176,12 @@ Status SelectReader::AddRelation(std::shared_ptr<Relation> relation, bool is_nul
 }
 
 // `outputs`: the names and types of the columns.
-Status SelectReader::AddRows(std::vector<Output> outputs, StatusOr<Result> rows) {
+Status SelectReader::AddRows(std::vector<Output> outputs, StatusOr<RowStream> rows) {
+  RETURN_IF_ERROR(rows.status());
   const auto shape = std::make_shared<Query>();
   shape->outputs = std::move(outputs);
-  const auto relation = std::make_shared<Relation>(Relation{.query = shape});
-  ASSIGN_OR_RETURN(relation->rows, context_.stages->Keep(std::move(rows)));
-  return AddRelation(relation, false);
+  return AddRelation(
+      std::make_shared<Relation>(Relation{.query = shape, .stream = *std::move(rows)}), false);
 }
 
 Status SelectReader::ReadFromItem(const Node& item, JoinKind kind, bool is_nullable) {
@@ -278,6 +281,7 @@ Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
       ASSIGN_OR_RETURN(Relation read, named.has_one_use ? ReadForOneReader(named.context, select)
                                                         : SelectReader(named.context).Read(select));
       relation = std::make_shared<Relation>(std::move(read));
+      relation->has_several_readers = !named.has_one_use;
       // The one use may be read twice, as the operand of CASE is.
       if (relation->plan_for == nullptr) named.relation = relation;
     }
@@ -356,7 +360,7 @@ Status SelectReader::ReadValues(const Node& select) {
   }
   memory.MoveTo(&result);
   RETURN_IF_ERROR(AddTable(select, JoinKind::kInner));
-  return AddRows(std::move(outputs), std::move(result));
+  return AddRows(std::move(outputs), context_.stages->Keep(std::move(result)));
 }
 
 Status SelectReader::ReadSetOperation(const Node& select) {
@@ -375,7 +379,7 @@ Status SelectReader::ReadSetOperation(const Node& select) {
   selects.push_back(AsSelect(left));
   std::ranges::reverse(selects);
   std::vector<Relation> relations;
-  std::vector<const Result*> results;
+  std::vector<std::shared_ptr<Spool>> results;
   for (const Node& one : selects) {
     ASSIGN_OR_RETURN(relations.emplace_back(),
                      SelectReader(Nested()).Read(one, keeps_repeats ? Use::kRows : Use::kSet));
@@ -383,8 +387,8 @@ Status SelectReader::ReadSetOperation(const Node& select) {
       return Refuse(one,
                     "each SELECT of UNION, INTERSECT, or EXCEPT needs the same number of columns");
     }
-    RETURN_IF_ERROR(context_.stages->Run(&relations.back()));
-    results.push_back(relations.back().rows.get());
+    ASSIGN_OR_RETURN(results.emplace_back(),
+                     context_.stages->Load(context_.stages->Open(&relations.back()), true));
   }
   std::vector<Output> outputs = relations[0].query->outputs;
   for (std::size_t column = 0; column < outputs.size(); ++column) {
@@ -408,7 +412,7 @@ Status SelectReader::ReadSetOperation(const Node& select) {
                                                            : SetOperation::kExcept;
   RETURN_IF_ERROR(AddTable(select, JoinKind::kInner));
   return AddRows(std::move(outputs),
-                 Combine(operation, keeps_repeats, results, context_.stages->limits()));
+                 Combine(context_.stages->runner(), operation, keeps_repeats, results));
 }
 
 }  // namespace carillon::sql

@@ -197,7 +197,9 @@ StatusOr<Expression> ExpressionReader::Call(std::string_view name,
     name = "local_to_instant";
   }
   // The stored text exists only beside a value that was just read, so SQL cannot name that cast.
-  const Function* const function = name == kCastToStoredText ? nullptr : FindFunction(name);
+  const bool is_hidden =
+      name == kCastToStoredText || name == kBucketFunction || name == kBetweenFunction;
+  const Function* const function = is_hidden ? nullptr : FindFunction(name);
   if (function == nullptr) {
     return Refuse(location, WhyUnknown(name));
   }

@@ -98,7 +98,11 @@ Expression ExpressionReader::AsFieldIfOfEvent(Expression value) {
   if (value.op != Op::kCall || value.function->name != "a field" || !IsEvent(value.arguments[0])) {
     return value;
   }
-  FieldPath path = PathOfValues(value.arguments[1].constant, value.arguments[2].constant);
+  FieldPath path{.parts = {}, .folds = value.arguments[1].constant.is_true()};
+  Scratch scratch;
+  for (Members parts(value.arguments[2].constant, &scratch); parts.Next();) {
+    path.parts.emplace_back(parts.value().text);
+  }
   // The call does not fail if events spell the name in two ways, and neither does a key of ->.
   path.is_exact = path.folds && !path.is_dotted();
   return Field(query_->columns[value.arguments[0].slot].table, std::move(path));

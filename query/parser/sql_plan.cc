@@ -81,6 +81,7 @@ StatusOr<Relation> SelectReader::Plan(const Node& select) {
   if (has_windows) RETURN_IF_ERROR(NeedStages(select.Part("targetList"), "a window function"));
   if (!sets_.empty()) RETURN_IF_ERROR(NeedStages(select.Part("groupClause"), "a grouping set"));
   if (groups && is_distinct) RETURN_IF_ERROR(NeedStages(select, "DISTINCT with GROUP BY"));
+  if (groups) GroupByJoinedSubqueries();
   if (groups) RETURN_IF_ERROR(Regroup());
   if (!sets_.empty()) RETURN_IF_ERROR(PlanGroupingSets());
   std::vector<SortKey> input_order;
@@ -90,8 +91,7 @@ StatusOr<Relation> SelectReader::Plan(const Node& select) {
   }
   if (is_distinct) RETURN_IF_ERROR(PlanDistinct(input_order));
   // LIMIT takes the first rows in the order of a subquery, also if that was pulled up.
-  const bool is_cut = query_.limit != Query::kNoLimit || query_.offset != 0;
-  if (is_cut && !query_.groups && query_.order.empty() && inputs_.size() == 1 &&
+  if (query_.is_cut() && !query_.groups && query_.order.empty() && inputs_.size() == 1 &&
       !inputs_[0].bucket.empty() && !scope_.tables()[0].order.empty()) {
     RETURN_IF_ERROR(NeedStages(select, "the order of a subquery's rows"));
     query_.order = scope_.tables()[0].order;
@@ -217,14 +217,15 @@ Status SelectReader::ResolveGrouping() {
 // A query for each set. If the aggregates allow it, these read the finest groups, not the events.
 Status SelectReader::PlanGroupingSets() {
   RETURN_IF_ERROR(ResolveGrouping());
+  Stages* const stages = context_.stages;
   Query all = query_;
   const std::size_t keys = all.keys.size();
   std::vector<std::size_t> counts;  // outputs that are sums of counts
   if (std::ranges::all_of(all.aggregates, RollsUp)) {
     std::vector<std::uint32_t> finest;
     for (std::uint32_t key = 0; key < keys; ++key) finest.push_back(key);
-    ASSIGN_OR_RETURN(std::shared_ptr<Result> groups, RowsOf(GroupedBy(all, finest)));
-    ContinueOver(std::move(groups));
+    ASSIGN_OR_RETURN(Relation groups, Close(GroupedBy(all, finest)));
+    ContinueOver(stages->Open(&groups));
     all.columns = query_.columns;
     all.conditions.clear();
     for (const std::uint32_t key : finest) all.keys[key] = Expression::Slot(key, Kind::kNull);
@@ -237,8 +238,10 @@ Status SelectReader::PlanGroupingSets() {
       counts.push_back(keys + i);
     }
   }
-  std::vector<std::shared_ptr<Result>> results;
-  std::vector<const Result*> parts;
+  for (const JoinInput& input : inputs_) {
+    if (input.relation != nullptr) input.relation->has_several_readers = true;
+  }
+  std::vector<std::shared_ptr<Spool>> results;
   for (const std::vector<std::uint32_t>& set : std::exchange(sets_, {})) {
     Query grouped = GroupedBy(all, set);
     for (const std::size_t count : counts) {
@@ -246,27 +249,24 @@ Status SelectReader::PlanGroupingSets() {
       sum = Expression::Of(Op::kCoalesce, Kind::kInteger, {sum, IntegerConstant(0)});
     }
     grouped.outputs.push_back({.name = {}, .value = IntegerConstant(results.size())});
-    ASSIGN_OR_RETURN(results.emplace_back(), RowsOf(std::move(grouped)));
-    parts.push_back(results.back().get());
+    ASSIGN_OR_RETURN(Relation rows, Close(std::move(grouped)));
+    ASSIGN_OR_RETURN(results.emplace_back(), stages->Load(stages->Open(&rows), true));
   }
-  Stages* const stages = context_.stages;
-  ASSIGN_OR_RETURN(std::shared_ptr<Result> rows,
-                   stages->Keep(Combine(SetOperation::kUnion, true, parts, stages->limits())));
-  ContinueOver(std::move(rows));
+  ContinueOver(Combine(stages->runner(), SetOperation::kUnion, true, results));
   query_.conditions = std::exchange(query_.having, {});
   return OkStatus();
 }
 
-// A first query computes all that has no window function. The windows are appended to its result,
+// A first query computes all that has no window function. The windows are appended to its rows,
 // and the SELECT goes on over that.
 Status SelectReader::PlanWindows(std::vector<SortKey> input_order) {
   Query first = query_;
   first.outputs.clear();
-  first.order = std::move(input_order);
+  first.order.clear();
   first.limit = Query::kNoLimit;
   first.offset = 0;
   // A finished result is read in its order.
-  if (inputs_.size() == 1 && inputs_[0].relation != nullptr) first.order.clear();
+  if (inputs_.size() == 1 && inputs_[0].relation != nullptr) input_order.clear();
   query_.having.clear();
   for (Expression* root : ReadersOfGroups()) {
     ReplaceParts(root, [&](Expression* part) {
@@ -275,27 +275,37 @@ Status SelectReader::PlanWindows(std::vector<SortKey> input_order) {
       return true;
     });
   }
+  for (SortKey& key : input_order) {
+    key.value = Expression::SlotLike(AddOutput(key.value, &first.outputs), key.value);
+  }
   if (first.outputs.empty()) AddOutput(IntegerConstant(0), &first.outputs);
   const auto width = static_cast<std::uint32_t>(first.outputs.size());
   for (Expression* root : ReadersOfGroups()) {
     ReplaceParts(root, [&](Expression* part) {
       if (part->op != Op::kWindow) return false;
       part->op = Op::kSlot;
-      part->slot = width + (part->slot == kPositionInWindow ? 0 : part->slot);
+      part->slot = width + (part->slot == kPositionInWindow ? 0 : 1 + part->slot);
       return true;
     });
   }
-  ASSIGN_OR_RETURN(std::shared_ptr<Result> rows, RowsOf(std::move(first)));
-  const std::vector<Window> windows = std::exchange(reader_.windows(), {});
-  const Status status = AppendWindows(windows, context_.stages->limits(), rows.get());
-  ASSIGN_OR_RETURN(rows, context_.stages->Keep(status.ok() ? StatusOr<Result>(std::move(*rows))
-                                                           : StatusOr<Result>(status)));
-  ContinueOver(std::move(rows));
+  WindowStage stage{.windows = std::exchange(reader_.windows(), {}),
+                    .input_order = std::move(input_order)};
   // Readers expect the order of the window.
-  if (query_.order.empty() && !is_distinct_ && distinct_on_.empty() && !windows.empty()) {
-    for (const Expression& key : windows[0].partition) query_.order.push_back(ImplicitOrder(key));
-    query_.order.insert(query_.order.end(), windows[0].order.begin(), windows[0].order.end());
+  if (query_.order.empty() && !is_distinct_ && distinct_on_.empty() && !stage.windows.empty()) {
+    std::vector<SortKey>& order = query_.is_cut() ? query_.order : stage.output_order;
+    for (const Expression& key : stage.windows[0].partition) order.push_back(ImplicitOrder(key));
+    order.insert(order.end(), stage.windows[0].order.begin(), stage.windows[0].order.end());
   }
+  Stages* const stages = context_.stages;
+  ASSIGN_OR_RETURN(Relation input, Close(std::move(first)));
+  if (bounded_window_ && !input.stream && stages->version_of_nodes() >= kVersionOfTop) {
+    const auto with_top = std::make_shared<Query>(*input.query);
+    with_top->top = TopRowsOf(stage, bounded_window_->first, bounded_window_->second);
+    input.query = with_top;
+  }
+  RowStream rows = stages->Open(&input);
+  ContinueOver(stage.windows.empty() ? std::move(rows)
+                                     : WithWindows(stages->runner(), std::move(rows), stage));
   return OkStatus();
 }
 
@@ -312,14 +322,12 @@ StatusOr<Relation> SelectReader::Close(Query query) {
   DropUnusedColumns(&query);
   if (std::ranges::count(query.columns, kRowNumber, &Column::number) > 0) {
     RETURN_IF_ERROR(NeedStages({}, "the order of a subquery's rows"));
-    RETURN_IF_ERROR(context_.stages->Run(input.relation.get()));
+    context_.stages->Open(input.relation.get());
   }
-  if (input.relation != nullptr && input.relation->rows != nullptr) {
-    Relation finished{.query = std::make_shared<const Query>(query)};
-    const JoinStep all{.rows = input.relation->rows};
-    ASSIGN_OR_RETURN(finished.rows, context_.stages->Keep(ComputeJoin(std::move(query), {&all, 1},
-                                                                      context_.stages->limits())));
-    return finished;
+  if (input.relation != nullptr && input.relation->stream) {
+    RowStream rows = context_.stages->Open(input.relation.get());
+    return Relation{.query = std::make_shared<const Query>(query),
+                    .stream = SelectFrom(context_.stages->runner(), query, std::move(rows))};
   }
   if (input.relation != nullptr) query.inner = NarrowedInner(query, input.relation->query);
   query.bucket = input.bucket;
@@ -328,16 +336,10 @@ StatusOr<Relation> SelectReader::Close(Query query) {
   return Relation{.query = std::make_shared<const Query>(std::move(query)), .depth = depth_ + 1};
 }
 
-StatusOr<std::shared_ptr<Result>> SelectReader::RowsOf(Query query) {
-  ASSIGN_OR_RETURN(Relation relation, Close(std::move(query)));
-  RETURN_IF_ERROR(context_.stages->Run(&relation));
-  return std::move(relation.rows);
-}
-
 // Makes `rows` the FROM of the query. Slot n is their column n.
-void SelectReader::ContinueOver(std::shared_ptr<Result> rows) {
+void SelectReader::ContinueOver(RowStream rows) {
   query_.columns.clear();
-  for (std::uint32_t number = 0; number < rows->names.size(); ++number) {
+  for (std::uint32_t number = 0; number < rows.width; ++number) {
     query_.columns.push_back({.source = Column::Source::kResult, .number = number});
   }
   query_.conditions.clear();
@@ -345,7 +347,7 @@ void SelectReader::ContinueOver(std::shared_ptr<Result> rows) {
   query_.keys.clear();
   query_.aggregates.clear();
   inputs_ = {
-      {.relation = std::make_shared<Relation>(Relation{.query = {}, .rows = std::move(rows)})}};
+      {.relation = std::make_shared<Relation>(Relation{.query = {}, .stream = std::move(rows)})}};
 }
 
 }  // namespace carillon::sql

@@ -194,7 +194,8 @@ Status SelectReader::ReadFunctionTable(const Node& item) {
     limits.rows = std::min(limits.rows, Limits().rows);  // a wrong step must not fill the memory
     StatusOr<Result> series =
         SeriesOf(arguments[0].constant, arguments[1].constant, arguments[2].constant, limits);
-    RETURN_IF_ERROR(AddRows({{name, TypeOfSeries(arguments)}}, std::move(series)));
+    RETURN_IF_ERROR(
+        AddRows({{name, TypeOfSeries(arguments)}}, context_.stages->Keep(std::move(series))));
   } else {
     RETURN_IF_ERROR(AddMembers(call, std::move(arguments)));
   }

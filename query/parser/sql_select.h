@@ -1,10 +1,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "query/parser/sql_reader.h"
@@ -30,8 +32,8 @@ class SelectReader {
   SelectReader(const SelectReader&) = delete;
   SelectReader& operator=(const SelectReader&) = delete;
 
-  // Translates the parse tree `select`. Returns its query, with its rows if they are already
-  // computed. Call it once.
+  // Translates the parse tree `select`. Returns its query, with the stream of its rows if it needs
+  // the last stage. Call it once.
   StatusOr<Relation> Read(const Node& select, Use use = Use::kRows);
   // As Read, for a SELECT in FROM that has one reader. If it would carry single rows to the last
   // stage, it waits for that reader (Relation::plan_for).
@@ -59,6 +61,12 @@ class SelectReader {
     Expression inner;
     std::string sign;
     Node outer;
+  };
+  // The row of a subquery whose first columns equal some values of the outer row.
+  struct FoundRow {
+    Expression is_found;  // requires such values
+    Expression value;     // its next column, if it has one
+    bool is_unique = true;
   };
 
   // The functions of this section report errors and read the SELECT's clauses (sql_select.cc).
@@ -99,7 +107,7 @@ class SelectReader {
   Status AddTable(const Node& item, JoinKind kind);
   Status AddRelation(std::shared_ptr<Relation> relation, bool is_nullable);
   Status PullUp(const Query& inner);
-  Status AddRows(std::vector<Output> outputs, StatusOr<Result> rows);
+  Status AddRows(std::vector<Output> outputs, StatusOr<RowStream> rows);
   Expression AddColumn(std::uint32_t number, const Output& like);
   Status ReadValues(const Node& select);
   Status ReadSetOperation(const Node& select);
@@ -113,23 +121,27 @@ class SelectReader {
   bool AdaptToRange(std::size_t keys, bool exists);
   StatusOr<Expression> LookUpRange(Expression values, const SelectReader& inner,
                                    std::vector<Expression> bounds, int location);
-  StatusOr<std::shared_ptr<const LookupTable>> TableOf(const Node& node, const Result& rows,
-                                                       std::size_t keys);
+  // `is_unique`: no two rows have the same keys, or any of them will do.
+  StatusOr<FoundRow> FindRow(const Node& node, const Relation& relation,
+                             const std::shared_ptr<Spool>& rows, std::vector<Expression> keys,
+                             bool is_unique);
   StatusOr<Expression> LookUpLinked(const Node& node, const SelectReader& inner,
-                                    const Relation& relation);
-  StatusOr<Expression> LookUpOrJoin(const Node& node, const SelectReader& inner,
-                                    const Relation& relation);
-  StatusOr<Expression> LookUpInSet(const Node& node, const Relation& relation, bool is_negated);
+                                    Relation* relation);
+  StatusOr<Expression> LookUpInSet(const Node& node, Relation* relation, bool is_negated);
 
   // Subqueries whose first rows are joined to each outer row (sql_lateral.cc).
   Status AdaptToJoin(const Node& select);
   Status ReadLateral(const Node& item, bool is_nullable);
-  Status AddLinkedRows(const SelectReader& inner, Relation relation);
+  Status AddLinkedRows(const SelectReader& inner, Relation relation, bool is_nullable);
   StatusOr<Expression> JoinFirstRow(const Node& node, const SelectReader& inner, Relation relation);
+  StatusOr<FoundRow> JoinRowWithKeys(const Node& node, const Relation& relation, RowStream rows,
+                                     std::vector<Expression> keys);
+  void GroupByJoinedSubqueries();
 
-  // These leave out the columns of a subquery that nothing reads (sql_narrowing.cc).
+  // These leave out the columns and rows of a subquery that nothing reads (sql_narrowing.cc).
   bool CanWaitForReader();
-  void KeepOnly(std::vector<Output> wanted);
+  void KeepOnly(WantedRows wanted);
+  std::map<std::uint32_t, std::int64_t> GreatestValuesOf(std::uint32_t table) const;
   std::vector<Expression*> ReadersOfInputs();
   Status PlanWaitingInput(std::uint32_t table);
 
@@ -143,8 +155,7 @@ class SelectReader {
   Status ResolveGrouping();
   Status PlanWindows(std::vector<SortKey> input_order);
   StatusOr<Relation> Close(Query query);
-  StatusOr<std::shared_ptr<Result>> RowsOf(Query query);
-  void ContinueOver(std::shared_ptr<Result> rows);
+  void ContinueOver(RowStream rows);
 
   SelectContext context_;
   Query query_;
@@ -164,11 +175,15 @@ class SelectReader {
   // that computes the subquery's value. In each Op::kAggregate node of it, Expression::slot holds
   // an AggregateKind, instead of the index of an aggregate.
   std::optional<Expression> value_of_range_;
-  // Set if the outer query joins this subquery: its LIMIT and OFFSET. The last outputs are then the
-  // inner sides of `links_`.
+  // Set if the outer query joins this subquery: its ORDER BY, LIMIT, and OFFSET. The last outputs
+  // are then the sort keys, and the inner sides of `links_`.
   std::optional<JoinStep> joined_as_;
   bool takes_first_row_ = false;  // a correlated subquery for a value, with LIMIT 1
   bool is_in_from_ = false;
+  std::vector<std::uint32_t> subquery_tables_;  // that stand for subqueries in expressions
+  std::size_t lookup_bytes_ = 0;                // of the other such subqueries
+  // The reader needs only the rows in which the window `first` is at most `second`.
+  std::optional<std::pair<std::size_t, std::uint64_t>> bounded_window_;
 };
 
 }  // namespace carillon::sql

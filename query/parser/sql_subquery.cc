@@ -1,4 +1,5 @@
-// Subqueries in expressions. Each runs once, and becomes a constant or a lookup table.
+// Subqueries in expressions. Each runs once, and becomes a constant or a lookup table. One that is
+// too large for that becomes a join.
 //
 // A subquery that compares its own values with those of the outer query's row is *linked*. It is
 // grouped by its side of the equalities, and the outer query looks its own side up. Inequalities
@@ -7,9 +8,9 @@
 #include <algorithm>
 #include <numeric>
 
-#include "base/reason.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/query_edits.h"
+#include "query/stages/join_source.h"
 #include "query/values/compound.h"
 
 namespace carillon::sql {
@@ -20,10 +21,10 @@ Expression BoolConstant(bool value) {
 }
 
 // The first column as an array.
-StatusOr<Expression> ArrayOfColumn(const Relation& relation) {
+StatusOr<Expression> ArrayOfColumn(const Relation& relation, const Result& result) {
   std::vector<Value> elements;
-  elements.reserve(relation.rows->rows.size());
-  for (const std::vector<Value>& row : relation.rows->rows) elements.push_back(row[0]);
+  elements.reserve(result.rows.size());
+  for (const std::vector<Value>& row : result.rows) elements.push_back(row[0]);
   Scratch scratch(nullptr, LookupTable::kMaxBytes);
   const Value json = ArrayOf(elements, &scratch);
   if (!scratch.Admit(0))
@@ -199,22 +200,37 @@ Status SelectReader::AdaptLinked(const Node& select, Use use) {
   return OkStatus();
 }
 
-StatusOr<std::shared_ptr<const LookupTable>> SelectReader::TableOf(const Node& node,
-                                                                   const Result& rows,
-                                                                   std::size_t keys) {
-  std::vector<std::uint32_t> columns(rows.names.size());
+// A lookup lets the nodes compute the outer query. If it is too large, a join may still fit.
+StatusOr<SelectReader::FoundRow> SelectReader::FindRow(const Node& node, const Relation& relation,
+                                                       const std::shared_ptr<Spool>& rows,
+                                                       std::vector<Expression> keys,
+                                                       bool is_unique) {
+  context_.stages->NoteEstimates(rows->estimated());
+  const auto has = [&](Op op) {
+    return std::ranges::any_of(keys, [op](const Expression& key) { return HasOp(key, op); });
+  };
+  const bool may_join = is_unique && !is_in_from_ && inputs_.size() < kMaxJoinedTables &&
+                        has(Op::kSlot) && !has(Op::kAggregate) && !has(Op::kWindow) &&
+                        !has(Op::kElement);
+  std::vector<std::uint32_t> columns(rows->width());
   std::iota(columns.begin(), columns.end(), 0);
-  std::shared_ptr<const LookupTable> table = LookupTableOf(rows, columns, keys);
-  if (table == nullptr) {
-    return WithReason(
-        ReferToPsql(
-            node,
-            fmt::format("the result of the subquery has more than {} MiB: join it in FROM instead",
-                        LookupTable::kMaxBytes >> 20)),
-        ErrorReason::kQueryTooLarge);
+  const std::shared_ptr<const LookupTable> table = LookupTableOf(*rows, columns, keys.size());
+  if (may_join &&
+      (table == nullptr || lookup_bytes_ + table->bytes().size() > LookupTable::kMaxBytes)) {
+    return JoinRowWithKeys(node, relation, rows->Stream(Spool::Replay::kDraining), std::move(keys));
   }
+  if (table == nullptr) {
+    return ReferToPsql(
+        node,
+        fmt::format("the result of the subquery has more than {} MiB: join it in FROM instead",
+                    LookupTable::kMaxBytes >> 20));
+  }
+  lookup_bytes_ += table->bytes().size();
   RETURN_IF_ERROR(reader_.CountBytes(table->bytes().size(), node.location()));
-  return table;
+  return FoundRow{.is_found = HasKeys(table, keys),
+                  .value = LookupOf(table, keys, static_cast<std::uint32_t>(keys.size()),
+                                    relation.query->outputs.back().value),
+                  .is_unique = is_unique || table->index().is_unique()};
 }
 
 StatusOr<Expression> SelectReader::LookUpRange(Expression values, const SelectReader& inner,
@@ -247,17 +263,19 @@ StatusOr<Expression> SelectReader::LookUpRange(Expression values, const SelectRe
 }
 
 StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectReader& inner,
-                                                const Relation& relation) {
+                                                Relation* relation) {
+  ASSIGN_OR_RETURN(const auto rows, context_.stages->Load(context_.stages->Open(relation), false));
   std::vector<Expression> keys;
   std::vector<Expression> bounds;
   for (const Link& link : inner.links_) {
     ASSIGN_OR_RETURN((link.sign == "=" ? keys : bounds).emplace_back(), reader_.Read(link.outer));
   }
-  ASSIGN_OR_RETURN(const auto table, TableOf(node, *relation.rows, keys.size()));
   const bool exists = node.Text("subLinkType") == "EXISTS_SUBLINK";
-  if (exists && bounds.empty()) return HasKeys(table, std::move(keys));
-  Expression value = LookupOf(table, keys, static_cast<std::uint32_t>(keys.size()),
-                              relation.query->outputs.back().value);
+  const bool has_unique_keys =
+      exists || inner.value_of_range_ || inner.value_of_nothing_ || inner.takes_first_row_;
+  ASSIGN_OR_RETURN(FoundRow found, FindRow(node, *relation, rows, keys, has_unique_keys));
+  if (exists && bounds.empty()) return found.is_found;
+  Expression& value = found.value;
   if (inner.value_of_range_) {
     return LookUpRange(std::move(value), inner, std::move(bounds), node.location());
   }
@@ -268,38 +286,27 @@ StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectRe
     return Expression::Of(Op::kIsTrue, Kind::kBool, {std::move(holds)});
   }
   if (!inner.value_of_nothing_) {
-    if (table->index().is_unique()) return value;
+    if (found.is_unique) return value;
     return Refuse(node,
                   "the subquery has several rows for one row of the outer query: add LIMIT 1, or "
                   "an aggregate");
   }
   for (const Expression& key : keys) RETURN_IF_ERROR(reader_.CountCopy(key));
-  Expression choice = Expression::Of(
-      Op::kCase, Kind::kNull, {HasKeys(table, std::move(keys)), value, *inner.value_of_nothing_});
+  Expression choice = Expression::Of(Op::kCase, Kind::kNull,
+                                     {std::move(found.is_found), value, *inner.value_of_nothing_});
   choice.TakeTypeOf(value);
   return choice;
 }
 
-// A lookup lets the nodes compute the outer query. If it is too large, a join may still fit.
-StatusOr<Expression> SelectReader::LookUpOrJoin(const Node& node, const SelectReader& inner,
-                                                const Relation& relation) {
-  StatusOr<Expression> value = LookUpLinked(node, inner, relation);
-  if (!inner.takes_first_row_ || !HasReason(value.status(), ErrorReason::kQueryTooLarge))
-    return value;
-  SelectReader again(Correlated());
-  ASSIGN_OR_RETURN(Relation rows, again.Read(node.Get("subselect"), Use::kLateral));
-  return JoinFirstRow(node, again, std::move(rows));
-}
-
 // IN is null, not false, if a null might be the missing match.
-StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, const Relation& relation,
+StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, Relation* relation,
                                                bool is_negated) {
+  ASSIGN_OR_RETURN(const auto rows, context_.stages->Load(context_.stages->Open(relation), false));
   const Node tested = node.Get("testexpr");
   ASSIGN_OR_RETURN(
       const std::vector<Expression> keys,
       reader_.ReadAll(tested.type == "RowExpr" ? tested.List("args") : std::vector{tested}));
-  const Result& rows = *relation.rows;
-  if (keys.empty() || keys.size() != rows.names.size()) {
+  if (keys.empty() || keys.size() != rows->width()) {
     return Refuse(node, "the subquery must have as many columns as there are values before IN");
   }
   // A row with a null still differs from a row that differs in another column. A lookup cannot
@@ -309,18 +316,17 @@ StatusOr<Expression> SelectReader::LookUpInSet(const Node& node, const Relation&
         node, "IN with several columns is supported only as a condition without NOT: write EXISTS");
   }
   for (const Expression& key : keys) reader_.WarnOfDivision(key);
-  if (rows.rows.empty()) return BoolConstant(is_negated);
-  ASSIGN_OR_RETURN(const auto table, TableOf(node, rows, keys.size()));
+  ASSIGN_OR_RETURN(FoundRow found, FindRow(node, *relation, rows, keys, true));
+  if (rows->rows() == 0) return BoolConstant(is_negated);
   const Expression null = Expression::Constant(Value::Null());
-  std::vector<Expression> parts = {HasKeys(table, keys), BoolConstant(!is_negated)};
+  std::vector<Expression> parts = {std::move(found.is_found), BoolConstant(!is_negated)};
   for (const Expression& key : keys) {
     RETURN_IF_ERROR(reader_.CountCopy(key));
     parts.push_back(Expression::Of(Op::kIsNull, Kind::kBool, {key}));
     parts.push_back(null);
   }
-  const bool has_null = std::ranges::any_of(rows.rows, [](const std::vector<Value>& row) {
-    return std::ranges::any_of(row, &Value::is_null);
-  });
+  bool has_null = false;
+  for (std::size_t i = 0; i < keys.size(); ++i) has_null = has_null || rows->contents(i).has_null;
   parts.push_back(has_null ? null : BoolConstant(is_negated));
   return Expression::Of(Op::kCase, Kind::kBool, std::move(parts));
 }
@@ -336,21 +342,22 @@ StatusOr<Expression> SelectReader::ReadSubquery(const Node& node) {
   SelectReader inner(Correlated());
   ASSIGN_OR_RETURN(Relation relation, inner.Read(node.Get("subselect"), use));
   if (inner.joined_as_) return JoinFirstRow(node, inner, std::move(relation));
-  RETURN_IF_ERROR(context_.stages->Run(&relation));
-  context_.stages->NoteEstimates(*relation.rows);
-  if (!inner.links_.empty()) return LookUpOrJoin(node, inner, relation);
-  const std::vector<std::vector<Value>>& rows = relation.rows->rows;
+  if (!inner.links_.empty()) return LookUpLinked(node, inner, &relation);
+  const bool is_all = type == "ALL_SUBLINK";
+  const std::string sign = node.Has("operName") ? NamesOf(node, "operName").back() : "=";
+  if (use == Use::kSet && sign == (is_all ? "<>" : "="))
+    return LookUpInSet(node, &relation, is_all);
+  ASSIGN_OR_RETURN(const Result result, context_.stages->Run(&relation));
+  context_.stages->NoteEstimates(result.estimated);
+  const std::vector<std::vector<Value>>& rows = result.rows;
   if (use == Use::kExists) return BoolConstant(!rows.empty());
   if (use == Use::kValue) {
     if (rows.size() > 1) return Refuse(node, "the subquery has more than one row");
     return Expression::ConstantLike(rows.empty() ? Value::Null() : rows[0][0],
                                     relation.query->outputs[0].value);
   }
-  const bool is_all = type == "ALL_SUBLINK";
-  const std::string sign = node.Has("operName") ? NamesOf(node, "operName").back() : "=";
-  if (use == Use::kSet && sign == (is_all ? "<>" : "=")) return LookUpInSet(node, relation, is_all);
   if (relation.query->outputs.size() != 1) return Refuse(node, "the subquery must have one column");
-  ASSIGN_OR_RETURN(Expression array, ArrayOfColumn(relation));
+  ASSIGN_OR_RETURN(Expression array, ArrayOfColumn(relation, result));
   if (use == Use::kRows) return array;
   ASSIGN_OR_RETURN(Expression value, reader_.Read(node.Get("testexpr")));
   return reader_.Quantify(sign, is_all, std::move(value), std::move(array), node.location());

@@ -25,6 +25,11 @@ void Put(const std::optional<Expression>& expression, Bytes* out) {
   if (expression) Put(*expression, out);
 }
 
+void Put(const SortKey& key, Bytes* out) {
+  Put(key.value, out);
+  out->push_back(static_cast<char>((key.descending ? 1 : 0) | (key.nulls_first ? 2 : 0)));
+}
+
 void Put(const Column& column, Bytes* out) {
   out->push_back(static_cast<char>(column.source));
   out->push_back(static_cast<char>((column.path.folds ? 1 : 0) | (column.path.is_exact ? 2 : 0)));
@@ -58,11 +63,13 @@ Bytes FingerprintOf(const Query& source) {
     Put(output.value, &out);
     if (output.is_as_stored) out.push_back('\xff');  // no Op
   }
-  for (const SortKey& key : source.order) {
-    Put(key.value, &out);
-    out.push_back(static_cast<char>((key.descending ? 1 : 0) | (key.nulls_first ? 2 : 0)));
-  }
+  for (const SortKey& key : source.order) Put(key, &out);
   PutVarint(&out, source.wanted_rows());
+  if (source.top.rows == 0) return out;
+  PutVarint(&out, source.top.rows);
+  PutVarint(&out, source.top.keys.size());
+  for (const std::uint32_t key : source.top.keys) PutVarint(&out, key);
+  for (const SortKey& key : source.top.order) Put(key, &out);
   return out;
 }
 

@@ -61,6 +61,14 @@ struct TimeRange {
   bool empty() const { return first >= limit; }
 };
 
+// Says that only the first rows of each group are needed, as by `rank() <= rows`. A result may have
+// further rows.
+struct TopOfGroups {
+  std::uint64_t rows = 0;                // 0: all are needed
+  std::vector<std::uint32_t> keys = {};  // the outputs that identify a group
+  std::vector<SortKey> order = {};       // slots, which are numbers of outputs
+};
+
 // kNo: run the query. kPlan: EXPLAIN. kAnalyze: EXPLAIN ANALYZE.
 enum class Explain : std::uint8_t { kNo, kPlan, kAnalyze };
 
@@ -68,6 +76,8 @@ enum class Explain : std::uint8_t { kNo, kPlan, kAnalyze };
 using SqlVersion = std::uint8_t;
 inline constexpr SqlVersion kOldestSqlVersion = 4;  // what older nodes lack is not tracked
 inline constexpr SqlVersion kNewestSqlVersion = 6;
+
+inline constexpr SqlVersion kVersionOfTop = 6;  // the first whose nodes know Query::top
 
 struct Query {
   static constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
@@ -89,6 +99,9 @@ struct Query {
   std::vector<SortKey> order;
   std::uint64_t limit = kNoLimit;
   std::uint64_t offset = 0;
+  // Whether a partial result keeps the rows encoded, in a RowList. Requires: CanListRows.
+  bool lists_rows = false;
+  TopOfGroups top;                    // applies only with `lists_rows`
   Explain explain = Explain::kNo;     // set in the innermost query, which reads events
   std::vector<std::string> warnings;  // about the SQL itself
   // A feature in the query that version 0.3 computed wrongly, such as "lower"; empty: none.
@@ -100,6 +113,7 @@ struct Query {
     if (version > needs_version) needs_version = version;
   }
 
+  bool is_cut() const { return limit != kNoLimit || offset != 0; }
   // The number of sorted rows that LIMIT and OFFSET need together.
   std::uint64_t wanted_rows() const {
     return limit > kNoLimit - offset ? kNoLimit : limit + offset;
@@ -115,6 +129,11 @@ bool IsOfChunk(Column::Source source);
 
 // Sets the values in `row` that come from the chunk's key, and leaves the others unchanged.
 void FillFromKey(const std::vector<Column>& columns, const ChunkKey& key, std::vector<Value>* row);
+
+// Whether the query returns all its input rows that meet its conditions, in no order of its own.
+inline bool CanListRows(const Query& query) {
+  return !query.groups && query.order.empty() && !query.is_cut();
+}
 
 // Whether the query needs only each chunk's key and number of events.
 bool CountsOnly(const Query& query);

@@ -41,6 +41,11 @@ class SourceWriter {
     List(source.order);
     PutVarint(&out_, source.limit);
     PutVarint(&out_, source.offset);
+    if (source.top.rows > 0) {
+      PutVarint(&out_, source.top.rows);
+      List(source.top.keys);
+      List(source.top.order);
+    }
     return std::move(out_);
   }
 
@@ -63,6 +68,7 @@ class SourceWriter {
       if (part->has_value()) One(**part);
     }
   }
+  void One(std::uint32_t output) { PutVarint(&out_, output); }
   void One(const Output& output) { One(output.value); }
   void One(const SortKey& key) {
     Byte(key.descending);
@@ -175,6 +181,14 @@ class SourceReader {
     List(&query->order);
     query->limit = in_.Varint();
     query->offset = in_.Varint();
+    query->lists_rows = CanListRows(*query);
+    if (query->lists_rows && in_.remaining() > 0) {
+      slots_ = query->outputs.size();
+      query->top.rows = in_.Varint();
+      List(&query->top.keys);
+      List(&query->top.order);
+      for (const SortKey& key : query->top.order) Require(key.value.op == Op::kSlot);
+    }
     Require(query->chunk_conditions <= query->conditions.size() && !query->bucket.empty());
     Require(query->groups || (query->keys.empty() && query->aggregates.empty()));
     if (!is_sound() || !in_.Done())
@@ -207,6 +221,11 @@ class SourceReader {
       Count(sizeof(T));
       One(&items->emplace_back());
     }
+  }
+  void One(std::uint32_t* output) {
+    const std::uint64_t number = in_.Varint();
+    Require(number < slots_);
+    *output = static_cast<std::uint32_t>(number);
   }
   void One(std::string* text) { *text = in_.String(); }
   void One(Column* column) {

@@ -40,6 +40,8 @@ constexpr auto kNewFunctions = std::to_array<NewName>({
     {"jsonb_object_agg", 6},
     {"jsonb_object_agg of entries", 6},
     {"row_to_json", 6},
+    {kBucketFunction, 6},
+    {kBetweenFunction, 6},
 });
 
 // Earlier versions take these names for ordinary fields.
@@ -154,7 +156,8 @@ SqlVersion VersionOfColumn(const Column& column) {
 // A serialized query has no `needs_version`, so its columns and expressions are examined too.
 SqlVersion VersionNeededBy(const Query& query) {
   if (query.inner != nullptr) return std::max(query.needs_version, VersionNeededBy(*query.inner));
-  SqlVersion version = query.needs_version;
+  SqlVersion version =
+      std::max<SqlVersion>(query.needs_version, query.top.rows > 0 ? kVersionOfTop : 0);
   for (const Column& column : query.columns) version = std::max(version, VersionOfColumn(column));
   ForEachPartOfSource(query, [&](const Expression& part) {
     if (part.function != nullptr)

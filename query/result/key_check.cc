@@ -132,6 +132,17 @@ void CheckOrderOfNumbers(std::span<const SortKey> order,
   }
 }
 
+void CheckSortedRows(std::span<const SortKey> order, std::span<const std::span<const Value>> rows,
+                     bool is_cut, Warnings* warnings) {
+  for (std::size_t key = 0; key < order.size(); ++key) {
+    if (!NeedsKeyCheck(order[key].value)) continue;
+    std::vector<Value> values;
+    for (const std::span<const Value> row : rows) values.push_back(row[key]);
+    CheckSortKey(order[key].value, values, warnings);
+  }
+  CheckOrderOfNumbers(order, rows, is_cut, warnings);
+}
+
 bool NeedsExtremeCheck(const Query& query, std::size_t aggregate) {
   const std::optional<Expression>& argument = query.aggregates[aggregate].argument;
   const auto reads = [slot = query.keys.size() + aggregate](const Expression& expression) {

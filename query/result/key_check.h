@@ -31,6 +31,9 @@ void CheckSortKey(const Expression& key, std::span<const Value> values, Warnings
 void CheckOrderOfNumbers(std::span<const SortKey> order,
                          std::span<const std::span<const Value>> rows, bool is_cut,
                          Warnings* warnings);
+// Makes the two checks above for all keys. The arguments are those of CheckOrderOfNumbers.
+void CheckSortedRows(std::span<const SortKey> order, std::span<const std::span<const Value>> rows,
+                     bool is_cut, Warnings* warnings);
 
 // Whether an aggregate of `query` depends on the order of a field's values, as min and max do.
 bool NeedsExtremeCheck(const Query& query, std::size_t aggregate);

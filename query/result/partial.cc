@@ -63,7 +63,8 @@ Partial::Partial(const Query* query, const Limits& limits)
       groups_(std::make_unique<GroupTable>(query->aggregates)),
       chunk_keys_(query->keys.size()),
       rows_(query->order, query->order.size() + query->outputs.size(), query->wanted_rows(),
-            [query](const Place& a, const Place& b) { return IsPlaceBefore(query->order, a, b); }) {
+            [query](const Place& a, const Place& b) { return IsPlaceBefore(query->order, a, b); }),
+      list_(query) {
   for (const Expression& key : query->keys) {
     bool is_of_chunk = true;
     ForEachSlot(key, [&](std::uint32_t slot) {
@@ -105,6 +106,14 @@ void Partial::Inherit(const Warnings& warnings, std::span<const std::uint32_t> e
   }
 }
 
+std::vector<std::uint32_t> Partial::EstimatedColumns() const {
+  std::vector<std::uint32_t> slots;
+  for (std::uint32_t slot = 0; slot < estimated_.size(); ++slot) {
+    if (estimated_[slot]) slots.push_back(slot);
+  }
+  return slots;
+}
+
 Status Partial::Poll() const {
   work_ = 0;
   return limits_.poll ? limits_.poll() : OkStatus();
@@ -113,7 +122,7 @@ Status Partial::Poll() const {
 Status Partial::CheckMemory(std::size_t more) {
   // Only the query's own limit turns a count into an estimate, not the memory of other queries.
   while (true) {
-    memory_ = groups_->memory() + rows_.memory() + more;
+    memory_ = groups_->memory() + rows_.memory() + list_.memory() + more;
     Status status =
         memory_ <= limits_.memory
             ? CoverMemory(memory_, &lease_)
@@ -181,12 +190,56 @@ Status Partial::AddToGroup(std::span<const Value> row, std::uint64_t count) {
     if (aggregate.filter && !Evaluate(*aggregate.filter, row, &scratch_).is_true()) continue;
     const Value value =
         aggregate.argument ? Look(*aggregate.argument, row, &scratch_) : Value::Bool(true);
-    if (!groups_->column(i)->Add(group, value, count)) {
+    if (aggregate.takes_states) {
+      AddState(group, i, value);
+    } else if (!groups_->column(i)->Add(group, value, count)) {
       for (std::uint64_t k = 0; k < count; ++k) CountSkipped(i, value);
     }
     if (groups_->memory() != memory_) RETURN_IF_ERROR(CheckMemory());
   }
   return groups_->memory() == memory_ ? OkStatus() : CheckMemory();
+}
+
+// An outer join makes a state null.
+void Partial::AddState(std::uint32_t group, std::size_t aggregate, const Value& state) {
+  if (state.kind == Kind::kInteger) {
+    groups_->column(aggregate)->Add(group, state, static_cast<std::uint64_t>(state.integer));
+  } else if (!state.is_null()) {
+    Decoder decoder(state.text);
+    groups_->column(aggregate)->MergeEncoded(group, Encoding::kFull, &decoder);
+  }
+}
+
+Status Partial::AddStates(std::span<const Value> row) {
+  RETURN_IF_ERROR(CountWork(0));
+  const std::size_t keys = query_->keys.size();
+  key_.clear();
+  for (const Value& key : row.first(keys)) sql::Encode(key, &key_);
+  const std::uint32_t group = groups_->GroupOf(key_);
+  for (std::size_t i = 0; i < query_->aggregates.size(); ++i) AddState(group, i, row[keys + i]);
+  return groups_->memory() == memory_ ? OkStatus() : CheckMemory();
+}
+
+Status Partial::ForEachState(std::size_t first, std::size_t limit, const VisitRow& visit) const {
+  const GroupTable& groups = *groups_;
+  const std::size_t keys = query_->keys.size();
+  std::vector<Bytes> states(query_->aggregates.size());
+  std::vector<Value> row(keys + states.size());
+  for (std::size_t group = first; group < limit; ++group) {
+    Decoder decoder(groups.key(group));
+    for (std::size_t i = 0; i < keys; ++i) row[i] = Decode(&decoder);
+    for (std::size_t i = 0; i < states.size(); ++i) {
+      if (query_->aggregates[i].kind == AggregateKind::kCount) {
+        row[keys + i] = groups.column(i).Result(group, nullptr);
+        continue;
+      }
+      states[i].clear();
+      groups.column(i).Encode(group, Encoding::kFull, &states[i]);
+      row[keys + i] = Value::Text(states[i]);
+    }
+    RETURN_IF_ERROR(visit(row));
+  }
+  return OkStatus();
 }
 
 Status Partial::AddRow(std::span<const Value> row, const Place& place) {
@@ -202,9 +255,20 @@ Status Partial::AddRow(std::span<const Value> row, const Place& place) {
 
 Status Partial::Keep(std::span<const Value> values, const Place& place) {
   // Before the copy: a row can name one long string many times.
-  RETURN_IF_ERROR(CheckMemory(rows_.BytesOf(values)));
-  rows_.Add(values, place);
-  if (rows_.size() <= limits_.rows || query_->wanted_rows() <= limits_.rows) return OkStatus();
+  constexpr std::size_t kUncheckedBytes = 4 << 10;
+  const std::size_t bytes = rows_.BytesOf(values);
+  if (!query_->lists_rows || bytes > kUncheckedBytes) RETURN_IF_ERROR(CheckMemory(bytes));
+  if (query_->lists_rows) {
+    list_.Add(values, place);
+  } else {
+    rows_.Add(values, place);
+  }
+  return CheckRows();
+}
+
+Status Partial::CheckRows() {
+  if (query_->lists_rows && list_.memory() != memory_) RETURN_IF_ERROR(CheckMemory());
+  if (rows() <= limits_.rows || query_->wanted_rows() <= limits_.rows) return OkStatus();
   return QueryTooLarge(
       "the result has more than {} rows: narrow the query with WHERE or LIMIT, or read whole "
       "events with `carillon read`",
@@ -221,6 +285,11 @@ Status Partial::Merge(const Partial& other) {
     if (!rows_.Admits(other.rows_.row(i), other.rows_.place(i))) continue;
     RETURN_IF_ERROR(Keep(other.rows_.row(i), other.rows_.place(i)));
   }
+  if (other.list_.size() > 0) {
+    RETURN_IF_ERROR(CheckMemory(other.list_.memory()));
+    list_.Merge(other.list_);
+    RETURN_IF_ERROR(CheckRows());
+  }
   return groups_->Merge(*other.groups_, [this] { return CheckMemoryAndPoll(); });
 }
 
@@ -231,6 +300,7 @@ Status Partial::Merge(Partial&& other) {
     BeginChunk();
     std::swap(groups_, other.groups_);
     std::swap(rows_, other.rows_);
+    std::swap(list_, other.list_);
     std::swap(lease_, other.lease_);
     RETURN_IF_ERROR(CheckMemory());
   }
@@ -263,11 +333,10 @@ Bytes Partial::Encode(Encoding encoding, const std::vector<bool>& wanted) const 
       }
     }
   }
-  PutVarint(&out, rows_.size());
+  PutVarint(&out, rows());
+  list_.AppendTo(&out);
   for (std::size_t i = 0; i < rows_.size(); ++i) {
-    PutVarint(&out, rows_.place(i).epoch);
-    PutFixed(&out, rows_.place(i).chunk);
-    PutVarint(&out, rows_.place(i).line);
+    EncodePlace(rows_.place(i), &out);
     for (const Value& value : rows_.row(i)) sql::Encode(value, &out);
   }
   return out;
@@ -314,13 +383,16 @@ Status Partial::MergeGroups(Encoding encoding, Decoder* decoder) {
 Status Partial::MergeRows(Decoder* decoder) {
   values_.resize(query_->order.size() + query_->outputs.size());
   for (std::uint64_t left = decoder->Varint(); left > 0; --left) {
-    Place place;
-    place.epoch = decoder->Varint();
-    place.chunk = decoder->Fixed<std::uint64_t>();
-    place.line = decoder->Varint();
+    Decoder start = *decoder;
+    const Place place = DecodePlace(decoder);
     for (Value& value : values_) value = Decode(decoder);
     if (decoder->failed()) return MalformedPartial();
-    if (rows_.Admits(values_, place)) RETURN_IF_ERROR(Keep(values_, place));
+    if (query_->lists_rows) {
+      list_.AddEncoded(values_, place, start.Take(start.remaining() - decoder->remaining()));
+      RETURN_IF_ERROR(CheckRows());
+    } else if (rows_.Admits(values_, place)) {
+      RETURN_IF_ERROR(Keep(values_, place));
+    }
   }
   return OkStatus();
 }

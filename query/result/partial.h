@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "query/functions/warnings.h"
 #include "query/plan/query.h"
+#include "query/result/row_list.h"
 #include "query/result/top_rows.h"
 
 namespace carillon::sql {
@@ -79,12 +80,20 @@ class Partial {
   // subquery. `part` numbers `inner` among several results, which orders rows that otherwise tie.
   Status AddResultOf(const Partial& inner, const std::vector<bool>& wanted, std::uint64_t part);
 
+  // For a query that groups: visits a row for each of the groups from `first` up to `limit`. The
+  // row has the group's keys, and then the state of each aggregate: an integer for a count, else a
+  // string. Several threads may call it at once.
+  Status ForEachState(std::size_t first, std::size_t limit, const VisitRow& visit) const;
+  // Merges such a row of a query with the same keys and aggregates. Errors: those of Add.
+  Status AddStates(std::span<const Value> row);
+
   // For a query that does not group: whether a row with the ORDER BY values `keys` sorts early
   // enough to be kept under LIMIT. `place`, the row's origin, breaks ties.
   bool Admits(std::span<const Value> keys, const Place& place) const {
     return rows_.Admits(keys, place);
   }
   const TopRows& top_rows() const { return rows_; }
+  const RowList& row_list() const { return list_; }  // with Query::lists_rows
   // Counts the work for one row, for which `bytes` of strings were built. Calls Limits::poll, which
   // may cancel the query, whenever enough work has accumulated.
   Status CountWork(std::size_t bytes) const {
@@ -98,6 +107,8 @@ class Partial {
   // lists the subquery's output columns that hold approximate values; the input columns that read
   // them are marked as approximate too.
   void Inherit(const Warnings& warnings, std::span<const std::uint32_t> estimated);
+  // The slots of the input columns that are marked so.
+  std::vector<std::uint32_t> EstimatedColumns() const;
 
   Status Merge(const Partial& other);
   // Merges `other` into this result. If both have the same Query object, it copies only the smaller
@@ -116,10 +127,11 @@ class Partial {
   // Computes HAVING, ORDER BY, LIMIT, and the outputs. `wanted` has a flag for each output, or is
   // empty for all; unwanted outputs may be NULL. A non-empty `wanted` means that the result is the
   // input of an outer SELECT, so Limits::rows does not limit its number of groups.
-  StatusOr<Result> Finish(const std::vector<bool>& wanted = {}) const;
+  // If `visit` is set, it gets the rows, of any number, and the result has none.
+  StatusOr<Result> Finish(const std::vector<bool>& wanted = {}, const VisitRow& visit = {}) const;
 
   std::size_t groups() const;
-  std::size_t rows() const { return rows_.size(); }
+  std::size_t rows() const { return rows_.size() + list_.size(); }
   std::size_t memory() const { return memory_; }
 
  private:
@@ -130,8 +142,10 @@ class Partial {
   StatusOr<std::uint32_t> GroupOfRow(std::span<const Value> row);
   Status AddToGroup(std::span<const Value> row, std::uint64_t count);
   void CountSkipped(std::size_t aggregate, const Value& value);
+  void AddState(std::uint32_t group, std::size_t aggregate, const Value& state);
   Status AddRow(std::span<const Value> row, const Place& place);
   Status Keep(std::span<const Value> values, const Place& place);
+  Status CheckRows();
   // Checks the memory limit. `more`: bytes that are about to be added.
   Status CheckMemory(std::size_t more = 0);
   Status CheckMemoryAndPoll();
@@ -139,8 +153,8 @@ class Partial {
   Status MergeRows(Decoder* decoder);
 
   // These are in partial_finish.cc.
-  StatusOr<Result> FinishGroups(const std::vector<bool>& wanted) const;
-  StatusOr<Result> FinishRows() const;
+  StatusOr<Result> FinishGroups(const std::vector<bool>& wanted, const VisitRow& visit) const;
+  StatusOr<Result> FinishRows(const VisitRow& visit) const;
   std::vector<bool> EstimatedSlots() const;
   void AddMarks(const std::vector<bool>& wanted, Result* result) const;
 
@@ -160,6 +174,7 @@ class Partial {
   std::optional<std::uint32_t> chunk_group_;  // if all events of the chunk are of one group
 
   TopRows rows_;               // the sort keys, then the outputs
+  RowList list_;               // instead, with Query::lists_rows
   std::vector<Value> values_;  // of the row at hand
 };
 

@@ -28,26 +28,18 @@ bool ReadsAny(const Expression& expression, const std::vector<bool>& slots) {
 }
 
 bool KeepsAllGroupsUnordered(const Query& query) {
-  return query.groups && query.order.empty() && query.limit == Query::kNoLimit && query.offset == 0;
+  return query.groups && query.order.empty() && !query.is_cut();
 }
 
 void CheckSortKeys(const Query& query, const TopRows& rows, std::span<const std::uint32_t> sorted,
                    Warnings* warnings) {
-  for (std::size_t key = 0; key < query.order.size(); ++key) {
-    if (!NeedsKeyCheck(query.order[key].value)) continue;
-    std::vector<Value> values;
-    for (const std::uint32_t row : sorted.first(std::min(sorted.size(), kMaxCheckedKeys))) {
-      values.push_back(rows.row(row)[key]);
-    }
-    CheckSortKey(query.order[key].value, values, warnings);
-  }
   if (query.order.empty()) return;
   std::vector<std::span<const Value>> keys;
   for (const std::uint32_t row : sorted.first(std::min(sorted.size(), kMaxCheckedKeys))) {
     keys.push_back(rows.row(row));
   }
   const bool is_cut = rows.size() >= query.wanted_rows() || sorted.size() > kMaxCheckedKeys;
-  CheckOrderOfNumbers(query.order, keys, is_cut, warnings);
+  CheckSortedRows(query.order, keys, is_cut, warnings);
 }
 
 void CheckAggregates(const Query& query, const GroupTable& groups, const std::vector<bool>& wanted,
@@ -122,8 +114,8 @@ std::vector<std::string> WarningsOf(const Result& result) {
   return texts;
 }
 
-StatusOr<Result> Partial::Finish(const std::vector<bool>& wanted) const {
-  ASSIGN_OR_RETURN(Result result, query_->groups ? FinishGroups(wanted) : FinishRows());
+StatusOr<Result> Partial::Finish(const std::vector<bool>& wanted, const VisitRow& visit) const {
+  ASSIGN_OR_RETURN(Result result, query_->groups ? FinishGroups(wanted, visit) : FinishRows(visit));
   AddMarks(wanted, &result);
   return result;
 }
@@ -195,32 +187,38 @@ void Partial::AddMarks(const std::vector<bool>& wanted, Result* result) const {
   if (chooses) result->warnings.Add(kChosenByEstimate);
 }
 
-StatusOr<Result> Partial::FinishRows() const {
+StatusOr<Result> Partial::FinishRows(const VisitRow& visit) const {
   ASSIGN_OR_RETURN(const std::vector<std::uint32_t> sorted,
                    rows_.Sorted(query_->offset, limits_.poll));
   Result result = EmptyResult(*query_);
   ResultMemory memory(limits_);
   CheckSortKeys(*query_, rows_, sorted, &result.warnings);
-  result.rows.reserve(sorted.size());
-  for (const std::uint32_t number : sorted) {
+  if (!visit) result.rows.reserve(sorted.size() + list_.size());
+  const auto take = [&](std::span<const Value> row) {
     RETURN_IF_ERROR(CountWork(0));
-    RETURN_IF_ERROR(memory.AppendRow(rows_.row(number).subspan(query_->order.size()), &result));
+    return visit ? visit(row) : memory.AppendRow(row, &result);
+  };
+  for (const std::uint32_t number : sorted) {
+    RETURN_IF_ERROR(take(rows_.row(number).subspan(query_->order.size())));
   }
+  for (const RowList::Run& run : list_.SortedRuns()) RETURN_IF_ERROR(list_.ForEachRow(run, take));
   memory.MoveTo(&result);
   return result;
 }
 
-StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted) const {
+StatusOr<Result> Partial::FinishGroups(const std::vector<bool>& wanted,
+                                       const VisitRow& visit) const {
   GroupReader reader(query_, groups_.get(), wanted);
   Result result = EmptyResult(*query_);
   ASSIGN_OR_RETURN(const auto chosen,
                    ChooseGroups(*query_, *this, limits_, &reader, &result.warnings));
-  if (wanted.empty()) RETURN_IF_ERROR(CheckResultRows(chosen.size(), limits_.rows));
+  if (wanted.empty() && !visit) RETURN_IF_ERROR(CheckResultRows(chosen.size(), limits_.rows));
   ResultMemory memory(limits_);
-  result.rows.reserve(chosen.size());
+  if (!visit) result.rows.reserve(chosen.size());
   for (const std::uint32_t group : chosen) {
     RETURN_IF_ERROR(CountWork(reader.text_bytes()));
-    RETURN_IF_ERROR(memory.AppendRow(reader.OutputsOf(group), &result));
+    const std::span<const Value> row = reader.OutputsOf(group);
+    RETURN_IF_ERROR(visit ? visit(row) : memory.AppendRow(row, &result));
   }
   result.warnings.Merge(reader.warnings());
   memory.MoveTo(&result);

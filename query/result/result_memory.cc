@@ -48,14 +48,18 @@ Status ResultMemory::AddRow(std::size_t values) {
   return CoverMemory(bytes_, &lease_);
 }
 
+Status ResultMemory::CopyText(Value* value) {
+  if (value->text.empty()) return OkStatus();
+  text_bytes_ += value->text.size();
+  RETURN_IF_ERROR(CheckResultStrings(text_bytes_, max_text_));
+  bytes_ += sizeof(std::string) + value->text.size();
+  RETURN_IF_ERROR(CoverMemory(bytes_, &lease_));
+  value->text = texts_->emplace_back(value->text);
+  return OkStatus();
+}
+
 Status ResultMemory::Append(Value value, std::vector<Value>* row) {
-  if (!value.text.empty()) {
-    text_bytes_ += value.text.size();
-    RETURN_IF_ERROR(CheckResultStrings(text_bytes_, max_text_));
-    bytes_ += sizeof(std::string) + value.text.size();
-    RETURN_IF_ERROR(CoverMemory(bytes_, &lease_));
-    value.text = texts_->emplace_back(value.text);
-  }
+  RETURN_IF_ERROR(CopyText(&value));
   row->push_back(value);
   return OkStatus();
 }

@@ -37,6 +37,8 @@ class ResultMemory {
 
   // Accounts for the memory of one row with `values` columns.
   Status AddRow(std::size_t values);
+  // Copies the string of `value`, if it has one, and makes `value` point to the copy.
+  Status CopyText(Value* value);
   // Appends `value` to `row`. If `value` has a string, this object copies it and reserves memory
   // for the copy.
   Status Append(Value value, std::vector<Value>* row);

@@ -1,70 +1,148 @@
 #include "query/stages/join.h"
 
 #include <algorithm>
+#include <utility>
 
-#include "query/events/scan.h"
 #include "query/result/result_memory.h"
 #include "query/result/too_large.h"
+#include "query/stages/row_sort.h"
+#include "query/stages/select_stream.h"
 #include "query/values/compound.h"
 #include "query/values/lookup_table.h"
 
 namespace carillon::sql {
-namespace {
 
+// The rows of a table, and their index. Its positions count in the order of JoinStep::order.
+struct IndexedTable {
+  FlatRows rows;
+  std::vector<std::uint32_t> sorted = {};  // the row at each position; empty: they are the same
+  KeyIndex index = {};
+  // A position of the index that has no Next. Keys that the index lacks are compared with it, for
+  // the warning if they have a wrong type.
+  std::uint32_t example = KeyIndex::kEnd;
+  std::vector<std::uint32_t> candidates =
+      {};  // of each position: itself and those that follow by Next
+  std::uint32_t most_candidates = 0;
+  Lease lease = {};
+};
+
+// Computes one part of a join.
 class JoinRun {
  public:
-  // `columns`: where the slots of the row come from.
-  JoinRun(std::span<const Column> columns, std::span<const JoinStep> steps, const Limits& limits,
-          Partial* out)
-      : columns_(columns), limits_(limits), lease_(limits.budget), out_(out), row_(columns.size()) {
-    std::uint64_t rows = 0;
-    for (const JoinStep& step : steps) {
-      levels_.push_back({.step = &step});
-      if (step.rows != nullptr) rows += step.rows->rows.size();
+  JoinRun(TableJoin* join, TableJoin::Share share)
+      : join_(*join),
+        columns_(join->columns_),
+        limits_(*join->limits_),
+        share_(share),
+        row_(columns_.size()) {
+    for (std::uint32_t table = 0; table < join->steps_.size(); ++table) {
+      levels_.push_back({.step = &join->steps_[table], .table = join->whole_[table]});
+      FindKeys(table);
     }
-    max_pairs_ = std::max(max_pairs_, rows * kMaxPairsPerRow);
-    for (std::uint32_t slot = 0; slot < columns.size(); ++slot) {
-      if (columns[slot].source == Column::Source::kRandom) {
-        random_.push_back(slot);
-      } else if (columns[slot].table < levels_.size()) {
-        levels_[columns[slot].table].slots.push_back(slot);
-      }
+    for (std::uint32_t slot = 0; slot < columns_.size(); ++slot) {
+      if (columns_[slot].table < levels_.size())
+        levels_[columns_[slot].table].slots.push_back(slot);
     }
+    if (share != TableJoin::Share::kAll) first_divided_ = join->divided_[0];
   }
 
-  StatusOr<Warnings> Run() {
-    for (std::uint32_t table = 0; table < levels_.size(); ++table) RETURN_IF_ERROR(Prepare(table));
+  StatusOr<std::shared_ptr<const IndexedTable>> SetTable(std::size_t table, FlatRows rows) {
+    Level& level = levels_[table];
+    const auto indexed = std::make_shared<IndexedTable>(IndexedTable{.rows = std::move(rows)});
+    level.table = indexed;
+    const std::size_t size = indexed->rows.size();
+    join_.rows_ += size;
+    std::vector<SortKey> order = level.step->order;
+    for (SortKey& key : order) {
+      if (key.value.op == Op::kSlot) key.value.slot = columns_[key.value.slot].number;
+    }
+    if (!order.empty()) {
+      ASSIGN_OR_RETURN(indexed->sorted,
+                       SortRows(indexed->rows, order, order[0].descending, limits_));
+      CheckOrderOfRows(indexed->rows, order, indexed->sorted, &warnings_);
+    }
+    if (level.own_keys.empty()) return level.table;
+    indexed->lease = Lease(limits_.budget);
+    RETURN_IF_ERROR(
+        CoverMemory(size * (KeyIndex::kBytesPerRow + sizeof(std::uint32_t)), &indexed->lease));
+    indexed->candidates.resize(size);
+    Poller poller(&limits_);
+    for (auto row = static_cast<std::uint32_t>(size); row-- > 0;) {
+      RETURN_IF_ERROR(poller.Step());
+      Fill(level, row);
+      const std::optional<std::uint64_t> hash = HashOf(level.own_keys);
+      if (!hash) continue;
+      indexed->index.Add(*hash, row);
+      indexed->candidates[row] = 1 + CandidatesFrom(level, indexed->index.Next(row));
+      indexed->most_candidates = std::max(indexed->most_candidates, indexed->candidates[row]);
+      if (indexed->example == KeyIndex::kEnd) indexed->example = row;
+    }
+    return level.table;
+  }
+
+  // `out` may be null if a divided table has no rows, under Share::kSome.
+  Status Run(std::span<FlatRows> divided, PartSink* out) {
+    constexpr std::uint64_t kLeastMaxPairs = 100'000'000;
+    constexpr std::uint64_t kMaxPairsPerRow = 50;
+    out_ = out;
+    for (std::size_t i = 0; i < divided.size(); ++i) {
+      RETURN_IF_ERROR(SetTable(join_.divided_[i], std::move(divided[i])).status());
+    }
+    max_pairs_ = std::max(kLeastMaxPairs, join_.rows_ * kMaxPairsPerRow);
+    const std::uint64_t earlier_pairs = pairs_ = join_.pairs_;
     RETURN_IF_ERROR(CheckSize());
+    for (Level& level : levels_) {
+      if (KeepsRightRows(level.step->kind)) level.has_match.resize(level.size());
+    }
+    left_rows_ = 0;
     RETURN_IF_ERROR(Extend(0, 1));
-    for (std::size_t table = 0; table < levels_.size(); ++table) {
-      const Level& level = levels_[table];
-      for (std::uint32_t row = 0; row < level.has_match.size(); ++row) {
-        if (level.has_match[row]) continue;
-        std::ranges::fill(row_, Value::Null());
-        RETURN_IF_ERROR(Extend(table + 1, Fill(level, row)));
+    for (std::size_t table = 0; table < levels_.size(); ++table)
+      RETURN_IF_ERROR(AddUnmatched(table));
+    join_.pairs_ += pairs_ - earlier_pairs;
+    return OkStatus();
+  }
+
+  std::size_t left_rows() const { return left_rows_; }
+  const Warnings& warnings() const { return warnings_; }
+
+  // Returns the slots that have estimates, and warns of conditions that read them.
+  std::vector<std::uint32_t> EstimatedSlots() {
+    std::vector<std::uint32_t> estimated;
+    for (const Level& level : levels_) {
+      for (const std::uint32_t slot : level.slots) {
+        if (level.table != nullptr &&
+            std::ranges::binary_search(level.table->rows.estimated(), columns_[slot].number)) {
+          AddEstimated({&slot, 1}, &estimated);
+        }
       }
     }
-    Warnings warnings;
-    warnings.Merge(warnings_);  // without pointers into the expressions
-    return warnings;
+    for (std::size_t table = 0; table < levels_.size() && !estimated.empty(); ++table) {
+      JoinStep step = *levels_[table].step;
+      step.members.reset();
+      for (const Expression* condition : ExpressionsOf(&step)) {
+        ForEachSlot(*condition, [&](std::uint32_t slot) {
+          if (!std::ranges::binary_search(estimated, slot)) return;
+          warnings_.Add(
+              "the rows were chosen, grouped, or ordered by an estimate, such as an approximate "
+              "count or percentile");
+        });
+      }
+    }
+    return estimated;
   }
 
  private:
-  static constexpr std::uint64_t kMaxPairsPerRow = 50;
   static constexpr std::uint64_t kPairsPerPoll = 1024;
 
   struct Level {
     const JoinStep* step = nullptr;
+    std::shared_ptr<const IndexedTable> table = {};  // null with JoinStep::members
     std::vector<std::uint32_t> slots = {};
     std::vector<const Expression*> own_keys = {};
     std::vector<const Expression*> left_keys = {};  // that must equal them
-    KeyIndex index = {};
-    // A row of the index that has no Next. Keys that the index lacks are compared with it, for the
-    // warning if they have a wrong type.
-    std::uint32_t example = KeyIndex::kEnd;
-    std::vector<std::uint32_t> candidates =
-        {};                            // of each row: itself and those that follow by Next
-    std::vector<bool> has_match = {};  // of each row, if rows without a match are kept
+    std::vector<bool> has_match = {};               // of each row, if rows without a match are kept
+
+    std::uint32_t size() const { return static_cast<std::uint32_t>(table->rows.size()); }
   };
 
   bool Reads(const Expression& expression, std::uint32_t table, bool of_others) const {
@@ -75,13 +153,9 @@ class JoinRun {
     return reads;
   }
 
-  Status Prepare(std::uint32_t table) {
+  void FindKeys(std::uint32_t table) {
     Level& level = levels_[table];
-    if (level.step->rows == nullptr) return OkStatus();
-    const std::size_t rows = level.step->rows->rows.size();
-    if (KeepsRightRows(level.step->kind)) level.has_match.resize(rows);
-    for (const Expression& condition :
-         level.step->links.empty() ? level.step->on : level.step->links) {
+    for (const Expression& condition : level.step->conditions()) {
       for (std::size_t side = 0; side < 2 && condition.op == Op::kEqual; ++side) {
         const Expression& own = condition.arguments[side];
         const Expression& left = condition.arguments[1 - side];
@@ -90,25 +164,37 @@ class JoinRun {
         level.left_keys.push_back(&left);
       }
     }
-    if (level.own_keys.empty()) return OkStatus();
-    memory_ += rows * (KeyIndex::kBytesPerRow + sizeof(std::uint32_t));
-    RETURN_IF_ERROR(CoverMemory(memory_, &lease_));
-    level.candidates.resize(rows);
-    for (auto row = static_cast<std::uint32_t>(rows); row-- > 0;) {
-      RETURN_IF_ERROR(CountPairs(1));
-      Fill(level, row);
-      const std::optional<std::uint64_t> hash = HashOf(level.own_keys);
-      if (!hash) continue;
-      level.index.Add(*hash, row);
-      level.candidates[row] = 1 + CandidatesFrom(level, level.index.Next(row));
-      if (level.example == KeyIndex::kEnd) level.example = row;
+  }
+
+  static std::uint32_t CandidatesFrom(const Level& level, std::uint32_t row) {
+    if (level.own_keys.empty()) return level.size();
+    return row == KeyIndex::kEnd ? 0 : level.table->candidates[row];
+  }
+
+  // Of a RIGHT or FULL join.
+  Status AddUnmatched(std::size_t table) {
+    const Level& level = levels_[table];
+    TableJoin::Flags& in_any_part = join_.matches_of_tables_[table];
+    const bool is_shared = share_ != TableJoin::Share::kAll && !in_any_part.empty();
+    for (std::uint32_t row = 0; row < level.has_match.size(); ++row) {
+      if (is_shared && level.has_match[row]) in_any_part[row] = true;
+      if (level.has_match[row] ||
+          (is_shared && (share_ == TableJoin::Share::kSome || in_any_part[row])))
+        continue;
+      std::ranges::fill(row_, Value::Null());
+      RETURN_IF_ERROR(Extend(table + 1, Fill(level, row)));
     }
     return OkStatus();
   }
 
-  static std::uint32_t CandidatesFrom(const Level& level, std::uint32_t row) {
-    if (level.own_keys.empty()) return static_cast<std::uint32_t>(level.step->rows->rows.size());
-    return row == KeyIndex::kEnd ? 0 : level.candidates[row];
+  // Whether the row before the first divided table has a match, or may have one in another part.
+  // All parts meet the same such rows in the same order.
+  bool MayMatchInSomePart(bool has_match) {
+    if (counted_table_ != SIZE_MAX) return true;
+    const std::size_t row = left_rows_++;
+    if (share_ == TableJoin::Share::kUnmatched) return join_.matches_of_left_[row];
+    if (has_match) join_.matches_of_left_[row] = true;
+    return true;
   }
 
   // Where the largest groups of keys allow too many pairs, joins the tables before, and adds up the
@@ -119,10 +205,9 @@ class JoinRun {
     double most = 1;
     for (std::size_t table = 0; table < levels_.size(); ++table) {
       const Level& level = levels_[table];
-      if (level.step->rows == nullptr || level.step->rows->rows.empty()) continue;
+      if (level.table == nullptr || level.size() == 0) continue;
       if (level.step->limit != Query::kNoLimit) continue;  // it may stop at its first candidate
-      most *=
-          level.own_keys.empty() ? CandidatesFrom(level, 0) : std::ranges::max(level.candidates);
+      most *= level.own_keys.empty() ? level.size() : level.table->most_candidates;
       if (most + static_cast<double>(pairs) < static_cast<double>(max_pairs_)) continue;
       counted_table_ = table;
       RETURN_IF_ERROR(Extend(0, 1));
@@ -145,11 +230,10 @@ class JoinRun {
 
   // Returns the number of such rows.
   std::uint64_t Fill(const Level& level, std::uint32_t row) {
-    const std::vector<Value>& values = level.step->rows->rows[row];
-    for (const std::uint32_t slot : level.slots) {
-      const std::uint32_t number = columns_[slot].number;
-      row_[slot] = number == kRowNumber ? Value::Integer(std::int64_t{row} + 1) : values[number];
-    }
+    const IndexedTable& table = *level.table;
+    const std::span<const Value> values =
+        table.rows[table.sorted.empty() ? row : table.sorted[row]];
+    for (const std::uint32_t slot : level.slots) row_[slot] = values[columns_[slot].number];
     return level.step->is_counted ? static_cast<std::uint64_t>(values.back().integer) : 1;
   }
 
@@ -184,8 +268,8 @@ class JoinRun {
     std::uint32_t row = 0;
     if (is_indexed) {
       const std::optional<std::uint64_t> hash = HashOf(level.left_keys);
-      row = hash ? level.index.First(*hash) : KeyIndex::kEnd;
-      if (hash && row == KeyIndex::kEnd) row = level.example;
+      row = hash ? level.table->index.First(*hash) : KeyIndex::kEnd;
+      if (hash && row == KeyIndex::kEnd) row = level.table->example;
     }
     if (table == counted_table_) {
       RETURN_IF_ERROR(CountPairs(CandidatesFrom(level, row)));
@@ -195,8 +279,8 @@ class JoinRun {
     bool has_match = false;
     std::uint64_t skipped = 0;
     std::uint64_t taken = 0;
-    for (; row < step.rows->rows.size() && taken < step.limit;
-         row = is_indexed ? level.index.Next(row) : row + 1) {
+    for (; row < level.size() && taken < step.limit;
+         row = is_indexed ? level.table->index.Next(row) : row + 1) {
       const std::uint64_t repeats = Fill(level, row);
       if (!step.links.empty()) {
         ASSIGN_OR_RETURN(const bool is_linked, Meets(step.links));
@@ -229,81 +313,77 @@ class JoinRun {
 
   // The row has the columns of the tables before `table`, and stands for `count` rows.
   Status Extend(std::size_t table, std::uint64_t count) {
-    if (table == levels_.size()) {
-      ++place_.line;
-      for (const std::uint32_t slot : random_) row_[slot] = RandomOf(place_);
-      if (count == 1) return out_->Add(row_, place_);
-      // Most aggregates add a value `count` times.
-      if (count >= kPairsPerPoll && limits_.poll) RETURN_IF_ERROR(limits_.poll());
-      return out_->AddMany(row_, count);
-    }
+    if (table == levels_.size()) return out_->Add(row_, count);
     const Level& level = levels_[table];
     ASSIGN_OR_RETURN(const bool has_match,
                      level.step->members ? JoinMembers(table, count) : JoinRows(table, count));
-    if (has_match || !KeepsLeftRows(level.step->kind)) return OkStatus();
+    if (!KeepsLeftRows(level.step->kind)) return OkStatus();
+    if (table == first_divided_ ? MayMatchInSomePart(has_match) : has_match) return OkStatus();
     for (const std::uint32_t slot : level.slots) row_[slot] = Value::Null();
     return Extend(table + 1, count);
   }
 
+  TableJoin& join_;
   const std::span<const Column> columns_;
   const Limits& limits_;
-  Lease lease_;
-  std::size_t memory_ = 0;  // of the indexes
-  Partial* const out_;
+  const TableJoin::Share share_;
+  PartSink* out_ = nullptr;
   std::vector<Level> levels_;
-  std::vector<std::uint32_t> random_;  // slots
   std::vector<Value> row_;
   std::vector<Value> keys_;
-  Place place_;
-  std::uint64_t pairs_ = 0;
-  std::uint64_t max_pairs_ = 100'000'000;  // more for large tables
-  std::size_t counted_table_ = SIZE_MAX;   // within CheckSize: its pairs are counted, not compared
+  std::size_t first_divided_ = SIZE_MAX;  // unless this is the only part
+  std::size_t left_rows_ = 0;             // that have come to that table
+  std::uint64_t pairs_ = 0;               // with those of earlier parts
+  std::uint64_t max_pairs_ = 0;
+  std::size_t counted_table_ = SIZE_MAX;  // within CheckSize: its pairs are counted, not compared
   Warnings warnings_;
   Scratch scratch_{&warnings_};
 };
-
-}  // namespace
 
 std::vector<Expression*> ExpressionsOf(JoinStep* step) {
   std::vector<Expression*> all;
   for (Expression& condition : step->on) all.push_back(&condition);
   for (Expression& link : step->links) all.push_back(&link);
+  for (SortKey& key : step->order) all.push_back(&key.value);
   if (step->members) all.push_back(&*step->members);
   return all;
 }
 
-StatusOr<Result> ComputeJoin(Query query, std::span<const JoinStep> steps, const Limits& limits) {
-  // To the partial result, the joined rows are those of an inner query.
-  const std::vector<Column> columns = query.columns;
-  const auto inner = std::make_shared<Query>();
-  inner->outputs.resize(columns.size());
-  query.inner = inner;
-  std::vector<std::uint32_t> estimated;
-  for (std::uint32_t slot = 0; slot < columns.size(); ++slot) {
-    query.columns[slot] = {.source = Column::Source::kResult, .number = slot};
-    const Column& column = columns[slot];
-    if (column.source != Column::Source::kResult || column.table >= steps.size()) continue;
-    const std::shared_ptr<const Result>& rows = steps[column.table].rows;
-    if (rows != nullptr && std::ranges::binary_search(rows->estimated, column.number)) {
-      estimated.push_back(slot);
-    }
+TableJoin::TableJoin(std::span<const Column> columns, std::span<const JoinStep> steps,
+                     std::span<const std::size_t> divided, const Limits* limits)
+    : columns_(columns),
+      steps_(steps),
+      divided_(divided),
+      limits_(limits),
+      whole_(steps.size()),
+      matches_of_tables_(steps.size()) {}
+
+Status TableJoin::SetWholeTable(std::size_t table, FlatRows rows, Warnings* warnings) {
+  if (!divided_.empty() && table > divided_[0] && KeepsRightRows(steps_[table].kind)) {
+    matches_of_tables_[table] = Flags(rows.size());
   }
-  Partial partial(&query, limits);
-  ASSIGN_OR_RETURN(Warnings warnings, JoinRun(columns, steps, limits, &partial).Run());
-  for (const JoinStep& step : steps) {
-    std::vector<Expression> conditions = step.on;
-    conditions.insert(conditions.end(), step.links.begin(), step.links.end());
-    for (const Expression& condition : conditions) {
-      ForEachSlot(condition, [&](std::uint32_t slot) {
-        if (!std::ranges::binary_search(estimated, slot)) return;
-        warnings.Add(
-            "the rows were chosen, grouped, or ordered by an estimate, such as an approximate "
-            "count or percentile");
-      });
-    }
-  }
-  partial.Inherit(warnings, estimated);
-  return partial.Finish();
+  JoinRun run(this, Share::kAll);
+  ASSIGN_OR_RETURN(whole_[table], run.SetTable(table, std::move(rows)));
+  warnings->Merge(run.warnings());
+  return OkStatus();
+}
+
+Status TableJoin::Prepare() {
+  if (!KeepsLeftRows(steps_[divided_[0]].kind)) return OkStatus();
+  std::vector<FlatRows> none(divided_.size());
+  JoinRun run(this, Share::kSome);
+  RETURN_IF_ERROR(run.Run(none, nullptr));
+  matches_of_left_ = Flags(run.left_rows());
+  return OkStatus();
+}
+
+Status TableJoin::Compute(Share share, std::span<FlatRows> divided, Warnings* warnings,
+                          PartSink* sink) {
+  JoinRun run(this, share);
+  RETURN_IF_ERROR(run.Run(divided, sink));
+  const std::vector<std::uint32_t> estimated = run.EstimatedSlots();
+  warnings->Merge(run.warnings());
+  return sink->End(estimated);
 }
 
 }  // namespace carillon::sql

@@ -2,9 +2,15 @@
 
 #include <algorithm>
 #include <bit>
+#include <functional>
+#include <utility>
 
 #include "query/functions/functions.h"
 #include "query/plan/query_edits.h"
+#include "query/plan/source_codec.h"
+#include "query/plan/versions.h"
+#include "query/stages/join_parts.h"
+#include "query/stages/join_source.h"
 
 namespace carillon::sql {
 namespace {
@@ -32,10 +38,28 @@ std::size_t CountNodes(std::span<const Expression> expressions) {
   return nodes;
 }
 
+// Whether one of `outputs` differs for nearly each event, so that groups would be as many as rows.
+bool DiffersForEachEvent(const Query& query) {
+  return std::ranges::any_of(query.outputs, [&](const Output& output) {
+    if (output.value.op != Op::kSlot) return false;
+    const Column::Source source = query.columns[output.value.slot].source;
+    return source == Column::Source::kTime || source == Column::Source::kEvent ||
+           source == Column::Source::kRandom;
+  });
+}
+
+bool IsInequality(const Expression& expression) {
+  return expression.op == Op::kLess || expression.op == Op::kLessOrEqual;
+}
+
 class JoinPlanner {
  public:
   JoinPlanner(Query query, std::vector<JoinInput> inputs, Stages* stages)
-      : query_(std::move(query)), inputs_(std::move(inputs)), stages_(stages) {
+      : query_(std::move(query)),
+        inputs_(std::move(inputs)),
+        rows_(inputs_.size()),
+        is_large_(inputs_.size()),
+        stages_(stages) {
     keeps_right_rows_ = std::ranges::any_of(
         inputs_, [](const JoinInput& input) { return KeepsRightRows(input.step.kind); });
   }
@@ -50,31 +74,41 @@ class JoinPlanner {
     }
     PlaceConditions();
     for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
-      if (inputs_[table].relation != nullptr) RETURN_IF_ERROR(Fetch(table, false));
+      if (inputs_[table].relation != nullptr) RETURN_IF_ERROR(Fetch(table, OpenRelation(table)));
     }
-    const std::optional<std::uint32_t> main = MainBucket();
-    for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
-      if (inputs_[table].bucket.empty() || table == main) continue;
+    ASSIGN_OR_RETURN(const std::vector<std::uint32_t> buckets, OrderOfBuckets());
+    for (const std::uint32_t table : buckets) {
       BoundTimes(table);
-      RETURN_IF_ERROR(Fetch(table, false));
-    }
-    if (main) {
-      BoundTimes(*main);
-      if (std::optional<Relation> looked_up = JoinPlanner(*this).WithLookups(*main)) {
+      if (table != buckets.back()) {
+        BoundKeys(table);
+        RETURN_IF_ERROR(Fetch(table, OpenEvents(table, Extract(table))));
+        continue;
+      }
+      if (std::optional<Relation> looked_up = JoinPlanner(*this).WithLookups(table)) {
         return *std::move(looked_up);
       }
-      RETURN_IF_ERROR(Fetch(*main, query_.groups));
+      BoundKeys(table);
+      RowStream rows = OpenMain(table);
+      if (is_large_[table]) {
+        rows_[table] = std::make_shared<Spool>(stages_->runner(), std::move(rows));
+      } else {
+        RETURN_IF_ERROR(Fetch(table, std::move(rows)));
+      }
     }
-    std::vector<JoinStep> steps;
-    steps.reserve(inputs_.size());
-    for (JoinInput& input : inputs_) steps.push_back(std::move(input.step));
-    Relation joined{.query = std::make_shared<const Query>(query_)};
-    ASSIGN_OR_RETURN(joined.rows,
-                     stages_->Keep(ComputeJoin(std::move(query_), steps, stages_->limits())));
-    return joined;
+    std::vector<JoinedTable> tables;
+    for (std::size_t table = 0; table < inputs_.size(); ++table) {
+      tables.push_back({.step = std::move(inputs_[table].step), .rows = rows_[table]});
+    }
+    RowStream joined = JoinOf(stages_->runner(), query_.columns, std::move(tables));
+    for (std::uint32_t slot = 0; slot < query_.columns.size(); ++slot) {
+      query_.columns[slot] = {.source = Column::Source::kResult, .number = slot};
+    }
+    return Relation{.query = std::make_shared<const Query>(query_),
+                    .stream = SelectFrom(stages_->runner(), query_, std::move(joined))};
   }
 
  private:
+  static constexpr std::size_t kMaxSmallRows = 10'000;  // of a table that the nodes get in any case
   static constexpr std::uint32_t kNoTable = UINT32_MAX;   // of columns that nothing reads any more
   static constexpr std::size_t kMaxCopiedNodes = 50'000;  // each lookup has a copy of its keys
 
@@ -143,44 +177,81 @@ class JoinPlanner {
     return query;
   }
 
-  // The first bucket with a range of time, or else the first: the others are expected to be small.
-  std::optional<std::uint32_t> MainBucket() {
-    std::optional<std::uint32_t> first;
+  // The tables that are buckets, in the order in which they are read. Large ones come late, and
+  // last if they need a time range from the others. Among small ones, the first with a time range
+  // is last.
+  StatusOr<std::vector<std::uint32_t>> OrderOfBuckets() {
+    std::vector<std::uint32_t> tables;
+    std::vector<std::uint64_t> ranks(inputs_.size());
+    std::vector<std::uint32_t> with_range;
     for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
       if (inputs_[table].bucket.empty()) continue;
+      tables.push_back(table);
       Query query = QueryOf(table);
       Finalize(&query);
-      if (query.times.has_first()) return table;
-      first = first.value_or(table);
+      ASSIGN_OR_RETURN(const std::uint64_t events, stages_->CountEvents(query));
+      is_large_[table] = events > stages_->runner()->sizes().few_events;
+      if (is_large_[table]) ranks[table] = events + 1;
+      if (query.times.has_first()) with_range.push_back(table);
     }
-    return first;
+    if (tables.empty()) return tables;
+    for (const std::uint32_t table : tables) {
+      const bool needs_range = !with_range.empty() && std::ranges::count(with_range, table) == 0;
+      if (is_large_[table] && needs_range) ranks[table] = UINT64_MAX;
+    }
+    std::uint64_t& of_first = ranks[with_range.empty() ? tables[0] : with_range[0]];
+    of_first = std::max<std::uint64_t>(of_first, 1);
+    std::ranges::stable_sort(tables, {}, [&](std::uint32_t table) { return ranks[table]; });
+    return tables;
+  }
+
+  // The fetched table and its column, if `expression` is such a column.
+  std::optional<std::pair<const Spool*, std::uint32_t>> FetchedColumn(
+      const Expression& expression) const {
+    if (expression.op != Op::kSlot) return std::nullopt;
+    const Column& column = query_.columns[expression.slot];
+    if (rows_[column.table] == nullptr) return std::nullopt;
+    return std::pair(rows_[column.table].get(), column.number);
   }
 
   // The least and the greatest value, if `column` is one of a fetched table and has only times.
   std::optional<TimeRange> TimesIn(const Expression& column) const {
-    if (column.op != Op::kSlot || column.kind != Kind::kTime) return std::nullopt;
-    const Column& from = query_.columns[column.slot];
-    const std::shared_ptr<const Result>& rows = inputs_[from.table].step.rows;
-    if (rows == nullptr) return std::nullopt;
-    TimeRange times{.first = TimeRange().limit, .limit = 0};
-    for (const std::vector<Value>& row : rows->rows) {
-      const Value& time = row[from.number];
-      if (time.is_null()) continue;
-      if (time.kind != Kind::kTime) return std::nullopt;
-      times = {.first = std::min(times.first, time.integer),
-               .limit = std::max(times.limit, time.integer + 1)};
+    const auto fetched = FetchedColumn(column);
+    if (!fetched || column.kind != Kind::kTime) return std::nullopt;
+    const Spool::Contents& contents = fetched->first->contents(fetched->second);
+    return contents.has_only_times ? std::optional(contents.times) : std::nullopt;
+  }
+
+  // Visits each comparison that a row of `table` must meet to count, with the side that reads only
+  // that table.
+  void ForEachComparison(
+      std::uint32_t table,
+      const std::function<void(const Expression&, std::size_t side)>& visit) const {
+    const bool is_linked = !inputs_[table].step.links.empty();  // later conditions follow its LIMIT
+    for (std::size_t other = 0; other < inputs_.size(); ++other) {
+      const JoinStep& step = inputs_[other].step;
+      const bool must_hold =
+          other == table ? !KeepsRightRows(step.kind)
+                         : step.kind == JoinKind::kInner && !keeps_right_rows_ && !is_linked;
+      for (const Expression& condition : step.conditions()) {
+        if (!must_hold || (condition.op != Op::kEqual && !IsInequality(condition))) continue;
+        for (std::size_t side = 0; side < 2; ++side) {
+          const Expression& own = condition.arguments[side];
+          // A row that a bound removes comes back as nulls, which must not meet the condition.
+          if (TablesOf(own) == TableBit(table) && (!IsNullable(table) || OnNulls(own).is_null())) {
+            visit(condition, side);
+          }
+        }
+      }
     }
-    return times;
   }
 
   // A time of the bucket that the join compares with fetched times lies within their range.
   void BoundTimes(std::uint32_t table) {
     JoinInput& input = inputs_[table];
-    const auto bound = [&](const Expression& condition, std::size_t side) {
+    ForEachComparison(table, [&](const Expression& condition, std::size_t side) {
       const Expression& own = condition.arguments[side];
-      if (TablesOf(own) != TableBit(table) || own.kind != Kind::kTime) return;
-      // A row that the bound removes comes back as nulls, which must not meet the condition.
-      if (IsNullable(table) && !OnNulls(own).is_null()) return;
+      if (own.kind != Kind::kTime) return;
       const std::optional<TimeRange> times = TimesIn(condition.arguments[1 - side]);
       if (!times) return;
       if (times->empty()) {
@@ -196,17 +267,56 @@ class JoinPlanner {
       input.filters.push_back(
           Expression::Of(Op::kLessOrEqual, Kind::kBool, {at(times->first), own}));
       if (IsStartOfBin(query_, own)) input.times.first = std::max(input.times.first, times->first);
+    });
+  }
+
+  // The nodes get the keys of small fetched tables, and drop the events without a match.
+  void BoundKeys(std::uint32_t table) {
+    for (const std::shared_ptr<Spool>& small : rows_) {
+      if (!is_large_[table] || small == nullptr || small->rows() > kMaxSmallRows) continue;
+      std::vector<std::uint32_t> columns;
+      std::vector<Expression> keys;
+      ForEachComparison(table, [&](const Expression& condition, std::size_t side) {
+        const auto fetched = FetchedColumn(condition.arguments[1 - side]);
+        if (condition.op != Op::kEqual || !fetched || fetched->first != small.get()) return;
+        columns.push_back(fetched->second);
+        keys.push_back(condition.arguments[side]);
+      });
+      auto lookup = keys.empty() ? nullptr : LookupTableOf(*small, columns, keys.size());
+      if (lookup == nullptr) continue;
+      inputs_[table].filters.push_back(HasKeys(std::move(lookup), std::move(keys)));
+      if (!EncodeSource(QueryOf(table)).ok()) inputs_[table].filters.pop_back();
+    }
+  }
+
+  // Where the join compares a value of `table` with the few values of a fetched column, only its
+  // place among those counts.
+  void CoarsenComparedValues(std::uint32_t table) {
+    struct Compared {
+      Expression value;
+      Bounds bounds = {};
+      bool fits = true;
+      std::vector<Expression*> uses = {};
     };
-    for (std::size_t other = 0; other < inputs_.size(); ++other) {
-      const JoinStep& step = inputs_[other].step;
-      const bool must_hold = other == table ? !KeepsRightRows(step.kind)
-                                            : step.kind == JoinKind::kInner && !keeps_right_rows_;
-      for (const Expression& condition : step.on) {
-        const Op op = condition.op;
-        if (!must_hold || (op != Op::kEqual && op != Op::kLess && op != Op::kLessOrEqual)) continue;
-        bound(condition, 0);
-        bound(condition, 1);
-      }
+    std::vector<Compared> compared;
+    for (Expression* root : Roots()) {
+      ReplaceParts(root, [&](Expression* part) {
+        for (std::size_t side = 0; side < 2 && IsInequality(*part); ++side) {
+          Expression& own = part->arguments[side];
+          const auto fetched = FetchedColumn(part->arguments[1 - side]);
+          if (!fetched || TablesOf(own) != TableBit(table)) continue;
+          auto one = std::ranges::find(compared, own, &Compared::value);
+          if (one == compared.end()) one = compared.insert(one, {.value = own});
+          one->fits = one->fits && one->bounds.Add(*fetched->first, fetched->second);
+          one->uses.push_back(&own);
+          return true;
+        }
+        return false;
+      });
+    }
+    for (const Compared& one : compared) {
+      if (!one.fits) continue;
+      for (Expression* use : one.uses) *use = one.bounds.Coarsened(one.value);
     }
   }
 
@@ -236,30 +346,112 @@ class JoinPlanner {
     return query;
   }
 
-  Status Fetch(std::uint32_t table, bool is_counted) {
-    JoinInput& input = inputs_[table];
-    Query query = Extract(table);
-    if (is_counted) CountEqualRows(&query);
-    if (query.outputs.empty()) AddOutput(Expression::Constant(Value::Null()), &query.outputs);
-    input.step.is_counted = is_counted;
-    if (input.relation == nullptr) {
-      Finalize(&query);
-      Relation events{.query = std::make_shared<const Query>(std::move(query))};
-      RETURN_IF_ERROR(stages_->Run(&events));
-      input.step.rows = events.rows;
-      return OkStatus();
-    }
-    DropUnusedColumns(&query);
-    for (Column& column : query.columns) column.table = 0;
-    Relation narrowed{.query = NarrowedInner(query, input.relation->query)};
-    const bool is_shared =
-        input.relation->rows != nullptr || narrowed.query == input.relation->query;
-    Relation* const from = is_shared ? input.relation.get() : &narrowed;
-    RETURN_IF_ERROR(stages_->Run(from));
-    const JoinStep all{.rows = from->rows};
-    ASSIGN_OR_RETURN(input.step.rows,
-                     stages_->Keep(ComputeJoin(std::move(query), {&all, 1}, stages_->limits())));
+  Status Fetch(std::uint32_t table, RowStream rows) {
+    ASSIGN_OR_RETURN(rows_[table],
+                     stages_->Load(std::move(rows), !query_.groups && query_.order.empty()));
     return OkStatus();
+  }
+
+  RowStream OpenRelation(std::uint32_t table) {
+    Relation* const relation = inputs_[table].relation.get();
+    Query query = Extract(table);
+    if (query.outputs.empty()) AddOutput(Expression::Constant(Value::Null()), &query.outputs);
+    DropUnusedColumns(&query);
+    Relation narrowed{.query = relation->stream ? relation->query
+                                                : NarrowedInner(query, relation->query)};
+    RowStream rows = stages_->Open(narrowed.query == relation->query ? relation : &narrowed);
+    return SelectFrom(stages_->runner(), std::move(query), std::move(rows));
+  }
+
+  // `query`: Extract of the table.
+  RowStream OpenEvents(std::uint32_t table, Query query) {
+    if (query.outputs.empty()) AddOutput(Expression::Constant(Value::Null()), &query.outputs);
+    if (stages_->version_of_nodes() >= kVersionOfTop) query.top = TopOfLinked(table);
+    Finalize(&query);
+    Relation events{.query = std::make_shared<const Query>(std::move(query))};
+    return stages_->Open(&events);
+  }
+
+  // If only equalities link an extracted table, its LIMIT applies to each of its keys.
+  TopOfGroups TopOfLinked(std::uint32_t table) const {
+    const JoinStep& step = inputs_[table].step;
+    if (step.limit > kMaxSmallRows || step.offset > kMaxSmallRows) return {};
+    TopOfGroups top{.rows = step.limit + step.offset};
+    for (const Expression& link : step.links) {
+      const auto own = std::ranges::find_if(link.arguments, [&](const Expression& one) {
+        return one.op == Op::kSlot && TablesOf(one) == TableBit(table);
+      });
+      if (link.op != Op::kEqual || own == link.arguments.end()) return {};
+      top.keys.push_back(query_.columns[own->slot].number);
+    }
+    for (SortKey key : step.order) {
+      if (key.value.op != Op::kSlot) continue;
+      key.value.slot = query_.columns[key.value.slot].number;
+      top.order.push_back(std::move(key));
+    }
+    return top;
+  }
+
+  // If the query groups, the nodes group the events by all that the join needs, and count them.
+  RowStream OpenMain(std::uint32_t table) {
+    if (!query_.groups || !inputs_[table].step.links.empty())
+      return OpenEvents(table, Extract(table));
+    if (is_large_[table]) {
+      JoinPlanner grouped = *this;
+      std::optional<Query> groups = grouped.ExtractGroups(table);
+      if (!groups) return OpenEvents(table, Extract(table));
+      *this = std::move(grouped);
+      return stages_->OpenStates(*std::move(groups));
+    }
+    Query query = Extract(table);
+    CountEqualRows(&query);
+    inputs_[table].step.is_counted = true;
+    return OpenEvents(table, std::move(query));
+  }
+
+  // Beside small tables the groups are few, so the nodes also compute the aggregates that read only
+  // the events. nullopt: grouping is useless. That spoils this planner.
+  std::optional<Query> ExtractGroups(std::uint32_t table) {
+    const bool has_few_groups = std::ranges::all_of(rows_, [](const std::shared_ptr<Spool>& rows) {
+      return rows == nullptr || rows->rows() <= kMaxSmallRows;
+    });
+    if (has_few_groups && stages_->version_of_nodes() >= VersionOfFunction(kBetweenFunction)) {
+      CoarsenComparedValues(table);
+    }
+    std::vector<Aggregate> computed;
+    for (Aggregate& aggregate : query_.aggregates) {
+      if (!has_few_groups || !aggregate.argument ||
+          TablesOf(*aggregate.argument) != TableBit(table) ||
+          (IsNullable(table) && !OnNulls(*aggregate.argument).is_null())) {
+        continue;
+      }
+      computed.push_back(aggregate);
+      const bool has_own_filter =
+          aggregate.filter && TablesOf(*aggregate.filter) == TableBit(table);
+      (has_own_filter ? aggregate : computed.back()).filter.reset();
+      aggregate.argument.reset();
+      aggregate.takes_states = true;
+    }
+    Query groups = Extract(table);
+    if (DiffersForEachEvent(groups)) return std::nullopt;
+    groups.groups = true;
+    for (Output& output : std::exchange(groups.outputs, {}))
+      groups.keys.push_back(std::move(output.value));
+    for (Aggregate& aggregate : query_.aggregates) {
+      if (!aggregate.takes_states) continue;
+      const Aggregate& of_events = computed[groups.aggregates.size()];
+      aggregate.argument = Expression::SlotLike(static_cast<std::uint32_t>(query_.columns.size()),
+                                                *of_events.argument);
+      query_.columns.push_back(
+          {.source = Column::Source::kResult,
+           .number = static_cast<std::uint32_t>(groups.keys.size() + groups.aggregates.size()),
+           .table = table});
+      groups.aggregates.push_back(of_events);
+    }
+    groups.aggregates.emplace_back();
+    inputs_[table].step.is_counted = true;
+    Finalize(&groups);
+    return groups;
   }
 
   static void CountEqualRows(Query* query) {
@@ -305,8 +497,14 @@ class JoinPlanner {
     std::vector<std::uint32_t> columns;
     std::vector<Expression> keys;
     TakeKeys(table, known, is_inner ? &query_.conditions : &step.on, &columns, &keys);
-    if (!step.on.empty() || (keys.empty() && step.rows->rows.size() != 1)) return false;
-    std::vector<std::uint32_t> places(step.rows->names.size(), kNoTable);  // in `columns`
+    const Spool& rows = *rows_[table];
+    if (!step.on.empty() || !rows.is_complete() || (keys.empty() && rows.rows() != 1)) return false;
+    std::vector<Value> only_row;
+    rows.ForEachRow([&](std::span<const Value> row) {
+      only_row.assign(row.begin(), row.end());
+      return false;
+    });
+    std::vector<std::uint32_t> places(rows.width(), kNoTable);  // in `columns`
     for (Expression* root : Roots()) {
       ForEachSlot(*root, [&](std::uint32_t slot) {
         const Column& column = query_.columns[slot];
@@ -318,7 +516,7 @@ class JoinPlanner {
     }
     std::shared_ptr<const LookupTable> lookup;
     if (!keys.empty()) {
-      lookup = LookupTableOf(*step.rows, columns, keys.size());
+      lookup = LookupTableOf(rows, columns, keys.size());
       if (lookup == nullptr || !lookup->index().is_unique()) return false;
       *bytes += lookup->bytes().size();
       if (is_inner) query_.conditions.push_back(HasKeys(lookup, keys));
@@ -330,7 +528,7 @@ class JoinPlanner {
         copied_nodes_ += key_nodes;
         if (copied_nodes_ > kMaxCopiedNodes) return true;
         const std::uint32_t number = query_.columns[part->slot].number;
-        *part = keys.empty() ? Expression::ConstantLike(step.rows->rows[0][number], *part)
+        *part = keys.empty() ? Expression::ConstantLike(only_row[number], *part)
                              : LookupOf(lookup, keys, places[number], *part);
         return true;
       });
@@ -355,21 +553,25 @@ class JoinPlanner {
     for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
       if (table != main && !LookUp(table, TableBit(main), &bytes)) return std::nullopt;
     }
-    for (const JoinInput& input : inputs_) {
-      if (input.step.rows != nullptr) stages_->NoteEstimates(*input.step.rows);
-    }
     const JoinInput& events = inputs_[main];
     query_.bucket = events.bucket;
     query_.times = events.times;
     query_.conditions.insert(query_.conditions.begin(), events.filters.begin(),
                              events.filters.end());
     Finalize(&query_);
+    // The subqueries of the query have lookup tables too.
+    if (!EncodeSource(query_).ok()) return std::nullopt;
+    for (const std::shared_ptr<Spool>& rows : rows_) {
+      if (rows != nullptr) stages_->NoteEstimates(rows->estimated());
+    }
     return Relation{.query = std::make_shared<const Query>(std::move(query_))};
   }
 
   Query query_;
   std::vector<JoinInput> inputs_;
-  Stages* const stages_;
+  std::vector<std::shared_ptr<Spool>> rows_;  // of the tables that are fetched
+  std::vector<bool> is_large_;                // of buckets, by their events
+  Stages* stages_;
   bool keeps_right_rows_ = false;  // there is a RIGHT or FULL join
   std::size_t copied_nodes_ = 0;
 };
@@ -385,34 +587,6 @@ bool IsNullable(std::span<const JoinInput> inputs, std::size_t table) {
 
 StatusOr<Relation> PlanJoin(Query query, std::vector<JoinInput> inputs, Stages* stages) {
   return JoinPlanner(std::move(query), std::move(inputs), stages).Plan();
-}
-
-std::shared_ptr<const LookupTable> LookupTableOf(const Result& rows,
-                                                 std::span<const std::uint32_t> columns,
-                                                 std::size_t keys) {
-  Bytes bytes;
-  for (const std::vector<Value>& row : rows.rows) {
-    const auto is_null = [&](std::uint32_t column) { return row[column].is_null(); };
-    if (std::ranges::any_of(columns.first(keys), is_null)) continue;
-    for (const std::uint32_t column : columns) Encode(row[column], &bytes);
-    if (bytes.size() > LookupTable::kMaxBytes) return nullptr;
-  }
-  return std::make_shared<const LookupTable>(keys, columns.size(), std::move(bytes));
-}
-
-Expression LookupOf(std::shared_ptr<const LookupTable> table, std::vector<Expression> keys,
-                    std::uint32_t column, const Expression& like) {
-  Expression lookup = Expression::Of(Op::kLookup, like.kind, std::move(keys));
-  lookup.TakeTypeOf(like);
-  lookup.table = std::move(table);
-  lookup.slot = column;
-  return lookup;
-}
-
-Expression HasKeys(std::shared_ptr<const LookupTable> table, std::vector<Expression> keys) {
-  Expression is_missing = Expression::Of(Op::kIsNull, Kind::kBool,
-                                         {LookupOf(std::move(table), std::move(keys), 0, {})});
-  return Expression::Of(Op::kNot, Kind::kBool, {std::move(is_missing)});
 }
 
 }  // namespace carillon::sql

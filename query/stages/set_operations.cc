@@ -1,48 +1,17 @@
 #include "query/stages/set_operations.h"
 
 #include <algorithm>
-#include <set>
+#include <utility>
 
 #include <absl/container/flat_hash_map.h>
 
 #include "query/functions/decimal_sum.h"
 #include "query/result/result_memory.h"
 #include "query/result/too_large.h"
+#include "query/stages/keyed_parts.h"
 
 namespace carillon::sql {
 namespace {
-
-// Builds a result from copies of rows.
-class RowCopier {
- public:
-  explicit RowCopier(const Limits& limits) : limits_(limits), memory_(limits) {}
-
-  Status Add(std::span<const Value> row) {
-    if (result_.rows.size() == limits_.rows) {
-      return QueryTooLarge("the result has more than {} rows", limits_.rows);
-    }
-    RETURN_IF_ERROR(memory_.AddRow(row.size()));
-    std::vector<Value>& copy = result_.rows.emplace_back();
-    copy.reserve(row.size());
-    for (const Value& value : row) RETURN_IF_ERROR(memory_.Append(value, &copy));
-    return OkStatus();
-  }
-  Status Poll() {
-    constexpr std::size_t kRowsPerPoll = 1024;
-    return ++polls_ % kRowsPerPoll == 0 && limits_.poll ? limits_.poll() : OkStatus();
-  }
-  Result Take(std::vector<std::string> names) {
-    result_.names = std::move(names);
-    memory_.MoveTo(&result_);
-    return std::move(result_);
-  }
-
- private:
-  const Limits& limits_;
-  ResultMemory memory_;
-  Result result_;
-  std::size_t polls_ = 0;
-};
 
 // How often a row was seen on each side.
 class RowCounts {
@@ -76,53 +45,103 @@ bool IsInResult(SetOperation operation, bool keeps_repeats, const RowCounts::Cou
   return (seen.left <= seen.right) == (operation == SetOperation::kIntersect);
 }
 
-}  // namespace
-
-StatusOr<Result> Combine(SetOperation operation, bool keeps_repeats,
-                         std::span<const Result* const> results, const Limits& limits) {
+Status CombinePart(SetOperation operation, bool keeps_repeats, std::span<const FlatRows> inputs,
+                   const Limits& limits, PartSink* sink) {
   const bool is_union = operation == SetOperation::kUnion;
-  RowCopier copier(limits);
+  Poller poller(&limits);
   RowCounts counts(limits);
-  for (std::size_t i = 0; !is_union && i < results[1]->rows.size(); ++i) {
-    RETURN_IF_ERROR(copier.Poll());
-    ASSIGN_OR_RETURN(RowCounts::Counts* const seen, counts.Of(results[1]->rows[i]));
+  for (std::size_t i = 0; !is_union && i < inputs[1].size(); ++i) {
+    RETURN_IF_ERROR(poller.Step());
+    ASSIGN_OR_RETURN(RowCounts::Counts* const seen, counts.Of(inputs[1][i]));
     ++seen->right;
   }
-  for (const Result* from : is_union ? results : results.first(1)) {
-    for (const std::vector<Value>& row : from->rows) {
-      RETURN_IF_ERROR(copier.Poll());
-      if (!is_union || !keeps_repeats) {
-        ASSIGN_OR_RETURN(RowCounts::Counts* const seen, counts.Of(row));
-        ++seen->left;
-        if (!IsInResult(operation, keeps_repeats, *seen)) continue;
-      }
-      RETURN_IF_ERROR(copier.Add(row));
+  for (const FlatRows& from : is_union ? inputs : inputs.first(1)) {
+    for (std::size_t i = 0; i < from.size(); ++i) {
+      RETURN_IF_ERROR(poller.Step());
+      ASSIGN_OR_RETURN(RowCounts::Counts* const seen, counts.Of(from[i]));
+      ++seen->left;
+      if (IsInResult(operation, keeps_repeats, *seen)) RETURN_IF_ERROR(sink->Add(from[i], 1));
     }
   }
-  Result result = copier.Take(results[0]->names);
-  std::set<std::uint32_t> estimated;
-  for (const Result* from : results)
-    estimated.insert(from->estimated.begin(), from->estimated.end());
-  result.estimated.assign(estimated.begin(), estimated.end());
-  return result;
+  std::vector<std::uint32_t> estimated;
+  for (const FlatRows& from : inputs) AddEstimated(from.estimated(), &estimated);
+  return sink->End(estimated);
 }
 
-bool HaveOneType(std::span<const Result* const> results, std::size_t column) {
-  Value before;
-  for (const Result* result : results) {
-    const auto row = std::ranges::find_if(
-        result->rows, [&](const std::vector<Value>& values) { return !values[column].is_null(); });
-    if (row == result->rows.end()) continue;
-    if (!before.is_null() && !Compare(before, (*row)[column])) return false;
-    before = (*row)[column];
+// UNION ALL.
+Status ReadOneAfterAnother(PartRunner* runner, std::span<const std::shared_ptr<Spool>> inputs,
+                           const Demand& demand) {
+  std::size_t bytes = 0;
+  for (const std::shared_ptr<Spool>& input : inputs) bytes += input->unpacked_bytes();
+  if (bytes <= runner->sizes().OfOnePart(demand.in_order) &&
+      std::ranges::all_of(inputs, &Spool::is_complete)) {
+    return runner->RunOnly(demand, [&](std::size_t, const Part&, PartSink* sink) {
+      Status status;
+      std::vector<std::uint32_t> estimated;
+      for (const std::shared_ptr<Spool>& input : inputs) {
+        input->ForEachRow(
+            [&](std::span<const Value> row) { return (status = sink->Add(row, 1)).ok(); });
+        RETURN_IF_ERROR(status);
+        AddEstimated(input->estimated(), &estimated);
+      }
+      return sink->End(estimated);
+    });
+  }
+  std::uint64_t parts = 0;
+  Demand of_input = demand;
+  of_input.open = [&](const Part& part) {
+    return demand.open({.number = parts++, .is_only = false, .warnings = part.warnings});
+  };
+  for (const std::shared_ptr<Spool>& input : inputs) {
+    RETURN_IF_ERROR(input->Stream(Spool::Replay::kIfLoaded).read(of_input));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+RowStream Combine(PartRunner* runner, SetOperation operation, bool keeps_repeats,
+                  const std::vector<std::shared_ptr<Spool>>& inputs) {
+  RowStream combined{.width = inputs[0]->width()};
+  if (operation == SetOperation::kUnion && keeps_repeats) {
+    combined.read = [runner, inputs](const Demand& demand) {
+      return ReadOneAfterAnother(runner, inputs, demand);
+    };
+    return combined;
+  }
+  for (std::uint32_t column = 0; column < combined.width; ++column) combined.keys.push_back(column);
+  std::vector<KeyedRows> keyed;
+  for (const std::shared_ptr<Spool>& input : inputs) {
+    const bool is_large = input->unpacked_bytes() > runner->sizes().whole;
+    keyed.push_back(
+        {.stream = input->Stream(is_large ? Spool::Replay::kDraining : Spool::Replay::kIfLoaded),
+         .keys = combined.keys});
+  }
+  combined.read = [=](const Demand& demand) {
+    const auto compute = [&](const Part&, std::span<FlatRows> rows, PartSink* sink) {
+      return CombinePart(operation, keeps_repeats, rows, runner->limits(), sink);
+    };
+    return ComputeByKey(runner, keyed, demand.in_order, demand, compute).status();
+  };
+  return combined;
+}
+
+bool HaveOneType(std::span<const std::shared_ptr<Spool>> inputs, std::size_t column) {
+  Kind before = Kind::kNull;
+  for (const std::shared_ptr<Spool>& input : inputs) {
+    Kind kind = input->contents(column).first_kind;
+    if (kind == Kind::kNull) continue;
+    if (kind == Kind::kInteger) kind = Kind::kDouble;
+    if (before != Kind::kNull && before != kind) return false;
+    before = kind;
   }
   return true;
 }
 
 StatusOr<Result> SeriesOf(const Value& start, const Value& stop, const Value& step,
                           const Limits& limits) {
-  RowCopier copier(limits);
-  if (start.is_null() || stop.is_null() || step.is_null()) return copier.Take({""});
+  Result series{.names = {""}, .rows = {}, .texts = {}};
+  if (start.is_null() || stop.is_null() || step.is_null()) return series;
   const bool is_of_times = start.kind == Kind::kTime;
   const int direction =
       Compare(step, is_of_times ? Value::Interval(0, 0) : Value::Integer(0)).value_or(0);
@@ -130,12 +149,18 @@ StatusOr<Result> SeriesOf(const Value& start, const Value& stop, const Value& st
     return InvalidArgument(
         "generate_series takes numbers, or two times and an interval; the step cannot be zero");
   }
+  ResultMemory memory(limits);
+  Poller poller(&limits);
   for (Value value = start; !value.is_null() && Order(value, stop) * direction <= 0;) {
-    RETURN_IF_ERROR(copier.Poll());
-    RETURN_IF_ERROR(copier.Add({&value, 1}));
+    RETURN_IF_ERROR(poller.Step());
+    if (series.rows.size() == limits.rows) {
+      return QueryTooLarge("the result has more than {} rows", limits.rows);
+    }
+    RETURN_IF_ERROR(memory.AppendRow({&value, 1}, &series));
     value = DecimalSum(value, step, 1);  // ten steps of 0.1 reach 1
   }
-  return copier.Take({""});
+  memory.MoveTo(&series);
+  return series;
 }
 
 }  // namespace carillon::sql

@@ -1,7 +1,9 @@
 #include "query/stages/window.h"
 
 #include <algorithm>
-#include <numeric>
+#include <functional>
+#include <memory>
+#include <utility>
 
 #include "query/functions/decimal_sum.h"
 #include "query/functions/functions.h"
@@ -9,6 +11,8 @@
 #include "query/result/key_check.h"
 #include "query/result/result_memory.h"
 #include "query/result/too_large.h"
+#include "query/stages/keyed_parts.h"
+#include "query/stages/row_sort.h"
 #include "query/values/compound.h"
 
 namespace carillon::sql {
@@ -38,29 +42,25 @@ StatusOr<Value> EdgeOfRange(const Value& key, const Value& offset, int sign) {
 // Computes one window function. Positions count in the sorted order of all rows.
 class WindowRun {
  public:
-  // The function's values are appended to `rows`, whose slot `width` is free for the position.
-  WindowRun(const Window& window, std::size_t width, const Limits& limits,
-            std::vector<std::vector<Value>>* rows, ResultMemory* memory)
+  struct Columns {
+    std::size_t position = 0;
+    std::size_t result = 0;
+  };
+
+  // `sorted` has the numbers of `rows` in the order of the window.
+  WindowRun(const Window& window, Columns columns, const Limits& limits, FlatRows* rows,
+            std::span<const std::uint32_t> sorted, ResultMemory* memory)
       : window_(window),
-        width_(width),
+        columns_(columns),
         limits_(limits),
         rows_(*rows),
+        sorted_(sorted),
         memory_(memory),
         lease_(limits.budget),
         max_steps_(std::max<std::uint64_t>(200'000'000, rows->size() * kMaxStepsPerRow)) {}
 
   Status Run() {
     RETURN_IF_ERROR(CoverMemory(index_bytes(), &lease_));
-    sorted_.resize(rows_.size());
-    std::iota(sorted_.begin(), sorted_.end(), 0);
-    Status status;  // after an error all rows tie, which ends the sort soon
-    std::ranges::stable_sort(sorted_, [&](std::uint32_t a, std::uint32_t b) {
-      if (status.ok()) status = CountSteps(1);
-      if (!status.ok()) return false;
-      const int order = ComparePartitions(rows_[a], rows_[b]);
-      return (order != 0 ? order : CompareOrder(rows_[a], rows_[b])) < 0;
-    });
-    RETURN_IF_ERROR(status);
     for (first_ = 0; first_ < sorted_.size(); first_ = limit_) {
       FindPartition();
       RETURN_IF_ERROR(window_.function == Window::Function::kAggregate ? AggregateFrames()
@@ -73,7 +73,7 @@ class WindowRun {
   bool is_estimate() const { return is_estimate_; }
 
  private:
-  static constexpr std::uint64_t kMaxStepsPerRow = 200;  // the sort takes up to 32 of them
+  static constexpr std::uint64_t kMaxStepsPerRow = 200;
   static constexpr std::uint64_t kStepsPerPoll = 4096;
 
   struct Span {  // of positions
@@ -82,17 +82,17 @@ class WindowRun {
   };
 
   std::size_t index_bytes() const { return rows_.size() * 4 * sizeof(std::uint32_t); }
-  std::vector<Value>& RowAt(std::size_t position) { return rows_[sorted_[position]]; }
-  static const Value& KeyOf(const Expression& key, const std::vector<Value>& row) {
+  std::span<Value> RowAt(std::size_t position) { return rows_[sorted_[position]]; }
+  static const Value& KeyOf(const Expression& key, std::span<const Value> row) {
     return key.is_constant() ? key.constant : row[key.slot];
   }
-  int ComparePartitions(const std::vector<Value>& a, const std::vector<Value>& b) const {
+  int ComparePartitions(std::span<const Value> a, std::span<const Value> b) const {
     for (const Expression& key : window_.partition) {
       if (const int order = Order(KeyOf(key, a), KeyOf(key, b)); order != 0) return order;
     }
     return 0;
   }
-  int CompareOrder(const std::vector<Value>& a, const std::vector<Value>& b) const {
+  int CompareOrder(std::span<const Value> a, std::span<const Value> b) const {
     for (const SortKey& key : window_.order) {
       const int order = CompareBy(SortFlag(key.descending, key.nulls_first), KeyOf(key.value, a),
                                   KeyOf(key.value, b));
@@ -102,7 +102,7 @@ class WindowRun {
   }
 
   // `a` comes just before `b`, and they differ in some key of the order.
-  void CheckOrder(const std::vector<Value>& a, const std::vector<Value>& b) {
+  void CheckOrder(std::span<const Value> a, std::span<const Value> b) {
     const Expression& key = window_.order[0].value;
     const Value both[] = {KeyOf(key, a), KeyOf(key, b)};
     if (key.kind == Kind::kNull && AreMisorderedNumbers(both[0], both[1])) {
@@ -122,7 +122,7 @@ class WindowRun {
         if (limit_ != first_) CheckOrder(RowAt(limit_ - 1), RowAt(limit_));
       }
       groups_.push_back(static_cast<std::uint32_t>(group_starts_.size() - 1));
-      RowAt(limit_)[width_] = Value::Integer(static_cast<std::int64_t>(limit_));
+      RowAt(limit_)[columns_.position] = Value::Integer(static_cast<std::int64_t>(limit_));
     }
     group_starts_.push_back(static_cast<std::uint32_t>(limit_));
   }
@@ -180,7 +180,7 @@ class WindowRun {
     for (std::size_t position = span.first; position < span.limit; ++position) {
       RETURN_IF_ERROR(CountSteps(1));
       scratch_.Clear();
-      const std::vector<Value>& row = RowAt(position);
+      const std::span<const Value> row = RowAt(position);
       if (aggregate.filter && !Evaluate(*aggregate.filter, row, &scratch_).is_true()) continue;
       const Value value =
           aggregate.argument ? Evaluate(*aggregate.argument, row, &scratch_) : Value::Bool(true);
@@ -204,7 +204,7 @@ class WindowRun {
       const std::size_t position = is_backwards ? limit_ - 1 - i : first_ + i;
       ASSIGN_OR_RETURN(const Span frame, FrameOf(position));
       if (held && frame.first == held->first && frame.limit == held->limit) {
-        RowAt(position).push_back(value);
+        RowAt(position)[columns_.result] = value;
         continue;
       }
       if (!held || frame.first > held->first || frame.limit < held->limit) {
@@ -218,9 +218,9 @@ class WindowRun {
       const bool sorts = NeedsAllValues(kind) || kind == AggregateKind::kQuantile;
       RETURN_IF_ERROR(CountSteps(sorts ? 10 * (frame.limit - frame.first) : 1));
       scratch_.Clear();
-      RETURN_IF_ERROR(
-          memory_->Append(state.Result(window_.aggregate, &scratch_), &RowAt(position)));
-      value = RowAt(position).back();
+      value = state.Result(window_.aggregate, &scratch_);
+      RETURN_IF_ERROR(memory_->CopyText(&value));
+      RowAt(position)[columns_.result] = value;
       const bool is_extreme = kind == AggregateKind::kMin || kind == AggregateKind::kMax;
       if (i == 0 && is_extreme && window_.aggregate.argument->kind == Kind::kNull) {
         CheckExtremes(*window_.aggregate.argument, {&value, 1}, &warnings_);
@@ -308,21 +308,22 @@ class WindowRun {
     for (std::size_t position = first_; position < limit_; ++position) {
       RETURN_IF_ERROR(CountSteps(1));
       scratch_.Clear();
-      ASSIGN_OR_RETURN(const Value value, ValueAt(position));
-      RETURN_IF_ERROR(memory_->Append(value, &RowAt(position)));
+      ASSIGN_OR_RETURN(Value value, ValueAt(position));
+      if (scratch_.size() > 0) RETURN_IF_ERROR(memory_->CopyText(&value));
+      RowAt(position)[columns_.result] = value;
     }
     return OkStatus();
   }
 
   const Window& window_;
-  const std::size_t width_;
+  const Columns columns_;
   const Limits& limits_;
-  std::vector<std::vector<Value>>& rows_;
+  FlatRows& rows_;
+  const std::span<const std::uint32_t> sorted_;
   ResultMemory* const memory_;
   Lease lease_;
   const std::uint64_t max_steps_;
-  std::vector<std::uint32_t> sorted_;  // numbers of rows
-  std::size_t first_ = 0;              // of the partition at hand
+  std::size_t first_ = 0;  // of the partition at hand
   std::size_t limit_ = 0;
   std::vector<std::uint32_t> group_starts_;  // of its peers; the last is `limit_`
   std::vector<std::uint32_t> groups_;        // of each of its rows
@@ -331,6 +332,124 @@ class WindowRun {
   Warnings warnings_;
   Scratch scratch_{&warnings_};
 };
+
+std::vector<std::uint32_t> PartitionColumnsOf(const Window& window) {
+  std::vector<std::uint32_t> columns;
+  for (const Expression& key : window.partition) {
+    if (key.op == Op::kSlot) columns.push_back(key.slot);
+  }
+  return columns;
+}
+
+// Some windows of a stage, which are computed over the same parts.
+struct WindowStep {
+  std::shared_ptr<const WindowStage> stage;
+  std::size_t input_width = 0;            // of the stage
+  std::vector<std::size_t> numbers = {};  // of the windows
+  std::vector<std::uint32_t> keys = {};   // the columns by which all of them are partitioned
+  bool is_first = false;
+
+  bool is_last() const { return numbers[0] == 0; }
+  std::size_t width() const { return input_width + 1 + stage->windows.size(); }
+};
+
+// The step of the first window is the last one, and so decides the order of the rows.
+std::vector<WindowStep> StepsOfWindows(const WindowStage& stage, std::size_t input_width) {
+  const auto shared = std::make_shared<const WindowStage>(stage);
+  const bool is_one_part = std::ranges::any_of(
+      stage.windows, [](const Window& one) { return PartitionColumnsOf(one).empty(); });
+  std::vector<WindowStep> steps;
+  for (std::size_t number = 0; number < stage.windows.size(); ++number) {
+    const std::vector<std::uint32_t> own = PartitionColumnsOf(stage.windows[number]);
+    const auto is_own = [&](std::uint32_t key) { return std::ranges::count(own, key) > 0; };
+    auto step = std::ranges::find_if(steps, [&](const WindowStep& one) {
+      return is_one_part || std::ranges::any_of(one.keys, is_own);
+    });
+    if (step == steps.end()) {
+      step =
+          steps.insert(steps.begin(), {.stage = shared, .input_width = input_width, .keys = own});
+    }
+    step->numbers.push_back(number);
+    std::erase_if(step->keys, std::not_fn(is_own));
+  }
+  steps[0].is_first = true;
+  return steps;
+}
+
+bool HasEstimatedInput(Window window, std::span<const std::uint32_t> estimated) {
+  bool has = false;
+  for (const Expression* expression : ExpressionsOf(&window)) {
+    ForEachSlot(*expression, [&](std::uint32_t slot) {
+      has = has || std::ranges::binary_search(estimated, slot);
+    });
+  }
+  return has;
+}
+
+Status ComputeWindows(const WindowStep& step, const Limits& limits, const Part& part,
+                      FlatRows* rows, PartSink* sink) {
+  const WindowStage& stage = *step.stage;
+  // As in ORDER BY (IsPlaceBefore).
+  const bool reverses =
+      step.is_first && !stage.input_order.empty() && stage.input_order[0].descending;
+  const bool keeps_window_order = step.is_last() && !stage.output_order.empty();
+  const bool checks_input = step.is_first && part.number == 0 &&
+                            std::ranges::any_of(stage.input_order, NeedsKeyCheck, &SortKey::value);
+  std::vector<std::uint32_t> output;
+  if (!keeps_window_order || checks_input) {
+    ASSIGN_OR_RETURN(output, SortRows(*rows, stage.input_order, reverses, limits));
+    if (checks_input) CheckOrderOfRows(*rows, stage.input_order, output, part.warnings);
+  }
+  ResultMemory memory(limits);
+  std::vector<std::uint32_t> estimated = rows->estimated();
+  std::optional<std::vector<SortKey>> sorted_by;
+  std::vector<std::uint32_t> sorted;
+  for (const std::size_t number : step.numbers) {
+    const Window& window = stage.windows[number];
+    std::vector<SortKey> keys;
+    for (const Expression& key : window.partition) keys.push_back({.value = key});
+    keys.insert(keys.end(), window.order.begin(), window.order.end());
+    keys.insert(keys.end(), stage.input_order.begin(), stage.input_order.end());
+    if (keys != sorted_by) {
+      ASSIGN_OR_RETURN(sorted, SortRows(*rows, keys, reverses, limits));
+      sorted_by = std::move(keys);
+    }
+    if (number == 0 && keeps_window_order) output = sorted;
+    const auto column = static_cast<std::uint32_t>(step.input_width + 1 + number);
+    WindowRun run(window, {.position = step.input_width, .result = column}, limits, rows, sorted,
+                  &memory);
+    RETURN_IF_ERROR(run.Run());
+    part.warnings->Merge(run.warnings());
+    if (run.is_estimate() || HasEstimatedInput(window, estimated))
+      AddEstimated({&column, 1}, &estimated);
+  }
+  if (keeps_window_order && part.number == 0) {
+    CheckOrderOfRows(*rows, stage.output_order, output, part.warnings);
+  }
+  for (const std::uint32_t row : output) RETURN_IF_ERROR(sink->Add((*rows)[row], 1));
+  return sink->End(estimated);
+}
+
+Status ReadWindows(PartRunner* runner, const WindowStep& step, const RowStream& input,
+                   const Demand& demand) {
+  KeyedRows rows{.stream = input, .keys = step.keys, .width = step.width()};
+  // Whole PARTITION BY groups may be left out.
+  for (const Expression& hint : demand.hints) {
+    bool is_of_keys = true;
+    ForEachSlot(hint, [&](std::uint32_t slot) {
+      is_of_keys = is_of_keys && std::ranges::count(step.keys, slot) > 0;
+    });
+    if (is_of_keys) rows.hints.push_back(hint);
+  }
+  const bool takes_input_order =
+      step.stage->input_order.empty() &&
+      std::ranges::any_of(step.stage->windows, [](const Window& one) { return one.order.empty(); });
+  const auto compute = [&](const Part& part, std::span<FlatRows> inputs, PartSink* sink) {
+    return ComputeWindows(step, runner->limits(), part, inputs.data(), sink);
+  };
+  return ComputeByKey(runner, {&rows, 1}, demand.in_order || takes_input_order, demand, compute)
+      .status();
+}
 
 }  // namespace
 
@@ -344,37 +463,34 @@ std::vector<Expression*> ExpressionsOf(Window* window) {
   return all;
 }
 
-Status AppendWindows(std::span<const Window> windows, const Limits& limits, Result* result) {
-  const std::size_t width = result->names.size();
-  ResultMemory memory(limits);
-  for (std::vector<Value>& row : result->rows) {
-    RETURN_IF_ERROR(memory.AddRow(windows.size() + 1));
-    row.reserve(width + 1 + windows.size());
-    row.emplace_back();
+RowStream WithWindows(PartRunner* runner, RowStream input, const WindowStage& stage) {
+  for (const WindowStep& step : StepsOfWindows(stage, input.width)) {
+    RowStream output{.width = step.width(),
+                     .keys = KeepsTogether(input, step.keys) ? input.keys : step.keys};
+    output.read = [runner, step, input](const Demand& demand) {
+      return ReadWindows(runner, step, input, demand);
+    };
+    input = std::move(output);
   }
-  for (Window window : windows) {
-    WindowRun run(window, width, limits, &result->rows, &memory);
-    RETURN_IF_ERROR(run.Run());
-    result->warnings.Merge(run.warnings());
-    bool is_estimate = run.is_estimate();
-    for (const Expression* expression : ExpressionsOf(&window)) {
-      ForEachSlot(*expression, [&](std::uint32_t slot) {
-        is_estimate =
-            is_estimate || (slot < width && std::ranges::binary_search(result->estimated, slot));
-      });
-    }
-    if (is_estimate) result->estimated.push_back(static_cast<std::uint32_t>(result->names.size()));
-    result->names.emplace_back();
+  return input;
+}
+
+TopOfGroups TopRowsOf(const WindowStage& stage, std::size_t number, std::uint64_t most) {
+  using enum Window::Function;
+  const Window& bounded = stage.windows[number];
+  const auto reads_only_earlier_rows = [&](const Window& one) {
+    return (one.function == kRowNumber || one.function == kRank || one.function == kDenseRank) &&
+           one.partition == bounded.partition && one.order == bounded.order;
+  };
+  if (bounded.function == kDenseRank ||
+      !std::ranges::all_of(stage.windows, reads_only_earlier_rows))
+    return {};
+  TopOfGroups top{.rows = most, .keys = PartitionColumnsOf(bounded), .order = bounded.order};
+  if (bounded.function == kRowNumber) {
+    top.order.insert(top.order.end(), stage.input_order.begin(), stage.input_order.end());
   }
-  for (std::vector<Value>& row : result->rows)
-    row.erase(row.begin() + static_cast<std::ptrdiff_t>(width));
-  // The rows now have the texts of two owners.
-  const auto owners = std::make_shared<std::pair<Result, Result>>();
-  owners->first.texts = result->texts;
-  owners->first.memory = result->memory;
-  memory.MoveTo(&owners->second);
-  result->texts = {owners, owners->second.texts.get()};
-  return OkStatus();
+  std::erase_if(top.order, [](const SortKey& key) { return key.value.op != Op::kSlot; });
+  return top;
 }
 
 }  // namespace carillon::sql

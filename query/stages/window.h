@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "query/plan/query.h"
-#include "query/result/partial.h"
+#include "query/stages/row_stream.h"
 
-// Window functions over a finished result. Pure.
+// Window functions over a stream, which is divided by the keys of PARTITION BY. Pure.
 namespace carillon::sql {
 
 // A window frame, as in ROWS BETWEEN 1 PRECEDING AND CURRENT ROW: the rows of a PARTITION BY group
@@ -54,11 +54,24 @@ struct Window {
 // FILTER, and the keys of PARTITION BY and ORDER BY.
 std::vector<Expression*> ExpressionsOf(Window* window);
 
-// Appends a column to `result` for each window; the rows keep their order. The windows' expressions
-// read the original columns of `result`, and one temporary column after them, which holds the row's
-// position in the window's sort order. Errors: those of `limits`, such as too much memory;
-// INVALID_ARGUMENT: frames that take too long, or a RANGE of strings. Requires: the expressions of
-// Window::partition and Window::order are column references or constants.
-Status AppendWindows(std::span<const Window> windows, const Limits& limits, Result* result);
+struct WindowStage {
+  // Their expressions read the columns of the input, and one column after them, which holds the
+  // row's position in the window's sort order. Those of Window::partition and Window::order are
+  // columns or constants.
+  std::vector<Window> windows;
+  std::vector<SortKey> input_order = {};  // columns that sort the input first, and so break ties
+  // If not empty, the rows of a part come in the order of the first window, which these keys spell
+  // out for warnings. Otherwise they come in the order of the input.
+  std::vector<SortKey> output_order = {};
+};
+
+// Returns the rows of `input`, with that column of positions, and then a column for each window.
+// Errors of the stream: those of the limits, such as too much memory for one PARTITION BY group;
+// INVALID_ARGUMENT: frames that take too long, or a RANGE of strings.
+RowStream WithWindows(PartRunner* runner, RowStream input, const WindowStage& stage);
+
+// Returns the most rows of each PARTITION BY group that `stage` needs if its reader wants only
+// those in which the window `number` is at most `most`. TopOfGroups::rows is 0 if it needs all.
+TopOfGroups TopRowsOf(const WindowStage& stage, std::size_t number, std::uint64_t most);
 
 }  // namespace carillon::sql

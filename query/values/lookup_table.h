@@ -20,6 +20,14 @@ namespace carillon::sql {
 // when it compares the keys.
 std::uint64_t HashOfKeys(std::span<const Value> keys);
 
+// The range of HashOfKeys is cut into so many *buckets*, by which large stages are divided.
+inline constexpr std::uint32_t kKeyBuckets = 512;
+inline constexpr std::size_t kMaxBucketKeys = 7;  // further keys do not choose the bucket
+// Nodes filter rows by the bucket for each other, so this function must never change.
+inline std::uint32_t BucketOfKeys(std::span<const Value> keys) {
+  return static_cast<std::uint32_t>(HashOfKeys(keys) >> 32) % kKeyBuckets;
+}
+
 // A hash index: maps the hash of a row's keys to the numbers of the rows with that hash.
 // Threads: any may read it at once.
 class KeyIndex {

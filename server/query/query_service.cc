@@ -5,6 +5,7 @@
 #include "base/model/expired_entries.h"
 #include "base/process/process_tuning.h"
 #include "base/process/resource_limits.h"
+#include "base/reason.h"
 #include "base/text/units.h"
 #include "base/time/event_time.h"
 #include "feed/documents.h"
@@ -12,6 +13,7 @@
 #include "query/plan/versions.h"
 #include "query/result/result_memory.h"
 #include "query/result/too_large.h"
+#include "query/stages/stages.h"
 #include "ring/state/bucket_ttl.h"
 #include "server/local/node_runtime.h"
 #include "server/query/columns/column_keeper.h"
@@ -47,6 +49,21 @@ StatusOr<QueryAnswer> AnswerOverTypes(const NodeContext& parts, QueryRequest req
   request.type_table = std::make_shared<sql::TypeTable>(*std::move(found.table));
   ASSIGN_OR_RETURN(QueryAnswer answer, QueryRun(parts, request, cancelled, progress).Answer());
   answer.partial = answer.partial || found.partial;
+  return answer;
+}
+
+// Answers a query whose groups were too many, in parts; otherwise returns `refusal`.
+StatusOr<QueryAnswer> AnswerInParts(const NodeContext& parts, const QueryRequest& request,
+                                    const CancelFlag& cancelled,
+                                    const QueryService::Progress& progress, const Status& refusal) {
+  const auto query = sql::ParseSql(
+      request.sql,
+      {.now_us = request.NowMicros(parts.clock->WallNow()), .parameters = request.parameters});
+  if (!query.ok() || !sql::MayFitInParts(**query)) return refusal;
+  StatusOr<QueryAnswer> answer = AnswerInStages(parts, request, cancelled, progress);
+  const StatusCode code = answer.status().code();
+  if (code == StatusCode::kInvalidArgument || code == StatusCode::kFailedPrecondition)
+    return refusal;
   return answer;
 }
 
@@ -181,6 +198,12 @@ StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
   } else if (!answer.ok() && !query.cancelled->load()) {
     answer =
         AnswerOverTypes(parts_, query.request, query.cancelled, query.progress, answer.status());
+    // The replies of the nodes count in the memory of all queries.
+    if (HasReason(answer.status(), ErrorReason::kQueryTooLarge) ||
+        answer.status().code() == StatusCode::kResourceExhausted) {
+      answer =
+          AnswerInParts(parts_, query.request, query.cancelled, query.progress, answer.status());
+    }
   }
   if (!answer.ok()) return answer;
   RETURN_IF_ERROR(sql::CheckAnswerSize(answer->result, options_.limits));

@@ -4,9 +4,9 @@
 #include <deque>
 
 #include "base/contains.h"
+#include "base/process/parallel.h"
 #include "feed/services/backup/check.h"
 #include "feed/services/backup/restore_source.h"
-#include "feed/services/history/parallel.h"
 #include "query/compute.h"
 #include "query/events/field_check.h"
 #include "query/stages/stages.h"

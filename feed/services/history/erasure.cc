@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
+#include "base/process/parallel.h"
 #include "base/time/backoff.h"
-#include "feed/services/history/parallel.h"
 #include "query/events/condition_check.h"
 #include "query/parser/sql.h"
 

@@ -21,8 +21,6 @@
 namespace carillon {
 namespace {
 
-// Half the weight of other threads. With much less, queries starve on a busy machine.
-constexpr int kNice = 3;
 // Fewer chunks of a block are read by their keys, which costs less than a page of texts.
 constexpr std::size_t kLeastTexts = 8;
 

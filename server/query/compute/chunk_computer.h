@@ -56,6 +56,9 @@ struct Computed {
 class ChunkComputer {
  public:
   using Done = std::function<void(StatusOr<Computed>)>;
+  // The nice value of threads that compute queries: half the weight of other threads. With much
+  // less, queries starve on a busy machine.
+  static constexpr int kNice = 3;
 
   // The pointers' targets outlive it; `columns` may be null. `threads`: how many threads compute at
   // once. `cache_bytes`: the size of the cache of partial results.
@@ -74,6 +77,7 @@ class ChunkComputer {
   // and so shares the processors with this object's tasks in time slices.
   ComputeTurns* turns() { return &turns_; }
   PartialCache* cache() { return &cache_; }
+  std::size_t width() const { return width_; }  // the number of turns
 
  private:
   class Job;

@@ -1,8 +1,10 @@
 #include "server/query/run/query_run.h"
 
 #include <functional>
+#include <tuple>
 #include <utility>
 
+#include "base/reason.h"
 #include "feed/documents.h"
 #include "query/functions/work_budget.h"
 #include "query/plan/source_codec.h"
@@ -45,6 +47,8 @@ StatusOr<FoundTypes> FindTypeTable(const NodeContext& parts, const QueryRequest&
 }
 
 namespace {
+
+constexpr int kMaxAttempts = 50;  // of a read that meets deletions
 
 // `text` as nodes compute it. If `source` is a view, `text` is its SELECT.
 std::string SqlOfShares(const sql::Views& views, const sql::Query& source,
@@ -153,7 +157,6 @@ Status QueryRun::Read(const EpochRange& range) {
 // they computed, so the next attempt is shorter.
 template <typename Attempt>
 auto QueryRun::RetryAfterDeletion(const Attempt& attempt) {
-  constexpr int kMaxAttempts = 50;
   for (int attempts = 1;; ++attempts) {
     view_groups_.reset();
     state_.reset();
@@ -192,6 +195,40 @@ StatusOr<Bytes> QueryRun::MergeParts(const std::string& view,
 StatusOr<QueryAnswer> QueryRun::Answer() {
   return sql::WithPoll(limits_.poll,
                        [this] { return RetryAfterDeletion([this] { return AnswerOnce(); }); });
+}
+
+// Earlier slices are gone to the last stage, so only this one starts over.
+Status QueryRun::ReadSlice(TimeSlices* slices) {
+  const auto before = std::tuple(state_->answer.progress, state_->undecodable);
+  for (int attempts = 1;; ++attempts) {
+    ASSIGN_OR_RETURN(const EpochRange range, slices->Next());
+    Status status = Read(range);
+    const bool lacks_memory = HasReason(status, ErrorReason::kQueryTooLarge) ||
+                              status.code() == StatusCode::kResourceExhausted;
+    const bool may_retry =
+        std::exchange(state_->met_removal, false) || (lacks_memory && slices->Shrink());
+    if (status.ok() || !may_retry || attempts == kMaxAttempts) return status;
+    state_->ClearPartial();
+    std::tie(state_->answer.progress, state_->undecodable) = before;
+  }
+}
+
+StatusOr<QueryAnswer> QueryRun::AnswerInSlices(std::size_t slice_bytes, TimeSlices::Count count,
+                                               const sql::TakePartial& take) {
+  RETURN_IF_ERROR(Plan());
+  TimeSlices slices(state_->SecondsToRead(), slice_bytes, std::move(count));
+  sql::Warnings& warnings = state_->answer.result.warnings;
+  for (bool has_more = true; has_more;) {
+    RETURN_IF_ERROR(sql::WithPoll(limits_.poll, [&] { return ReadSlice(&slices); }));
+    std::unique_ptr<sql::Partial> partial = std::move(state_->partial);
+    state_->ClearPartial();
+    warnings.Merge(std::exchange(*partial->warnings(), {}));
+    has_more = slices.Advance(partial->memory());
+    RETURN_IF_ERROR(take(std::move(partial)));
+  }
+  for (const std::string& warning : query_->warnings) warnings.Add(warning);
+  AddQueryWarnings(*query_, state_.get());
+  return std::move(state_->answer);
 }
 
 StatusOr<QueryAnswer> QueryRun::AnswerOnce() {

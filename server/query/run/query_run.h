@@ -5,7 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "query/stages/select_stream.h"
 #include "server/query/query_service.h"
+#include "server/query/run/time_slices.h"
 #include "server/query/views/view_pieces.h"
 
 namespace carillon {
@@ -41,6 +43,10 @@ class QueryRun {
   ~QueryRun();
 
   StatusOr<QueryAnswer> Answer();
+  // Gives `take` a partial result for one slice of the time range after another (sql::SourceScan).
+  // The answer has only the warnings, and no rows. Requires: QueryRequest::plan reads a bucket.
+  StatusOr<QueryAnswer> AnswerInSlices(std::size_t slice_bytes, TimeSlices::Count count,
+                                       const sql::TakePartial& take);
 
   // A view's result for one time range, as MakePart computes it for storing: the aggregation state
   // of the range's events (sql::Partial::Encode), and a digest and count of the seconds it covers.
@@ -57,6 +63,7 @@ class QueryRun {
   template <typename Attempt>
   auto RetryAfterDeletion(const Attempt& attempt);
   StatusOr<QueryAnswer> AnswerOnce();
+  Status ReadSlice(TimeSlices* slices);
   Status Plan();
   Status Read(const EpochRange& range);
 

@@ -1,20 +1,17 @@
 #include "tests/unit/query/answer.h"
 
+#include <algorithm>
+#include <span>
+#include <utility>
+
 #include "query/compute.h"
 #include "query/plan/source_codec.h"
-#include "query/stages/stages.h"
 
 namespace carillon::sql {
 namespace {
 
 // As a node would: the source travels as bytes, and so does each part of its result.
-StatusOr<Result> ReadSource(const Query& query, const std::vector<TestChunk>& chunks) {
-  const Query& source = SourceOf(query);
-  Partial all(&source);
-  if (source.bucket.empty()) {
-    RETURN_IF_ERROR(all.Add({}, {}));
-    return Finish(query, all);
-  }
+Status ComputeChunks(const Query& source, std::span<const TestChunk> chunks, Partial* all) {
   ASSIGN_OR_RETURN(const Bytes encoded, EncodeSource(source));
   ASSIGN_OR_RETURN(const auto shared, ReadSharedSource(encoded, {}));
   for (const TestChunk& chunk : chunks) {
@@ -22,22 +19,67 @@ StatusOr<Result> ReadSource(const Query& query, const std::vector<TestChunk>& ch
     Partial part(shared.get());
     Scan scan(shared.get(), &part);
     RETURN_IF_ERROR(scan.Add(*ParseChunkKey(chunk.key), chunk.events));
-    RETURN_IF_ERROR(all.Merge(part.Encode()));
+    RETURN_IF_ERROR(all->Merge(part.Encode()));
   }
+  return OkStatus();
+}
+
+StatusOr<Result> ReadSource(const Query& query, const std::vector<TestChunk>& chunks) {
+  const Query& source = SourceOf(query);
+  Partial all(&source);
+  RETURN_IF_ERROR(source.bucket.empty() ? all.Add({}, {}) : ComputeChunks(source, chunks, &all));
   return Finish(query, all);
+}
+
+// A slice is a run of chunks with the same second.
+StatusOr<Warnings> ScanSource(const Query& source, std::span<const TestChunk> chunks,
+                              const TakePartial& take) {
+  Warnings warnings;
+  for (const std::string& warning : source.warnings) warnings.Add(warning);
+  const auto second_of = [](const TestChunk& chunk) { return ParseChunkKey(chunk.key)->epoch; };
+  do {
+    std::size_t count = 0;
+    while (count < chunks.size() && second_of(chunks[count]) == second_of(chunks[0])) ++count;
+    auto slice = std::make_unique<Partial>(&source);
+    RETURN_IF_ERROR(ComputeChunks(source, chunks.first(count), slice.get()));
+    warnings.Merge(std::exchange(*slice->warnings(), {}));
+    RETURN_IF_ERROR(take(std::move(slice)));
+    chunks = chunks.subspan(count);
+  } while (!chunks.empty());
+  return warnings;
 }
 
 StatusOr<Result> Compute(std::string_view sql, const std::vector<TestChunk>& chunks,
                          std::vector<Value> parameters) {
-  const SqlOptions options{.now_us = (kTestSecond + 3600) * 1'000'000,
-                           .parameters = std::move(parameters)};
+  const SqlOptions options{.now_us = kTestNowUs, .parameters = std::move(parameters)};
   const auto query = ParseSql(sql, options);
   if (query.ok()) return ReadSource(**query, chunks);
   if (!NeedsStages(query.status())) return query.status();
-  const auto read = [&](const std::shared_ptr<const Query>& one) {
-    return ReadSource(*one, chunks);
+  return AnswerInStages(sql, options, SourcesOfChunks(&chunks), {});
+}
+
+}  // namespace
+
+Sources SourcesOfChunks(const std::vector<TestChunk>* chunks) {
+  const auto count = [chunks](const Query& source) {
+    std::uint64_t events = 0;
+    for (const TestChunk& chunk : *chunks) {
+      if ((!chunk.bucket.empty() && chunk.bucket != source.bucket) ||
+          !MayCount(source, *ParseChunkKey(chunk.key))) {
+        continue;
+      }
+      events += static_cast<std::uint64_t>(std::ranges::count(chunk.events, '\n')) + 1;
+    }
+    return events;
   };
-  return AnswerInStages(sql, options, {.read = read}, {});
+  return {.read =
+              [chunks](const std::shared_ptr<const Query>& query) {
+                return ReadSource(*query, *chunks);
+              },
+          .scan = [chunks](const std::shared_ptr<const Query>& source, std::size_t,
+                           const TakePartial& take) { return ScanSource(*source, *chunks, take); },
+          .count_events = count,
+          .version = kNewestSqlVersion};
 }
 
 std::string RowsOf(const StatusOr<Result>& result) {
@@ -53,8 +95,6 @@ std::string RowsOf(const StatusOr<Result>& result) {
   }
   return text;
 }
-
-}  // namespace
 
 std::string Answer(std::string_view sql, const std::vector<TestChunk>& chunks,
                    std::vector<Value> parameters) {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/model/chunk_key.h"
-#include "query/plan/query.h"
+#include "query/stages/stages.h"
 
 // Asks the engine about events in memory, as nodes do.
 namespace carillon::sql {
@@ -18,6 +18,7 @@ struct TestChunk {
 
 // The second of the first test chunk.
 inline constexpr std::int64_t kTestSecond = 1'700'000'000;
+inline constexpr std::int64_t kTestNowUs = (kTestSecond + 3600) * 1'000'000;
 
 // The rows as lines with '|' between the values, null as "-"; or "error: " and its message. Every
 // chunk is computed by itself, and the parts are merged from their bytes.
@@ -27,5 +28,10 @@ std::string Answer(std::string_view sql, const std::vector<TestChunk>& chunks,
 std::string AnswerWithWarnings(std::string_view sql, const std::vector<TestChunk>& chunks);
 // Of one chunk.
 std::string Answer(std::string_view sql, std::string_view events);
+
+// Reads `chunks`, which must ascend by their seconds, and outlive the result.
+Sources SourcesOfChunks(const std::vector<TestChunk>* chunks);
+// In the form of Answer.
+std::string RowsOf(const StatusOr<Result>& result);
 
 }  // namespace carillon::sql
