@@ -193,7 +193,8 @@ class QueryMaker {
 TEST(PartsTest, GeneratedQueriesHaveEqualRowsInOnePartAndInMany) {
   const std::vector<TestChunk> chunks = ChunksOfVisits(6, 20, 30);
   int further_scans = 0;
-  for (std::uint64_t seed = 1; seed <= Scaled(200); ++seed) {
+  // A small sweep goes on until a query has read its source in several passes.
+  for (std::uint64_t seed = 1; seed <= Scaled(200) || (further_scans <= 0 && seed <= 200); ++seed) {
     const std::string sql = QueryMaker(seed).Make();
     WatchedSources whole(&chunks, std::nullopt);
     whole.sources.version = kOldestSqlVersion;
