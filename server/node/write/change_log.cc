@@ -3,57 +3,57 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/invariant.h"
-
 namespace carillon {
 
 void ChangeLog::Begin(OperationId write, const CommitWrite& lines) {
-  Entry entry{.bucket = lines.commit.bucket, .epoch = lines.commit.epoch, .added = {}};
+  Write begun{.bucket = lines.commit.bucket, .epoch = lines.commit.epoch, .added = {}};
   for (const ChunkInfo& chunk : lines.commit.chunks) {
-    if (!lines.merges && !IsRemoval(chunk.key)) entry.added.push_back(ChunkKeyHash(chunk.key));
+    if (!lines.merges && !IsRemoval(chunk.key)) begun.added.push_back(ChunkKeyHash(chunk.key));
   }
-  under_way_.emplace(write, std::move(entry));
+  under_way_.emplace(write, std::move(begun));
 }
 
 void ChangeLog::End(const WriteDone& write) {
-  auto found = under_way_.extract(write.operation);
+  const auto found = under_way_.extract(write.operation);
   if (found.empty()) return;
-  Entry& entry = ended_.emplace_back(std::move(found.mapped()));
-  if (!write.status.ok() || write.already_stored) entry.added = std::vector<std::uint64_t>();
-  added_ += entry.added.size();
-  const bool is_full = ended_.size() > kMaxEntries;
-  while (added_ > kMaxAdded || (is_full && first_with_added_ == first_)) {
-    added_ -= std::exchange(ended_[first_with_added_++ - first_].added, {}).size();
+  Write& ended = found.mapped();
+  const std::uint64_t first_added = added_.end();
+  if (write.status.ok() && !write.already_stored) {
+    for (const std::uint64_t hash : ended.added) added_.Append(hash);
   }
-  INVARIANT(first_with_added_ >= first_ && first_with_added_ <= first_ + ended_.size());
-  if (!is_full) return;
-  INVARIANT(ended_.front().added.empty());  // else added_ would count it forever
-  ended_.pop_front();
-  ++first_;
+  ended_.Append({.bucket = std::move(ended.bucket),
+                 .epoch = ended.epoch,
+                 .first_added = first_added,
+                 .end_added = added_.end()});
 }
 
 ChangesReply ChangeLog::Read(const ReplicaChanges& request, std::uint64_t boot) const {
-  const std::uint64_t end = first_ + ended_.size();
+  const std::uint64_t first = ended_.first();
+  const std::uint64_t end = ended_.end();
   const LogPosition& since = request.since;
   ChangesReply reply{
       .position = {.boot = boot, .sequence = end},
-      .has_gap = since.boot != boot || since.sequence < first_ || since.sequence > end,
+      .has_gap = since.boot != boot || since.sequence < first || since.sequence > end,
       .changed = {}};
-  const auto add = [&](const Entry& entry) {
-    if (!request.bucket.empty() && entry.bucket != request.bucket) return;
-    reply.changed[entry.bucket].Add(EpochsFrom(entry.epoch.value(), entry.epoch.value() + 1));
+  const auto add = [&](const std::string& bucket, Epoch epoch) {
+    if (!request.bucket.empty() && bucket != request.bucket) return;
+    reply.changed[bucket].Add(EpochsFrom(epoch.value(), epoch.value() + 1));
   };
   // Whoever has no position begins now. For anybody else, all after the gap is news.
-  std::uint64_t at = since.boot == boot ? std::clamp(since.sequence, first_, end) : first_;
+  std::uint64_t at = since.boot == boot ? std::clamp(since.sequence, first, end) : first;
   if (reply.has_gap && since == LogPosition()) at = end;
-  if (!request.bucket.empty() && at < first_with_added_) reply.has_gap = true;
   for (; at < end; ++at) {
-    const Entry& entry = ended_[at - first_];
-    add(entry);
-    if (entry.bucket != request.bucket || entry.added.empty()) continue;
-    reply.added[entry.epoch].insert(entry.added.begin(), entry.added.end());
+    const Entry& entry = ended_[at];
+    add(entry.bucket, entry.epoch);
+    if (entry.first_added < added_.first()) {
+      if (!request.bucket.empty()) reply.has_gap = true;
+    } else if (entry.bucket == request.bucket) {
+      for (std::uint64_t hash = entry.first_added; hash < entry.end_added; ++hash) {
+        reply.added[entry.epoch].insert(added_[hash]);
+      }
+    }
   }
-  for (const auto& [write, entry] : under_way_) add(entry);
+  for (const auto& [operation, write] : under_way_) add(write.bucket, write.epoch);
   return reply;
 }
 

@@ -2,9 +2,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/node/protocol/input.h"
@@ -15,7 +15,7 @@ namespace carillon {
 // from other replicas, or on behalf of other nodes. A write enters the log before it becomes
 // readable, and stays until newer entries evict it.
 //
-// Pure. One caller at a time. Memory: kMaxEntries of 100 bytes, and kMaxAdded of 8.
+// Pure. One caller at a time. Memory: kMaxEntries of 56 bytes, and kMaxAdded of 8.
 class ChangeLog {
  public:
   static constexpr std::size_t kMaxEntries = 32'768;
@@ -34,16 +34,39 @@ class ChangeLog {
   ChangesReply Read(const ReplicaChanges& request, std::uint64_t boot) const;
 
  private:
-  struct Entry {
+  struct Write {
     std::string bucket;
     Epoch epoch;
     std::vector<std::uint64_t> added;  // ChunkKeyHash; a repair and a repeat add none
   };
-  std::map<OperationId, Entry> under_way_;
-  std::deque<Entry> ended_;
-  std::uint64_t first_ = 0;             // the sequence number of ended_.front()
-  std::uint64_t first_with_added_ = 0;  // earlier entries have dropped their `added` lists
-  std::size_t added_ = 0;               // in ended_
+  struct Entry {
+    std::string bucket;
+    Epoch epoch;
+    std::uint64_t first_added = 0;  // the sequence numbers of its hashes in `added_`
+    std::uint64_t end_added = 0;
+  };
+
+  // The newest `kCapacity` values, by their sequence numbers. They share one allocation: small ones
+  // that live for hours would each keep a page of otherwise free memory resident.
+  template <typename Value, std::size_t kCapacity>
+  class Newest {
+   public:
+    void Append(Value value) {
+      if (values_.size() < kCapacity) values_.emplace_back();
+      values_[end_++ % kCapacity] = std::move(value);
+    }
+    std::uint64_t first() const { return end_ - values_.size(); }
+    std::uint64_t end() const { return end_; }
+    const Value& operator[](std::uint64_t sequence) const { return values_[sequence % kCapacity]; }
+
+   private:
+    std::vector<Value> values_;
+    std::uint64_t end_ = 0;
+  };
+
+  std::map<OperationId, Write> under_way_;
+  Newest<Entry, kMaxEntries> ended_;
+  Newest<std::uint64_t, kMaxAdded> added_;
 };
 
 }  // namespace carillon

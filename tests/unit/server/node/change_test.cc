@@ -44,6 +44,36 @@ TEST(ChangeLogTest, ReportsAGapAfterARestartAndWhenItHasMovedOn) {
   EXPECT_TRUE(log.Read({.since = start}, 9).has_gap);
 }
 
+TEST(ChangeLogTest, HasTheKeysOfTheNewestWritesAndReportsAGapBeforeThem) {
+  constexpr std::uint64_t kChunks = 1000;
+  constexpr std::uint64_t kKept = ChangeLog::kMaxAdded / kChunks;
+  constexpr std::uint64_t kWrites = 2 * kKept + 3;
+  const auto key_of = [](std::uint64_t second, std::uint64_t number) {
+    return ChunkKey{.epoch = Epoch(second), .dc = "1", .type = std::to_string(number)};
+  };
+  ChangeLog log;
+  for (std::uint64_t second = 0; second < kWrites; ++second) {
+    CommitWrite write = WriteTo(second);
+    for (std::uint64_t n = 0; n < kChunks; ++n) write.commit.chunks.push_back({key_of(second, n)});
+    log.Begin(OperationId(second + 1), write);
+    log.End({.operation = OperationId(second + 1)});
+  }
+  const auto read_newest = [&](std::uint64_t writes, const std::string& bucket) {
+    return log.Read({.bucket = bucket, .since = {.boot = 9, .sequence = kWrites - writes}}, 9);
+  };
+  const ChangesReply kept = read_newest(kKept, "events");
+  EXPECT_FALSE(kept.has_gap);
+  ASSERT_EQ(kept.added.size(), kKept);
+  for (const auto& [epoch, hashes] : kept.added) {
+    ASSERT_EQ(hashes.size(), kChunks);
+    for (std::uint64_t n = 0; n < kChunks; ++n) {
+      EXPECT_TRUE(hashes.contains(ChunkKeyHash(key_of(epoch.value(), n))));
+    }
+  }
+  EXPECT_TRUE(read_newest(kKept + 1, "events").has_gap);
+  EXPECT_FALSE(read_newest(kKept + 1, "").has_gap);
+}
+
 class ChangesTest : public ThreeNodesFixture {
  protected:
   static constexpr std::uint64_t kOldHour = kNow / kHourSeconds - 3;
