@@ -249,6 +249,10 @@ Status BlockEvaluator::Narrow(const Expression& condition, std::vector<std::uint
   // Blocks often agree in a condition, such as one on a day.
   if (find(kFalse) == nullptr && find(kUnknown) == nullptr && notes_.size() == notes)
     return OkStatus();
+  if (find(kTrue) == nullptr && notes_.size() == notes) {
+    rows->clear();
+    return OkStatus();
+  }
   std::uint32_t* const kept = rows->data();
   std::size_t size = 0;
   for (std::size_t i = 0; i < truths.size(); ++i) {

@@ -309,7 +309,8 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::Search(const Expression& express
       std::vector<std::uint32_t> codes(block_.events());  // null stands for false
       for (const std::uint32_t row : matches.matching) codes[row] = 1;
       const Value yes = Value::Bool(true);
-      columns_.SetResult(slot, ColumnValues::OfWords({&yes, 1}, std::move(codes)));
+      const std::span<const Value> words(&yes, matches.matching.empty() ? 0 : 1);
+      columns_.SetResult(slot, ColumnValues::OfWords(words, std::move(codes)));
       undecided_of_slots_[slot] = std::move(matches.undecided);
       is_search_left_out_ = is_search_left_out_ || matches.is_left_out;
     }

@@ -28,19 +28,17 @@ class NeedleSearch {
  public:
   NeedleSearch(const StoredBlock& stored, const Pattern* pattern, const Needle* needle,
                std::span<const std::uint32_t> rows)
-      : stored_(stored),
-        pattern_(*pattern),
-        needle_(*needle),
-        rows_(rows),
-        hits_(stored.block->events()) {}
+      : stored_(stored), pattern_(*pattern), needle_(*needle), rows_(rows) {}
 
   Status AddField(const ColumnBlock::Field& field);
-  Hit HitOf(std::uint32_t row) const { return hits_[row]; }
+  // Of each row of the block. Empty: the filters and dictionaries have ruled out all rows.
+  const std::vector<Hit>& hits() const { return hits_; }
   bool is_left_out() const { return is_left_out_; }
 
  private:
   template <typename HitOfRow>
   void Raise(const HitOfRow& hit_of) {
+    hits_.resize(stored_.block->events());
     Hit* const hits = hits_.data();
     for (const std::uint32_t row : rows_) hits[row] = std::max(hits[row], hit_of(row));
   }
@@ -58,7 +56,7 @@ class NeedleSearch {
   const Pattern& pattern_;
   const Needle& needle_;
   const std::span<const std::uint32_t> rows_;
-  std::vector<Hit> hits_;  // of each row of the block
+  std::vector<Hit> hits_;
   bool is_left_out_ = false;
   std::string member_;  // of the field at hand: "name": and then some value
   std::size_t name_bytes_ = 0;
@@ -95,6 +93,7 @@ Status NeedleSearch::AddLeftOut(const ColumnBlock::Field& field, ColumnValues* f
   }
   ASSIGN_OR_RETURN(const std::vector<std::uint32_t> rows, filters->Find(needle_.search()));
   is_left_out_ = is_left_out_ || !rows.empty();
+  if (!rows.empty()) hits_.resize(stored_.block->events());
   const Hit hit = field.has_lists ? Hit::kIrregular : Hit::kNeedle;
   for (const std::uint32_t row : rows) hits_[row] = std::max(hits_[row], hit);
   return OkStatus();
@@ -181,6 +180,13 @@ bool IsSearchable(const StoredBlock& stored) {
          });
 }
 
+template <typename IsKept>
+std::vector<std::uint32_t> KeptRows(std::span<const std::uint32_t> rows, const IsKept& is_kept) {
+  std::vector<std::uint32_t> kept;
+  std::ranges::copy_if(rows, std::back_inserter(kept), is_kept);
+  return kept;
+}
+
 }  // namespace
 
 StatusOr<EventMatches> SearchEvents(const StoredBlock& stored, const EventPattern& pattern,
@@ -192,12 +198,15 @@ StatusOr<EventMatches> SearchEvents(const StoredBlock& stored, const EventPatter
     matches.is_left_out = true;
     return matches;
   }
-  std::vector<Hit> hits(stored.block->events());
+  // A block without a hit, as most are, costs no work for each row.
+  std::vector<Hit> hits;  // of each row of the block, or empty
   for (const std::vector<Needle>& needles : pattern.alternatives) {
-    std::vector<std::uint32_t> open;  // the rows that have all needles so far, and are undecided
-    open.reserve(rows.size());
-    std::ranges::copy_if(rows, std::back_inserter(open),
-                         [&](std::uint32_t row) { return hits[row] < Hit::kMatch; });
+    std::vector<std::uint32_t> narrowed;
+    if (!hits.empty()) {
+      narrowed = KeptRows(rows, [&](std::uint32_t row) { return hits[row] < Hit::kMatch; });
+    }
+    // The rows that have all needles so far, and are undecided.
+    std::span<const std::uint32_t> open = hits.empty() ? rows : narrowed;
     for (const Needle& needle : needles) {
       if (open.empty()) break;
       NeedleSearch search(stored, pattern.pattern.get(), &needle, open);
@@ -207,13 +216,22 @@ StatusOr<EventMatches> SearchEvents(const StoredBlock& stored, const EventPatter
         RETURN_IF_ERROR(after_field());
       }
       matches.is_left_out = matches.is_left_out || search.is_left_out();
-      for (const std::uint32_t row : open) {
-        if (search.HitOf(row) >= Hit::kMatch) hits[row] = search.HitOf(row);
+      const std::vector<Hit>& found = search.hits();
+      if (found.empty()) {
+        open = {};
+        break;
       }
-      std::erase_if(open, [&](std::uint32_t row) { return search.HitOf(row) != Hit::kNeedle; });
+      hits.resize(found.size());
+      for (const std::uint32_t row : open) {
+        if (found[row] >= Hit::kMatch) hits[row] = found[row];
+      }
+      narrowed = KeptRows(open, [&](std::uint32_t row) { return found[row] == Hit::kNeedle; });
+      open = narrowed;
     }
+    if (!open.empty()) hits.resize(stored.block->events());
     for (const std::uint32_t row : open) hits[row] = Hit::kNeedle;
   }
+  if (hits.empty()) return EventMatches{};
   for (const std::uint32_t row : rows) {
     if (hits[row] == Hit::kNone) continue;
     (hits[row] == Hit::kMatch ? matches.matching : matches.undecided).push_back(row);
