@@ -88,6 +88,9 @@ void AddLoad(BenchFigures* figures, const SteadyLoad& load) {
   AddCalls(figures, "dashboard", "dashboard's count", load.counts);
   AddCalls(figures, "by_field", "dashboard's top users", load.top_users);
   AddCalls(figures, "panel", "dashboard's other panels", load.other_panels);
+  if (load.searches.took.count() + load.searches.failed > 0) {
+    AddCalls(figures, "search", "search of the last minute", load.searches);
+  }
   AddCalls(figures, "view", "view query", load.view_queries);
   AddCalls(figures, "batch", "group's batch", load.batches);
   AddCount(figures, "chunks_consumed", "chunks that the group consumed", load.chunks_consumed);

@@ -32,6 +32,10 @@ constexpr std::array kOtherPanels = {
     "AND response.status >= 500 GROUP BY 1, 2 ORDER BY n DESC LIMIT 10",
     "SELECT page, customer.profile.country, avg(ms), sum(response.bytes) FROM steady "
     "WHERE time > '-1m' GROUP BY 1, 2"};
+// A trace id that no event has, so the search cannot stop early.
+constexpr std::array kSearchPanel = {
+    "SELECT time, event FROM steady WHERE time > '-1m' AND event::text ILIKE "
+    "'%4f1c9a07be52d8366d0e7ab1c3f49825%' ORDER BY time DESC LIMIT 100"};
 
 // The bytes of a second that has all of its chunks.
 StatusOr<std::uint64_t> ReadWholeSecond(Client* client, Epoch epoch) {
@@ -302,6 +306,7 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
   for (const char* panel : kOtherPanels) {
     RETURN_IF_ERROR(clients[0]->Query({.sql = panel}).status());
   }
+  if (options.searches) RETURN_IF_ERROR(clients[0]->Query({.sql = kSearchPanel[0]}).status());
   std::this_thread::sleep_for(WallTime(std::chrono::seconds(first.value())) -
                               SystemClock().WallNow());
   first = std::max(first, Epoch(WallSeconds(SystemClock().WallNow())));
@@ -318,6 +323,10 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
       const std::uint64_t between = std::min(kPanelEverySeconds, options.seconds) / 2;
       actors.WatchPanels(clients[4].get(), kOtherPanels, between, &SteadyLoad::other_panels);
     });
+    if (options.searches) {
+      threads.emplace_back(
+          [&] { actors.WatchPanels(clients[4].get(), kSearchPanel, 2, &SteadyLoad::searches); });
+    }
     threads.emplace_back([&] { actors.Meter(meter.get()); });
     for (std::size_t i = kOtherActors; i < clients.size(); ++i) {
       threads.emplace_back([&, i] { actors.Read(clients[i].get(), i); });

@@ -37,6 +37,7 @@ struct SteadyLoad {
   SteadyCalls counts;     // of the dashboard
   SteadyCalls top_users;  // of the dashboard: it groups by a nested field
   SteadyCalls other_panels;
+  SteadyCalls searches;
   SteadyCalls view_queries;
   SteadyCalls batches;  // of the consumer group
   std::uint64_t events_written = 0;

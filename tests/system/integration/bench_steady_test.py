@@ -14,13 +14,13 @@ class BenchSteadyTest(unittest.TestCase):
             done = support.run_cli(
                 "--format", "json", "bench", "steady", "--tls", "--seconds", 4, "--rate", "200k",
                 "--readers", 2, "--chunks", 10000, "--expire-every", 1, "--segment-size", "100k",
-                "--dir", root, seconds=180)
+                "--search", "--dir", root, seconds=180)
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertEqual(os.listdir(root), [])
         figures = json.loads(done.stdout)
         self.assertEqual(figures["puts"], 800)
         for calls in ("put", "commit", "readable", "old_read", "dashboard", "by_field", "panel",
-                      "view", "batch"):
+                      "search", "view", "batch"):
             self.assertEqual(figures[f"{calls}_failed"], 0, (calls, done.stderr))
         self.assertGreaterEqual(figures["history_chunks"], 10000)
         self.assertGreater(figures["read_mb_per_second"], 0)

@@ -237,6 +237,8 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
   verb.Size("--rate", &options->bytes_per_second, "bytes that the logger writes each second");
   verb.Value("--readers", &options->readers, "number of readers; each reads twice the rate");
   verb.Flag("--tls", &options->tls, "encrypt all connections");
+  verb.Flag("--search", &options->searches,
+            "also search whole events, so that column files keep all fields");
   verb.Value("--local", &options->nodes, "number of nodes, 1 to 3; each has all data");
   verb.Value("--chunks", &options->chunks,
              "number of chunks stored before the workload starts; an hour has 720,000");

@@ -80,6 +80,7 @@ inline constexpr std::uint64_t kSteadyChunksPerSecond = 200;
 struct SteadyOptions {
   std::uint64_t nodes = 3;  // 1 to 3: each has all data
   bool tls = false;
+  bool searches = false;
   std::uint64_t seconds = 60;
   std::uint64_t bytes_per_second = 25'000'000;  // of the logger
   std::uint64_t readers = 6;
