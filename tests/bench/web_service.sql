@@ -1,9 +1,10 @@
 -- Three days of a web service, for DuckDB. $EVENTS is their number, and $DAY their first midnight.
--- There are ten events for each user. They fall into the first second of each minute.
+-- There are ten events for each user. They are spread over all seconds, and no two of a type have
+-- the same time.
 CREATE MACRO pick(n, salt, choices) AS (hash(n * 64 + salt) % choices)::int;
 CREATE MACRO one_of(n, salt, list) AS list[1 + pick(n, salt, len(list))];
 CREATE MACRO moment(minute, n) AS
-  $DAY + to_microseconds(minute % 4320 * 60000000::bigint + n * 7919 % 1000000);
+  $DAY + to_microseconds(minute % 4320 * 60000000::bigint + n * 7919317 % 60000000);
 CREATE MACRO user_of(session) AS pick(session, 1, $EVENTS // 10);
 CREATE MACRO start_of(session) AS pick(session, 2, 4320);
 CREATE MACRO name_of(session) AS 's' || printf('%010x', session * 2654435761 % 1099511627776);
