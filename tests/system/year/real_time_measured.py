@@ -1,7 +1,8 @@
 """The deployment of year_test.py on the real clock, for CARILLON_MINUTES (90).
 
-It gets 13 events a second, and a deletion every ten minutes. Each minute, the test prints the heap
-of each node, which must be level in the second half. Every event must arrive once by every way.
+It gets 13 events a second, and a deletion every ten minutes. Each minute, the test prints the mean
+heap of each node, which must be level in the second half. Every event must arrive once by every
+way.
 """
 
 import os
@@ -25,15 +26,21 @@ class RealTimeTest(life.LifeTest):
     patience_seconds = 900  # an export waits up to ten minutes for writers
     retry_seconds = 2
 
-    def live_a_minute(self, minute):
+    def live_a_minute(self, minute, names):
+        """Returns the mean heap of each of the processes `names`."""
         self.begin_round(f"minute{minute}")
+        pids = footprint.running(self.deployment)
+        heaps = {name: [] for name in names}
         for second in range(60):
             time.sleep(max(0, self.began + 60 * minute + second - time.monotonic()))
             self.send(ways_in.ALL[:1], [0] * 3)
             self.send(ways_in.ALL[1:], [0] * 2)
+            for name, values in heaps.items():
+                values.append(footprint.heap_kib(pids[name]))
         if minute % 10 == 1:
             self.await_stored()
             self.delete(int(self.now()) - 600, int(self.now()) - 60)
+        return {name: round(statistics.mean(values)) for name, values in heaps.items()}
 
     def test_a_nodes_heap_is_level(self):
         self.deploy(time.time)
@@ -41,9 +48,8 @@ class RealTimeTest(life.LifeTest):
         heaps = {node.name: [] for node in (*self.deployment.nodes, self.deployment.replica)}
         print("\nminute, and the heap in KiB of", *heaps)
         for minute in range(MINUTES):
-            self.live_a_minute(minute)
-            for name, values in heaps.items():
-                values.append(footprint.heap_kib(footprint.running(self.deployment)[name]))
+            for name, heap in self.live_a_minute(minute, heaps).items():
+                heaps[name].append(heap)
             print(minute + 1, *(values[-1] for values in heaps.values()), flush=True)
             if minute == MINUTES // 2 - 1:
                 early = footprint.measure(self.deployment)
