@@ -82,9 +82,9 @@ void Disk::MaintainStreams(std::uint64_t now) {
 }
 
 Status Disk::FlushIndexIfDue() {
-  // Small records would take an hour to fill the index's buffer, and its memory would grow as long.
-  constexpr auto kFlushSlowWritesAfter = std::chrono::minutes(2);
-  constexpr std::uint64_t kWorthFlushingBytes = std::uint64_t{8} << 20;
+  // Small records would take hours to fill the index's buffer, and its memory would grow as long.
+  constexpr auto kFlushSlowWritesAfter = std::chrono::minutes(10);
+  constexpr std::uint64_t kWorthFlushingBytes = std::uint64_t{1} << 20;
   const Instant now = options_.clock->Now();
   const bool is_slow = now - flushed_at_ >= kFlushSlowWritesAfter &&
                        index_->entries().UnflushedBytes() >= kWorthFlushingBytes;

@@ -10,6 +10,7 @@
 #include <rocksdb/write_batch.h>
 
 #include <array>
+#include <atomic>
 #include <filesystem>
 #include <unordered_map>
 
@@ -155,11 +156,8 @@ class RocksdbStore final : public KeyValueStore {
   Status Flush() override { return FlushAll(true); }
   Status FlushSoon() override { return FlushAll(false); }
 
-  std::uint64_t UnflushedBytes() const override {
-    std::uint64_t bytes = 0;
-    (void)db_->GetAggregatedIntProperty("rocksdb.cur-size-active-mem-table", &bytes);
-    return bytes;
-  }
+  // RocksDB's own figure includes the filters of empty buffers, which take megabytes.
+  std::uint64_t UnflushedBytes() const override { return unflushed_bytes_; }
 
  private:
   rocksdb::ColumnFamilyHandle* Handle(Family family) const {
@@ -186,6 +184,7 @@ class RocksdbStore final : public KeyValueStore {
     }
     rocksdb::WriteOptions options;
     options.disableWAL = true;
+    if (writes.Count() > 0) unflushed_bytes_ += writes.GetDataSize();
     return FromRocksdb(db_->Write(options, &writes));
   }
 
@@ -221,6 +220,7 @@ class RocksdbStore final : public KeyValueStore {
     rocksdb::FlushOptions options;
     options.wait = wait;
     options.allow_write_stall = true;
+    unflushed_bytes_ = 0;
     const Status flushed = FromRocksdb(db_->Flush(options, handles_));
     // RocksDB evicts blocks only from a full cache, also those of the files that it has deleted. A
     // quiet node's memory would grow for weeks. The blocks in use are read again.
@@ -232,6 +232,7 @@ class RocksdbStore final : public KeyValueStore {
   const Handles handles_;
   const std::shared_ptr<rocksdb::Cache> cache_;  // of all stores
   const rocksdb::ReadOptions reads_;
+  std::atomic<std::uint64_t> unflushed_bytes_ = 0;
   std::unordered_map<Bytes, Digest> sums_;  // of recently changed digests; only Write uses them
 };
 

@@ -118,6 +118,29 @@ TEST_P(StoreTroubleTest, ASegmentThatNoIndexCoversIsNeverRemoved) {
   EXPECT_EQ(Read(TestChunk(2, "")), "second");
 }
 
+TEST_P(StoreTroubleTest, SlowWritesAreFlushedAfterTenMinutesIfTheyHaveAMegabyte) {
+  MemoryKeyValueFactory indexes;
+  options_.indexes = &indexes;
+  options_.segment_bytes = 64 << 20;
+  const auto flushed_chunks_after = [&](std::uint64_t minutes) {
+    clock_.Advance(minutes * 60);
+    store_->Maintain(0);
+    const auto flushed = indexes.Open(options_.directories[0] + "/index").value();
+    const auto cursor = flushed->NewCursor(Family::kChunks);
+    std::uint64_t count = 0;
+    for (cursor->Seek(""); cursor->Valid(); cursor->Next()) ++count;
+    return count;
+  };
+  constexpr std::uint64_t kChunks = 40'000;
+  Open();
+  for (std::uint64_t n = 0; n < kChunks; ++n) EXPECT_TRUE(Put(TestChunk(n, "x")).status.ok());
+  EXPECT_EQ(flushed_chunks_after(9), 0U);
+  EXPECT_EQ(flushed_chunks_after(1), kChunks);
+  EXPECT_TRUE(Put(TestChunk(kChunks, "too little")).status.ok());
+  EXPECT_EQ(flushed_chunks_after(10), kChunks);
+  store_.reset();
+}
+
 TEST_P(StoreTroubleTest, AnIndexThatFailedOnceIsOpenedAgainAndRefusedWritesDoNotFillTheLog) {
   options_.flush_log_bytes = 1;
   Open();
