@@ -77,8 +77,8 @@ class PackagesTest(support.NodeTest):
 
     def test_a_fresh_package_starts_no_node_and_an_upgrade_restarts_it(self):
         os.makedirs(f"{self.root}/run/systemd/system")
-        write(f"{self.root}/lib/systemd/system/carillond.service",
-              read("cluster-config/carillond.service"))
+        for unit in ("carillond.service", "carillon-backup.service", "carillon-backup-prune.timer"):
+            write(f"{self.root}/lib/systemd/system/{unit}", read(f"cluster-config/{unit}"))
         fresh = self.configure_package("")
         self.assertNotRegex(fresh, r"(?m)^> .*(start|enable)")
         self.assertEqual(glob.glob(f"{self.root}/etc/systemd/system/*/*"), [], "it is not enabled")
