@@ -73,6 +73,7 @@ def load(root: str, node: Node, events: int, day: str) -> None:
 
 def ask_duckdb(root: str, sql: str) -> tuple[Rows, float] | None:
     """The rows and the CPU seconds; None if its dialect differs."""
+    sql = sql.replace("::numeric", "::decimal(38, 12)")  # its numeric rounds to three places
     done = duckdb(root, f".timer on\nSELECT json_array(*COLUMNS(*)) FROM ({sql});")
     if done.returncode != 0:
         return None
