@@ -469,6 +469,57 @@ class ListWriter {
   std::uint64_t parts_ = 0;
 };
 
+// Whether the groups of `source` are as large as their rows. The nodes would then shrink nothing,
+// and each group would be built again at every merge.
+bool CollectsAllRows(const Query& source) {
+  const auto collects = [](const Aggregate& one) {
+    return (one.kind == AggregateKind::kArray || one.kind == AggregateKind::kJoined) &&
+           !one.distinct;
+  };
+  const auto has_filter = [](const Aggregate& one) { return one.filter.has_value(); };
+  return std::ranges::any_of(source.aggregates, collects) &&
+         std::ranges::none_of(source.aggregates, has_filter);
+}
+
+// Returns the rows of `input` in parts that keep equal `keys` together.
+RowStream PartsByKey(PartRunner* runner, RowStream input, std::vector<std::uint32_t> keys) {
+  const auto pass_on = [](const Part&, std::span<FlatRows> inputs, PartSink* sink) {
+    const FlatRows& rows = inputs[0];
+    for (std::size_t row = 0; row < rows.size(); ++row) RETURN_IF_ERROR(sink->Add(rows[row], 1));
+    return sink->End(rows.estimated());
+  };
+  const std::size_t width = input.width;
+  const auto read = [runner, pass_on, input = std::move(input), keys](const Demand& demand) {
+    const KeyedRows rows{.stream = input, .keys = keys, .hints = demand.hints};
+    return ComputeByKey(runner, {&rows, 1}, demand.in_order, demand, pass_on).status();
+  };
+  return {.width = width, .keys = std::move(keys), .read = read};
+}
+
+// Has the nodes list the keys and arguments of `source`, and groups them in the last stage.
+RowStream GroupListedRows(PartRunner* runner, const Query& source, SourceScan scan) {
+  Query listed = source;
+  Query grouped{.groups = true,
+                .keys = std::exchange(listed.keys, {}),
+                .aggregates = std::exchange(listed.aggregates, {}),
+                .outputs = std::exchange(listed.outputs, {}),
+                .having = std::exchange(listed.having, {}),
+                .order = std::exchange(listed.order, {}),
+                .limit = std::exchange(listed.limit, Query::kNoLimit),
+                .offset = std::exchange(listed.offset, 0)};
+  listed.groups = false;
+  for (Expression* const input : ReadersOfColumns(&grouped)) {
+    *input = Expression::SlotLike(AddOutput(*input, &listed.outputs), *input);
+  }
+  for (std::uint32_t number = 0; number < listed.outputs.size(); ++number) {
+    grouped.columns.push_back({.source = Column::Source::kResult, .number = number});
+  }
+  std::vector<std::uint32_t> keys;
+  for (const Expression& key : grouped.keys) keys.push_back(key.slot);
+  RowStream rows = RowsOfSource(runner, std::move(listed), std::move(scan));
+  return SelectFrom(runner, std::move(grouped), PartsByKey(runner, std::move(rows), keys));
+}
+
 }  // namespace
 
 RowStream SelectFrom(PartRunner* runner, Query query, RowStream input) {
@@ -493,6 +544,7 @@ RowStream RowsOfSource(PartRunner* runner, Query source, SourceScan scan) {
     };
     return stream;
   }
+  if (CollectsAllRows(source)) return GroupListedRows(runner, source, std::move(scan));
   stream.keys = PositionsOfSlots(FirstSlots(source.keys.size()), source.outputs, &Output::value);
   // The scan reports the warnings about the SQL, unless the events show that they are needless.
   const auto grouping = std::make_shared<const Grouping>(runner, source, source.warnings);

@@ -280,6 +280,35 @@ TEST(PartsTest, TheNodesKeepTheTopRowsOfEachGroup) {
             2 * 3U);
 }
 
+TEST(PartsTest, GroupsThatCollectTheirRowsAreBuiltOnceInTheLastStage) {
+  const std::vector<TestChunk> chunks = ChunksOfVisits(6, 40, 30);
+  Sources plain = SourcesOfChunks(&chunks);
+  plain.scan = nullptr;
+  const auto warnings_of = [](const StatusOr<Result>& result) {
+    return WarningsOf(result.value());
+  };
+  for (const char* select :
+       {"u, string_agg(page, '>' ORDER BY time), count(*), avg(ms) FROM events GROUP BY u",
+        "u, page, array_agg(ms), max(id) FROM events GROUP BY 1, 2 HAVING count(*) > 1",
+        "id % 7, array_agg(u ORDER BY id DESC) FROM events GROUP BY 1 ORDER BY sum(id) LIMIT 3",
+        "page, array_agg(id), sum(u) FROM events WHERE type = 'buy' GROUP BY page",
+        "page, array_agg(absent) FROM events WHERE id < 0 GROUP BY page"}) {
+    const std::string sql = fmt::format("SELECT *, count(*) OVER () FROM (SELECT {}) g", select);
+    const StatusOr<Result> expected = AnswerInStages(sql, {}, plain, {});
+    ASSERT_EQ(expected.status(), OkStatus()) << sql;
+    for (const std::size_t memory : {1500, 1 << 20}) {
+      WatchedSources nodes(&chunks, kTinyParts);
+      nodes.sources.sizes->memory = memory;
+      const StatusOr<Result> result = nodes.Run(sql);
+      ASSERT_EQ(SortedLines(result), SortedLines(expected)) << sql;
+      EXPECT_FALSE(nodes.last->groups) << sql;
+      if (nodes.scans == 1) {
+        EXPECT_EQ(warnings_of(result), warnings_of(expected)) << sql;
+      }
+    }
+  }
+}
+
 TEST(PartsTest, TheTopRowsOfNumbersInStringsStillWarn) {
   const std::vector<TestChunk> chunks = {
       {.events = "{\"s\":\"9\"}\n{\"s\":\"10\"}\n{\"s\":\"11\"}\n"}};
