@@ -11,6 +11,8 @@ from harness import support
 
 HOUR = 3600
 TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
+DELETIONS = max(4, int(os.environ.get("CARILLON_EFFORT", "100")) // 10)
+support.TEST_SECONDS = max(support.TEST_SECONDS, 5 * DELETIONS)
 
 
 class SearchTest(support.NodeTest):
@@ -124,14 +126,13 @@ class SearchTest(support.NodeTest):
 
     def test_deletions_miss_no_event_beside_late_events(self):
         """The deletions take turns among the hours, so that they meet column files."""
-        deletions = max(4, int(os.environ.get("CARILLON_EFFORT", "100")) // 10)
-        hours = min(deletions, 100)
+        hours = min(DELETIONS, 100)
         self.first -= hours * HOUR
         self.nodes = self.start_ring(3)
         events = [[self.event(n, hour * HOUR + n // 50) for n in range(2000)]
                   for hour in range(hours)]
         self.load(one for some in events for one in some)
-        for deletion in range(deletions):
+        for deletion in range(DELETIONS):
             round_, hour = divmod(deletion, hours)
             if hour == 0:
                 self.await_columns(hours)
