@@ -165,7 +165,7 @@ class RocksdbStore final : public KeyValueStore {
   }
 
   // A changed digest is written as its new sum. With merge operands, each read would add up all
-  // changes since the last flush, and a quiet store is never flushed.
+  // changes since the last flush, and a quiet store is rarely flushed.
   Status WriteWithSums(const KeyValueBatch& batch) {
     rocksdb::WriteBatch writes;
     bool replaces_digests = false;  // so sums_ and the database may both be outdated
