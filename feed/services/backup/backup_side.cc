@@ -229,9 +229,16 @@ Status BackupSide::FinishHour(std::uint64_t hour, const std::optional<Bytes>& so
     RETURN_IF_ERROR(repository_->WriteReceipt(name, token));
     hours_[hour].receipts.emplace(*last_written_, token);
   }
+  if (hour == repository_->Now() / kHourSeconds) finished_files_ = hour_.files.files;
   // The next pass probably adds to a recent hour again.
   if (seconds.limit.value() + kHourSeconds < repository_->Now()) Close();
   return OkStatus();
+}
+
+StatusOr<bool> BackupSide::IsHourIntact(std::uint64_t hour) {
+  RETURN_IF_ERROR(Open(hour).status());
+  return !finished_files_.empty() && hour_.damage.empty() &&
+         std::ranges::includes(hour_.files.files, finished_files_);
 }
 
 }  // namespace carillon::backup

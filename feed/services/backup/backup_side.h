@@ -68,6 +68,8 @@ class BackupSide : public CopySide {
   std::vector<Status> FinishPuts() override { return std::exchange(put_results_, {}); }
   std::vector<Status> CommitAll(const std::vector<Commit>& commits) override;
   Status FinishHour(std::uint64_t hour, const std::optional<Bytes>& source_token) override;
+  // Opens the hour. Only the current hour can be intact: the files of others are not remembered.
+  StatusOr<bool> IsHourIntact(std::uint64_t hour) override;
 
  private:
   struct PutValue {
@@ -96,6 +98,8 @@ class BackupSide : public CopySide {
   std::map<std::uint64_t, FileSet> hours_;
   std::optional<std::uint64_t> listed_at_;
   std::map<std::uint64_t, std::vector<Damage>> damage_;
+  // The catalog files of the current hour at its last FinishHour.
+  std::set<FileId> finished_files_;
 
   LoadedHour hour_;  // the one that was opened last
   bool is_open_ = false;

@@ -69,6 +69,22 @@ std::vector<EpochRange> RangesThatDiffer(const std::vector<SideSecond>& source,
   return ranges;
 }
 
+bool NamesEveryChange(const BucketChanges& changes) {
+  return !changes.has_gap && changes.silent_members == 0 && !changes.is_local;
+}
+
+// Ranges that cover the seconds of `changed` in `within`. Neighbours share a range.
+std::vector<EpochRange> RangesToCompare(const EpochSet& changed, EpochRange within) {
+  std::vector<EpochRange> ranges;
+  while (const std::optional<EpochRange> next = changed.FirstIn(within)) {
+    if (ranges.empty() || next->first.value() - within.first.value() > kMaxEqualSecondsInList) {
+      ranges.push_back(*next);
+    }
+    within.first = ranges.back().limit = next->limit;
+  }
+  return ranges;
+}
+
 // Takes out a remainder, and the removals of its predecessors.
 void WithholdChain(const ChunkKey& remainder, Commit* commit) {
   std::erase_if(commit->chunks, [&](const ChunkInfo& line) {
@@ -132,14 +148,41 @@ void Copier::RepeatFrom(Epoch first) {
 
 Status Copier::RunPass(HourSchedule* schedule) {
   RETURN_IF_ERROR(Refresh(schedule));
-  for (const auto& task : schedule->DueTasks(clock_->Now(), WallSeconds(clock_->WallNow()))) {
-    ASSIGN_OR_RETURN(const bool is_whole, CopyRange(EpochsOfHour(task.hour)));
-    RETURN_IF_ERROR(
-        target_->FinishHour(task.hour, is_whole ? std::optional(task.source_token) : std::nullopt));
+  const std::uint64_t now = WallSeconds(clock_->WallNow());
+  for (const auto& task : schedule->DueTasks(clock_->Now(), now)) {
+    const bool is_current = task.hour == now / kHourSeconds;
+    ASSIGN_OR_RETURN(const bool is_whole, is_current ? CopyCurrentHour(task)
+                                                     : CopyHour(task, {EpochsOfHour(task.hour)}));
     schedule->HandleCompared(task, is_whole, clock_->Now());
     ++totals_.compared_hours;
   }
   return OkStatus();
+}
+
+StatusOr<bool> Copier::CopyHour(const HourSchedule::Task& task,
+                                const std::vector<EpochRange>& ranges) {
+  bool is_whole = true;
+  for (const EpochRange& range : ranges) {
+    ASSIGN_OR_RETURN(const bool is_copied, CopyRange(range));
+    is_whole = is_whole && is_copied;
+  }
+  RETURN_IF_ERROR(
+      target_->FinishHour(task.hour, is_whole ? std::optional(task.source_token) : std::nullopt));
+  return is_whole;
+}
+
+// The changes are read after the task's token, so they name every commit that the token covers.
+StatusOr<bool> Copier::CopyCurrentHour(const HourSchedule::Task& task) {
+  const CopiedUpTo last = std::exchange(copied_up_to_, std::nullopt).value_or(CopiedUpTo());
+  const StatusOr<BucketChanges> changes = source_->ListChanges(last.cursor);
+  std::vector<EpochRange> ranges = {EpochsOfHour(task.hour)};
+  if (last.hour == task.hour && changes.ok() && NamesEveryChange(*changes)) {
+    ASSIGN_OR_RETURN(const bool is_intact, target_->IsHourIntact(task.hour));
+    if (is_intact) ranges = RangesToCompare(changes->changed, ranges.front());
+  }
+  ASSIGN_OR_RETURN(const bool is_whole, CopyHour(task, ranges));
+  if (is_whole && changes.ok()) copied_up_to_ = {.hour = task.hour, .cursor = changes->cursor};
+  return is_whole;
 }
 
 Status Copier::Refresh(HourSchedule* schedule) {
@@ -156,8 +199,10 @@ Status Copier::Refresh(HourSchedule* schedule) {
         from.max_chunk_bytes, target_->bucket(), to.max_chunk_bytes);
   }
   // An hour that was cut by an old ttl may have more to copy.
-  if (source_ttl_ != from.ttl_seconds || target_ttl_ != to.ttl_seconds)
+  if (source_ttl_ != from.ttl_seconds || target_ttl_ != to.ttl_seconds) {
     schedule->HandleTokens({}, {});
+    copied_up_to_.reset();
+  }
   source_ttl_ = from.ttl_seconds;
   target_ttl_ = to.ttl_seconds;
 

@@ -89,6 +89,8 @@ class Copier {
   // Runs one pass: calls Refresh, and then copies each hour that `schedule` says is due, newest
   // first. After an error, the hours already copied stay finished. A chunk that cannot be read or
   // is refused is skipped without an error: see totals(), and HourSchedule::CountIncomplete.
+  // Of the current hour, it compares only the seconds that have changed since the last pass, if the
+  // source can name them and the target has lost nothing (CopySide::IsHourIntact).
   Status RunPass(HourSchedule* schedule);
 
   // RunPass is made of the methods below. They are public for callers that decide for themselves
@@ -125,7 +127,15 @@ class Copier {
 
  private:
   struct Batch;
+  // The target got every commit to `hour` that precedes `cursor` in the source's changes.
+  struct CopiedUpTo {
+    std::uint64_t hour = 0;
+    std::string cursor;
+  };
 
+  // False: a chunk could not be copied, and was skipped.
+  StatusOr<bool> CopyHour(const HourSchedule::Task& task, const std::vector<EpochRange>& ranges);
+  StatusOr<bool> CopyCurrentHour(const HourSchedule::Task& task);
   Status CheckSource();
   StatusOr<std::vector<SideSecond>> ListAll(CopySide* side, EpochRange range,
                                             CopySide::Detail detail);
@@ -146,6 +156,7 @@ class Copier {
   std::uint64_t source_ttl_ = 0;  // as of the last Refresh
   std::uint64_t target_ttl_ = 0;
   EpochSet unacknowledged_;  // the target may list a failed commit of these seconds
+  std::optional<CopiedUpTo> copied_up_to_;
   CopyTotals totals_;
 };
 

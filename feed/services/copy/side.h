@@ -98,7 +98,7 @@ class CopySide {
   virtual StatusOr<std::uint64_t> GetRemovalTime() { return 0; }
   // Returns the seconds, of any age, that were written to since the call that returned `cursor`. An
   // empty cursor begins now. A source need not implement it (UNIMPLEMENTED): it only lets a
-  // replication copy late events sooner.
+  // replication copy late events sooner, and a pass skip the unchanged seconds of an hour.
   virtual StatusOr<BucketChanges> ListChanges(const std::string& /*cursor*/) {
     return Unimplemented("this source lists no changes");
   }
@@ -124,6 +124,9 @@ class CopySide {
   virtual Status FinishHour(std::uint64_t /*hour*/, const std::optional<Bytes>& /*source_token*/) {
     return OkStatus();
   }
+  // Whether the target still has everything that it had at the last FinishHour of `hour`. False:
+  // it has lost a part, or cannot tell.
+  virtual StatusOr<bool> IsHourIntact(std::uint64_t /*hour*/) { return false; }
 };
 
 }  // namespace carillon

@@ -4,6 +4,7 @@
 
 #include "base/model/second_digest.h"
 #include "carillon/v1/accounts.pb.h"
+#include "feed/change_cursor.h"
 
 namespace carillon {
 
@@ -146,11 +147,9 @@ StatusOr<BucketChanges> SimClient::ListChanges(const std::string& bucket,
                                                const std::string& cursor) {
   if (mutation_ == "hides_late") return Unimplemented("no change feed");
   RETURN_IF_ERROR(reach_());
-  ASSIGN_OR_RETURN(ChangesAnswer answer,
-                   cluster_->store.ListChanges(cursor.empty() ? ChangeCursor() : cursor_));
-  cursor_ = answer.cursor;
-  return BucketChanges{
-      .cursor = "kept here", .changed = answer.changed[bucket], .has_gap = answer.has_gap};
+  ASSIGN_OR_RETURN(const ChangeCursor since, ParseChangeCursor(cursor));
+  ASSIGN_OR_RETURN(const ChangesAnswer answer, cluster_->store.ListChanges(since));
+  return ChangesOfBucket(answer, bucket);
 }
 
 StatusOr<Bytes> SimClient::GetChunk(const std::string& bucket, const ChunkKey& key) {

@@ -84,7 +84,6 @@ class SimClient final : public UnimplementedClient {
   const std::function<Status()> reach_;
   const std::string mutation_;
   const std::uint64_t own_id_;
-  ChangeCursor cursor_;
   Catalog catalog_;
 };
 

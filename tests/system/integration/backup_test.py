@@ -12,7 +12,7 @@ import subprocess
 import time
 import unittest
 
-from harness import backups, peers, process, support
+from harness import backups, moved_clock, peers, process, support
 from harness.backups import HOUR, past_hour, visits
 
 SECRET = "the-secret-of-eve"
@@ -187,6 +187,34 @@ class DirectoryTest(Scenarios):
             cost = requests() - before
             costs.append([cost[method] for method in ("ListHours", "ListSeconds", "GetChunk")])
         self.assertEqual(costs, [[2, 0, 0]] * 2)  # of the buckets events and rollups
+
+    def test_a_service_saves_again_what_the_current_hour_has_lost(self):
+        clock = moved_clock.MovedClock.for_test(self)
+        hour = past_hour(-2)
+        clock.advance(hour + HOUR // 2 - int(clock.now()))
+        node, destination = self.start(), self.directory_destination()
+        service = self.spawn(support.CLI, "--endpoint", node.grpc, "backup", destination.text,
+                             "--every", "0.2", stdout=subprocess.DEVNULL)
+
+        def receipts():
+            return {name for name in destination.names("receipts/") if "/." not in name}
+
+        def save(second):
+            before = receipts()
+            saved = self.load(node, visits(second, 1, each=1))
+            self.wait_until(lambda: receipts() - before, "the pass has ended")
+            return saved
+
+        lines = save(hour)
+        lost = {*destination.names("catalogs/"), *receipts()}
+        lines += save(hour + 100)
+        for name in lost:
+            destination.remove(name)
+        lines += save(hour + 200) + save(hour + 300)
+        self.assertEqual(process.end(service, signal.SIGTERM), 0)
+        empty = self.start_other("empty")
+        self.run_on(empty, destination, "restore")
+        self.assert_events(empty, lines)
 
     def test_the_cluster_reports_a_service_that_has_stopped(self):
         node, destination = self.start(), self.directory_destination()

@@ -62,6 +62,54 @@ TEST_F(CopierTest, AnIdlePassListsNoSecondAlsoIfTheTargetJoinedAfterADeletion) {
   EXPECT_EQ(source_.bytes_read, 4);
 }
 
+TEST_F(CopierTest, ListsOnlyTheChangedSecondsOfTheCurrentHour) {
+  source_.changes = BucketChanges();
+  target_.is_intact = true;
+  const ChunkKey deleted = source_.Add(kNow - 1000, 1);
+  for (std::uint64_t age = 1; age < 900; ++age) source_.Add(kNow - age, 1);
+  ASSERT_EQ(Pass(), OkStatus());
+  source_.listed.clear();
+  Replace(deleted);
+  source_.Add(kNow - 3, 2);
+  source_.Add(kNow, 1);
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(target_.Visible(), source_.Visible());
+  EpochSet listed;
+  for (const EpochRange& range : source_.listed) listed.Add(range);
+  EXPECT_FALSE(listed.Overlaps(EpochsFrom(kNow - 999, kNow - 3)));
+  EXPECT_EQ(source_.listed.size(), 4);  // the digests and the entries of two ranges
+}
+
+TEST_F(CopierTest, APassCopiesEverythingWhateverTheChangeFeedOrTheLastPassHasMissed) {
+  const std::vector<StatusOr<BucketChanges>> faulty = {
+      BucketChanges{.has_gap = true}, BucketChanges{.silent_members = 1},
+      BucketChanges{.is_local = true}, Unavailable("down")};
+  Random random(1);
+  for (std::uint64_t step = 1; step < 400; ++step) {
+    clock_.passed += std::chrono::seconds(random.Below(60));
+    const ChunkKey key = source_.Add(WallSeconds(clock_.WallNow()) + 60 - random.Below(900), step);
+    source_.changes = BucketChanges();
+    target_.is_intact = true;
+    const std::uint64_t fault = random.Below(12);
+    if (fault < faulty.size()) source_.changes = faulty[fault];
+    if (fault == 4) {
+      target_.lines.clear();
+      target_.is_intact = false;
+    } else if (fault == 5) {
+      source_.unreadable = {key};
+      ASSERT_EQ(Pass(), OkStatus());
+      source_.unreadable = {};
+    } else if (fault == 6) {
+      target_.check_commit = [](const Commit&) { return Unavailable("down"); };
+      ASSERT_FALSE(Pass().ok());
+      target_.check_commit = [](const Commit&) { return OkStatus(); };
+    }
+    ASSERT_EQ(Pass(), OkStatus());
+    ASSERT_EQ(target_.Visible(), source_.Visible()) << step;
+    ASSERT_EQ(Pass(), OkStatus());  // reads the tokens of its own commits
+  }
+}
+
 TEST_F(CopierTest, ALostChunkHoldsBackOnlyItsStreamUntilItReturns) {
   const ChunkKey old = source_.Add(kNow, 1);
   ASSERT_EQ(Pass(), OkStatus());

@@ -45,11 +45,15 @@ class MemorySide final : public CopySide {
   std::vector<Commit> acknowledged;  // commits with lines
   std::vector<EpochRange> listed;
   std::uint64_t bytes_read = 0;
+  // What ListChanges returns, apart from the cursor and the seconds.
+  StatusOr<BucketChanges> changes = Unimplemented("no change feed");
+  bool is_intact = false;
 
   ChunkKey Add(std::uint64_t epoch, std::uint64_t number, const Bytes& value = "value",
                const std::string& type = "web") {
     const ChunkKey key{Epoch(epoch), "1", "cell0", type, "", number};
     values[key] = value;
+    written_.push_back(epoch);
     lines[key] = {.key = key,
                   .events = 1,
                   .value_bytes = static_cast<std::uint32_t>(value.size()),
@@ -59,6 +63,7 @@ class MemorySide final : public CopySide {
   void Remove(const ChunkKey& key) {
     lines[RemovalOf(key)] = RemovalLine(key);
     values.erase(key);
+    written_.push_back(key.epoch.value());
   }
   // The keys of the lines of each acknowledged commit.
   std::vector<std::set<ChunkKey>> AcknowledgedKeys() const {
@@ -144,6 +149,17 @@ class MemorySide final : public CopySide {
     return dictionaries[key];
   }
   StatusOr<std::uint64_t> GetRemovalTime() override { return removal_time; }
+  StatusOr<BucketChanges> ListChanges(const std::string& cursor) override {
+    ASSIGN_OR_RETURN(BucketChanges answer, StatusOr<BucketChanges>(changes));
+    answer.cursor = std::to_string(written_.size());
+    answer.has_gap = answer.has_gap || cursor.empty();
+    if (answer.has_gap || answer.silent_members > 0 || answer.is_local) return answer;
+    for (std::size_t i = std::stoul(cursor); i < written_.size(); ++i) {
+      answer.changed.Add(EpochsFrom(written_[i], written_[i] + 1));
+    }
+    return answer;
+  }
+  StatusOr<bool> IsHourIntact(std::uint64_t /*hour*/) override { return is_intact; }
 
   StatusOr<std::set<ChunkKey>> ListDictionaries() override {
     std::set<ChunkKey> keys;
@@ -181,6 +197,7 @@ class MemorySide final : public CopySide {
  private:
   const std::string name_;
   std::vector<Status> puts_;
+  std::vector<std::uint64_t> written_;  // the second of each Add and Remove
 };
 
 }  // namespace carillon
