@@ -88,7 +88,8 @@ std::optional<ColumnGoal> ColumnUpkeep::GoalOf(const HourName& hour, const Known
   if (known.rests_until > now) return std::nullopt;
   const bool is_changed = known.looked_at != known.state;
   if (is_quiet && (is_changed || known.reached < last)) return last;
-  if (known.is_busy && !known.needs_whole_look) return std::nullopt;
+  const bool has_grown = known.state.count >= known.listed_entries + known.listed_entries / 8;
+  if (!known.needs_whole_look && (known.is_busy || !has_grown)) return std::nullopt;
   return is_changed && !is_over ? std::optional(ColumnGoal::kExtend) : std::nullopt;
 }
 
@@ -210,6 +211,7 @@ void ColumnUpkeep::HandleLooked(const Step& step, const Digest& state, const Loo
   known.fresh_since = is_reached ? began : 0;
   if (!is_reached || !step.is_fresh) known.looked_since = known.fresh_since;
   known.is_busy = is_reached && look.is_busy;
+  if (!is_reached || step.from == 0) known.listed_entries = is_reached ? state.count : 0;
   if (is_reached && (step.goal >= ColumnGoal::kComplete || known.expires_at <= began)) {
     known.expires_at = look.expires_at;
   }

@@ -22,8 +22,9 @@ namespace carillon {
 // * The rest after a look at the whole hour grows with the hour's chunks. During that rest, looks
 //   list only the newest seconds. A busy hour also gets a *fresh* look at its last few seconds
 //   every kFreshRest. A new hour is busy if the hour before it is.
-// * Listing a whole busy hour delays the fresh looks by many seconds. So it needs a reason: a
-//   removal, a ring change, or a query that found late chunks without columns.
+// * Listing a whole growing hour needs a reason: a removal, a ring change, or a query that found
+//   late chunks without columns. Growth by an eighth is a reason too, but not in a busy hour, where
+//   the list would delay the fresh looks by many seconds.
 // * Hours whose files may hold removed chunks come first, and then the newest hours. If space runs
 //   out, the files of the oldest hours are removed.
 // * An hour's files are removed as soon as any of the node's data of that hour expires. The hour is
@@ -129,6 +130,8 @@ class ColumnUpkeep {
     std::optional<Digest> looked_at;  // `state` when the last look began
     ColumnGoal reached = ColumnGoal::kCheck;
     std::uint64_t rests_until = 0;
+    // state.count at the last look at the whole hour. 0: the last look did not reach its goal.
+    std::uint64_t listed_entries = 0;
     std::uint64_t looked_since = 0;  // when the last look began, if it reached its goal
     // When the last update of the hour's files began, even one of only the newest seconds. 0: there
     // was none, it failed, or it removed files because of removed or expiring chunks.

@@ -157,6 +157,21 @@ TEST_F(ColumnUpkeepTest, ListsAWholeBusyHourOnlyForAReason) {
   EXPECT_EQ(whole_looks_in_two_minutes(), 1);
 }
 
+TEST_F(ColumnUpkeepTest, ListsEachChunkOfASlowHourAboutTenTimes) {
+  std::uint64_t listed = 0;
+  std::uint64_t at_whole_look = 0;
+  for (std::uint64_t second = 0; second < kHourSeconds; second += ColumnUpkeep::kRest) {
+    chunks_ = 5 * second + 1;
+    upkeep_.HandleHours({{NameOfHour(1000), State(chunks_)}}, kNow + second);
+    if (upkeep_.Next(files_, room_, kNow + second).value().from == 0) {
+      listed += at_whole_look = chunks_;
+    }
+    EXPECT_EQ(Do(kNow + second), "extend 1000");
+    EXPECT_LE(chunks_ - at_whole_look, chunks_ / 8);  // late chunks do not wait without a limit
+  }
+  EXPECT_LT(listed, 10 * chunks_);
+}
+
 TEST_F(ColumnUpkeepTest, ANewHourIsAsBusyAsTheOneBefore) {
   const std::uint64_t next_hour = 1001 * kHourSeconds;
   for (const bool is_busy : {false, true}) {
