@@ -118,6 +118,7 @@ std::shared_ptr<const HourColumns> ColumnFiles::Find(const HourName& hour) {
   const auto found = std::ranges::find(open_, hour, &Entry::hour);
   if (found != open_.end() && found->is_current) {
     open_.splice(open_.begin(), open_, found);
+    found->unused_since.reset();
     return found->columns;
   }
   auto opened = Open(hour, &known->second);
@@ -173,6 +174,13 @@ void ColumnFiles::ForgetLost() {
     if (std::ranges::any_of(files, is_lost)) lost.push_back(hour);
   }
   for (const HourName& hour : lost) RemoveKnown(hour, nullptr);
+}
+
+void ColumnFiles::CloseUnused(Instant now) {
+  constexpr auto kCloseAfter = std::chrono::minutes(20);
+  const std::lock_guard lock(mutex_);
+  for (Entry& entry : open_) entry.unused_since = entry.unused_since.value_or(now);
+  std::erase_if(open_, [&](const Entry& entry) { return entry.unused_since <= now - kCloseAfter; });
 }
 
 void ColumnFiles::ReportOutdated(const HourName& hour) {

@@ -5,10 +5,12 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "base/time/clock.h"
 #include "server/node/protocol/input.h"
 #include "server/query/columns/hour_columns.h"
 #include "server/query/columns/used_fields.h"
@@ -36,6 +38,9 @@ class ColumnFiles {
   // Drops all column files of each hour that has lost a file, as when another program deleted it.
   // Cost: O(files).
   void ForgetLost();
+  // Frees the directories and descriptors of the hours that Find has not returned for 20 minutes.
+  // Building a file opens it, so they would otherwise grow for days. Call it every few minutes.
+  void CloseUnused(Instant now);
 
   // Records that a query found an hour's column files outdated: their record of the data that they
   // cover (ColumnStamp) did not match, or they lack late chunks.
@@ -101,6 +106,7 @@ class ColumnFiles {
     HourName hour;
     std::shared_ptr<const HourColumns> columns;
     bool is_current = true;  // false: outdated, and kept only to hold the hour's older files open
+    std::optional<Instant> unused_since = {};  // set by the first CloseUnused after its use
   };
 
   void Know(const std::string& folder);

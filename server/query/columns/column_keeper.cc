@@ -7,6 +7,7 @@
 
 #include "base/chunk/dictionary.h"
 #include "base/model/claim.h"
+#include "base/model/system_buckets.h"
 #include "base/process/log.h"
 #include "feed/documents.h"
 #include "ring/state/bucket_ttl.h"
@@ -96,6 +97,7 @@ void ColumnKeeper::Tidy() {
   tidied_at_ = parts_.clock->Now();
   idle_until_ = 0;
   files_->ForgetLost();
+  files_->CloseUnused(tidied_at_);
   (void)files_->used_fields()->Of({}, Now());  // forgets old fields
 }
 
@@ -142,8 +144,10 @@ StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() {
     ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, store_->ListDigests(partition));
     for (const HourDigest& one : digests) {
       sum.Add(one.digest);
-      const bool has_events = !views.contains(one.bucket) && one.bucket != kDictionaryBucket;
       const BucketProperties* const bucket = state->FindBucket(one.bucket);
+      const bool is_system = one.bucket == kDictionaryBucket ||
+                             (bucket != nullptr && IsSystemBucket(one.bucket, *bucket));
+      const bool has_events = !is_system && !views.contains(one.bucket);
       const bool is_off = bucket != nullptr && !bucket->columns;
       if (IsClaimSlot(one.hour) || !has_events || is_off) continue;
       const std::uint64_t hidden_at =

@@ -263,6 +263,16 @@ class ColumnsTest(support.NodeTest):
         self.wait_until(lambda: os.path.exists(older), "the older hour has its file", 120)
         self.assertIsNone(self.stamp())
 
+    def test_a_system_bucket_gets_no_file(self):
+        self.serve(10)
+        self.node.output("group", "create", "g")
+        # The newest hours come first.
+        for bucket, first in (("groups", self.first + HOUR), ("events", self.first)):
+            lines = "\n".join(json.dumps({"timestamp": first + n, "type": "A"}) for n in range(200))
+            self.node.output("--bucket", bucket, "load", "-", stdin=lines.encode())
+        self.await_new_file()
+        self.assertEqual(glob.glob(f"{self.directory}/columns/groups-*"), [])
+
     def test_lost_and_damaged_files_are_made_again(self):
         self.serve(10)
         self.load(range(20_000))

@@ -267,5 +267,18 @@ TEST(UsedFieldsTest, KeepsTheMostRecentFieldsOfEachBucket) {
   EXPECT_TRUE(used.TakeChanges()) << "forgotten fields leave the file";
 }
 
+TEST_F(ColumnFilesTest, ClosesTheFilesThatNobodyUsesAndOpensThemAgain) {
+  ColumnFiles files = Open();
+  for (const std::uint64_t hour : {7, 8}) ASSERT_EQ(Write(&files, Hour(hour)), OkStatus());
+  const std::weak_ptr<const HourColumns> unused = files.Find(Hour(7));
+  const std::weak_ptr<const HourColumns> used = files.Find(Hour(8));
+  for (int minute = 0; minute < 60; ++minute) {
+    files.CloseUnused(Instant(std::chrono::minutes(minute)));
+    EXPECT_EQ(unused.expired(), minute >= 20);
+    EXPECT_EQ(files.Find(Hour(8)), used.lock());
+  }
+  EXPECT_EQ(Read(&files), "times");
+}
+
 }  // namespace
 }  // namespace carillon
