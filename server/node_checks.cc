@@ -40,17 +40,12 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
 }
 
 TaskGroup::Task ReleaseOfFreeMemory(std::function<void()> shrink_caches) {
-  static constexpr Duration kKeepFor = std::chrono::seconds(20);
-  static constexpr Duration kReleaseFor = std::chrono::milliseconds(200);
-  const auto step = [shrink = std::move(shrink_caches), keeps = std::make_shared<bool>(true)] {
-    *keeps = !*keeps;
-    KeepFreeMemory(*keeps);
-    if (*keeps) {
-      ReleaseFreeMemory();
-      return kKeepFor;
-    }
+  static constexpr Duration kKeepFor = std::chrono::seconds(10);
+  const auto step = [shrink = std::move(shrink_caches)] {
     shrink();
-    return kReleaseFor;
+    ReleaseFreeMemory();
+    ReleaseHeapTops();
+    return kKeepFor;
   };
   return {.name = "release of free memory", .first_pause = kKeepFor, .step = step};
 }

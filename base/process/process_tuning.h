@@ -16,9 +16,10 @@ void TuneProcess();
 // Returns the free pages of all heaps to the system, except those at the top of a thread's heap.
 // Threads: any; others wait for the heap meanwhile. Cost: O(free blocks).
 void ReleaseFreeMemory();
-// While `keeps` is false, freeing a large block also returns the top of its heap, which nothing
-// else does. TuneProcess sets it to true.
-void KeepFreeMemory(bool keeps);
+// Returns the free pages at the top of the threads' heaps. It may miss a heap that is in use at
+// that moment. Requires: TuneProcess. Threads: one caller at a time. Cost: a short thread for each
+// core.
+void ReleaseHeapTops();
 
 // Raises how many descriptors the process may have open as far as it may, and returns how many.
 std::uint64_t RaiseDescriptorLimit();
