@@ -48,6 +48,7 @@ serve() {
   aim_at_server
   install -m 755 "$module" "$folder/carillon.so"
   install -m 755 "$here/admit-user" "$folder/"
+  await_server_end
   make_service_data
   chmod 700 "$folder/data"  # Kubernetes may have opened the volume to its group
   rm -f "$folder"/{tls.crt,tls.key,ca.crt}

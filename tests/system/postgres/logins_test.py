@@ -1,9 +1,12 @@
 """`carillon psql` and the extension in a cluster that has users."""
 
 import os
+import pathlib
 import shutil
+import signal
 import subprocess
 import tempfile
+import unittest
 
 import psycopg
 
@@ -77,6 +80,22 @@ class LoginsTest(postgres.PostgresTest):
         self.node.output("login", "admin", environment=self.admin)
         self.assertEqual(self.ask({}, COUNT), "1")
         self.assertEqual(os.listdir(os.path.join(self.folder, "logins")), [])
+
+    @unittest.skipUnless(os.geteuid() == 0, "a namespace of process ids needs root")
+    def test_a_container_restarts_after_kills_and_stops_its_server(self):
+        self.prepare()
+        lock = pathlib.Path(self.folder, "data", "postmaster.pid")
+        for number in (*[signal.SIGKILL] * 3, signal.SIGTERM):
+            container = self.spawn(
+                "unshare", "--pid", "--kill-child", "--mount-proc", support.CLI, "psql",
+                "--data", self.folder, "--http", self.node.http, "--listen", support.free_address(),
+                stdout=subprocess.PIPE, environment={**self.base, **self.admin})
+            with psycopg.connect(container.stdout.readline().decode().strip()) as connection:
+                self.assertEqual(connection.execute(COUNT).fetchone(), (1,))
+            first = pathlib.Path(f"/proc/{container.pid}/task/{container.pid}/children")
+            os.kill(int(first.read_text()), number)
+            container.communicate()
+            self.assertEqual(lock.exists(), number == signal.SIGKILL)
 
     def test_variables_of_libpq_do_not_lead_to_another_server(self):
         self.prepare()
