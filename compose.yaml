@@ -60,6 +60,7 @@ services:
     restart: unless-stopped
     command: carillon-collector --endpoint node1:7480,node2:7480,node3:7480 --http 0.0.0.0:7490 --spool /var/lib/carillon-collector/spool --insecure-listen
     ports: ["127.0.0.1:7490:7490"]
+    healthcheck: {test: [CMD, bash, -c, ": </dev/tcp/127.0.0.1/7490"], interval: 2s, retries: 30}
     depends_on: {tenant: {condition: service_completed_successfully}}
     volumes: [collector:/var/lib/carillon-collector]
 
@@ -71,6 +72,10 @@ services:
     environment: {CARILLON_ENDPOINT: "node1:7480,node2:7480,node3:7480"}
     command: carillon psql --listen 0.0.0.0:5433 --data /var/lib/carillon/postgresql
     ports: ["127.0.0.1:5433:5433"]
+    healthcheck:
+      test: test -s /var/lib/carillon/postgresql/password && pg_isready -h 127.0.0.1 -p 5433 -U reader
+      interval: 2s
+      retries: 30
     depends_on: {ring: {condition: service_completed_successfully}}
     volumes: [postgresql:/var/lib/carillon]
 
