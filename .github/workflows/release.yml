@@ -8,6 +8,7 @@ permissions:
 jobs:
   files:
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
         debian: [12, 13]
@@ -24,6 +25,7 @@ jobs:
           path: build/dist
   image:
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
