@@ -29,7 +29,8 @@ if(CCACHE)
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 find_program(MOLD mold)
-if(MOLD)
+# A cross GCC looks for a linker with the target's prefix, which mold's package lacks.
+if(MOLD AND NOT (CMAKE_CROSSCOMPILING AND CMAKE_CXX_COMPILER_ID STREQUAL GNU))
   add_link_options(-fuse-ld=mold)
 endif()
 
