@@ -36,6 +36,8 @@ StatusOr<pid_t> StartChild(std::vector<std::string> arguments, const ChildOption
   if (error != 0)
     return Unavailable("cannot start the child process: {}",
                        std::generic_category().message(error));
+  // Under qemu, posix_spawnp returns before the child has run, so its group could miss a signal.
+  if (options.has_own_group) (void)::setpgid(child, child);  // fails once the child has done it
   return child;
 }
 
