@@ -96,9 +96,15 @@ StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlO
 
 StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
                                 const Sources& sources, const Limits& limits) {
-  Stages stages(&sources, &limits);
-  ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, &stages));
-  return stages.Answer(&relation);
+  const auto answer = [&](std::function<void()> on_list_too_large) -> StatusOr<Result> {
+    Stages stages(&sources, &limits, std::move(on_list_too_large));
+    ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, &stages));
+    return stages.Answer(&relation);
+  };
+  bool is_list_too_large = false;
+  StatusOr<Result> result = answer([&] { is_list_too_large = true; });
+  if (result.ok() || !is_list_too_large) return result;
+  return answer(nullptr);
 }
 
 bool NeedsStages(const Status& refusal) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/reason.h"
 #include "query/events/scan.h"
 #include "query/plan/query_edits.h"
 #include "query/stages/keyed_parts.h"
@@ -516,8 +517,14 @@ RowStream GroupListedRows(PartRunner* runner, const Query& source, SourceScan sc
   }
   std::vector<std::uint32_t> keys;
   for (const Expression& key : grouped.keys) keys.push_back(key.slot);
-  RowStream rows = RowsOfSource(runner, std::move(listed), std::move(scan));
-  return SelectFrom(runner, std::move(grouped), PartsByKey(runner, std::move(rows), keys));
+  RowStream rows = RowsOfSource(runner, std::move(listed), scan);
+  rows = SelectFrom(runner, std::move(grouped), PartsByKey(runner, std::move(rows), keys));
+  rows.read = [read = rows.read, scan = std::move(scan)](const Demand& demand) {
+    Status status = read(demand);
+    if (HasReason(status, ErrorReason::kQueryTooLarge)) scan.on_list_too_large();
+    return status;
+  };
+  return rows;
 }
 
 }  // namespace
@@ -544,7 +551,9 @@ RowStream RowsOfSource(PartRunner* runner, Query source, SourceScan scan) {
     };
     return stream;
   }
-  if (CollectsAllRows(source)) return GroupListedRows(runner, source, std::move(scan));
+  if (scan.on_list_too_large && CollectsAllRows(source)) {
+    return GroupListedRows(runner, source, std::move(scan));
+  }
   stream.keys = PositionsOfSlots(FirstSlots(source.keys.size()), source.outputs, &Output::value);
   // The scan reports the warnings about the SQL, unless the events show that they are needless.
   const auto grouping = std::make_shared<const Grouping>(runner, source, source.warnings);

@@ -104,7 +104,9 @@ SourceScan Stages::NewScan() {
     runner_.warnings()->Merge(warnings);
     return OkStatus();
   };
-  return {.run = run, .takes_hints = sources_->version >= VersionOfFunction(kBucketFunction)};
+  return {.run = run,
+          .takes_hints = sources_->version >= VersionOfFunction(kBucketFunction),
+          .on_list_too_large = on_list_too_large_};
 }
 
 RowStream Stages::OpenQuery(const std::shared_ptr<const Query>& query) {

@@ -73,10 +73,11 @@ class Stages {
  public:
   static constexpr int kMaxSources = 100;
 
-  // `sources` and `limits` must outlive this object.
-  Stages(const Sources* sources, const Limits* limits)
+  // `sources` and `limits` must outlive this object. `on_list_too_large`: as of SourceScan.
+  Stages(const Sources* sources, const Limits* limits, std::function<void()> on_list_too_large = {})
       : sources_(sources),
         limits_(limits),
+        on_list_too_large_(std::move(on_list_too_large)),
         runner_(limits, sources->sizes.value_or(PartSizes::Of(*limits)), sources->for_each) {}
 
   const Limits& limits() const { return *limits_; }
@@ -123,6 +124,7 @@ class Stages {
 
   const Sources* const sources_;
   const Limits* const limits_;
+  const std::function<void()> on_list_too_large_;
   PartRunner runner_;
   int sources_read_ = 0;
   std::vector<std::string> plan_;                                               // lines for EXPLAIN

@@ -309,6 +309,20 @@ TEST(PartsTest, GroupsThatCollectTheirRowsAreBuiltOnceInTheLastStage) {
   }
 }
 
+TEST(PartsTest, TheNodesCollectAGroupWhoseListedRowsExceedTheBudget) {
+  constexpr char kSql[] =
+      "SELECT *, count(*) OVER () FROM (SELECT id > 0, length(string_agg('x', '')), sum(id), "
+      "max(ms), min(page), max(page || id), min(-id), max(time) FROM events GROUP BY 1) g";
+  const std::vector<TestChunk> chunks = ChunksOfVisits(10, 1000, 30);
+  const auto budget = std::make_shared<Budget>(
+      Budget::Options{.limit = 2 << 20, .refusal = QueryTooLarge("too much")});
+  WatchedSources nodes(&chunks, PartSizes::Of({.budget = budget}));
+  EXPECT_THAT(RowsOf(nodes.Run(kSql, IntermediateLimits({.budget = budget}))),
+              ::testing::HasSubstr("78131250"));  // the sum of 12,500 ids
+  EXPECT_TRUE(nodes.last->groups);
+  EXPECT_EQ(budget->used(), 0U);
+}
+
 TEST(PartsTest, TheTopRowsOfNumbersInStringsStillWarn) {
   const std::vector<TestChunk> chunks = {
       {.events = "{\"s\":\"9\"}\n{\"s\":\"10\"}\n{\"s\":\"11\"}\n"}};
