@@ -7,12 +7,13 @@ set(CMAKE_SYSROOT ${tools}/sysroot)
 set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
 set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
 set(CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
-set(CMAKE_CROSSCOMPILING_EMULATOR ${tools}/qemu-aarch64-static)
 
 # The programs name their loader and their libraries by these paths, so they need no variables.
 set(libraries ${CMAKE_SYSROOT}/usr/lib/aarch64-linux-gnu)
 set(CMAKE_EXE_LINKER_FLAGS_INIT "-Wl,--dynamic-linker=${libraries}/ld-linux-aarch64.so.1 \
 -Wl,--disable-new-dtags,-rpath,${libraries}")
+# Only iconv looks for its modules outside the sysroot.
+set(CMAKE_CROSSCOMPILING_EMULATOR ${tools}/qemu-aarch64-static -E GCONV_PATH=${libraries}/gconv)
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)

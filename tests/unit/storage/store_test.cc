@@ -1,8 +1,10 @@
 #include "storage/store.h"
 
 #include <gtest/gtest.h>
+#include <sys/uio.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 
 #include "tests/unit/storage/store_fixture.h"
@@ -39,12 +41,17 @@ TEST_P(StoreTest, AnUnknownChunkIsNotFound) {
   EXPECT_EQ(ReadCode(TestChunk(1, "")), StatusCode::kNotFound);
 }
 
+// False under qemu, which lacks the system call.
+bool CanReadWithoutWaiting() {
+  return ::preadv2(-1, nullptr, 0, 0, RWF_NOWAIT) < 0 && errno == EBADF;
+}
+
 // Of a simulated disk nothing is known to be in memory.
 TEST_P(StoreTest, WhatIsInMemoryIsReadAtOnceAndNothingElseIs) {
   const ChunkWrite write = TestChunk(1, Bytes(100'000, 'x'));
   ASSERT_TRUE(Put(write).status.ok());
   const auto chunk = store_->ReadChunkAtOnce(carillon::RefOf(write));
-  ASSERT_EQ(chunk.has_value(), GetParam() == Ground::kMachine);
+  ASSERT_EQ(chunk.has_value(), GetParam() == Ground::kMachine && CanReadWithoutWaiting());
   if (chunk) {
     EXPECT_EQ(chunk->value.view(), write.value.Flatten());
     EXPECT_EQ(chunk->value_crc, write.value_crc);
