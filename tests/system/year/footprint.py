@@ -35,7 +35,7 @@ def cpu_ms(pid):
 
 def file_sizes_kib(directory):
     """A node's open segment counts without the space that is reserved ahead of its records."""
-    sizes = {}
+    sizes = []
     for path in directory.rglob("*"):
         with contextlib.suppress(FileNotFoundError):
             if path.is_dir():
@@ -43,7 +43,7 @@ def file_sizes_kib(directory):
             size = path.stat().st_blocks * 512
             if path.parent == directory / "segments":
                 size = min(size, len(path.read_bytes().rstrip(b"\0")))
-            sizes[path] = size / 1024
+            sizes.append(size / 1024)
     return sizes
 
 
@@ -65,13 +65,12 @@ def running(deployment):
             if one.process.poll() is None}
 
 
-def measure(deployment, uncounted_suffix=None):
-    """All figures but CPU. Files with the suffix count for DISK, but not for FILES."""
+def measure(deployment):
+    """All figures but CPU."""
     figures = {}
     for name, pid in running(deployment).items():
         sizes = file_sizes_kib(deployment.root / name)
-        figures.update({(name, DISK): sum(sizes.values()),
-                        (name, FILES): sum(path.suffix != uncounted_suffix for path in sizes),
+        figures.update({(name, DISK): sum(sizes), (name, FILES): len(sizes),
                         (name, HEAP): heap_kib(pid),
                         (name, DESCRIPTORS): len(os.listdir(f"/proc/{pid}/fd"))})
     for node in (*deployment.nodes, deployment.replica):

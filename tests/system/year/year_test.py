@@ -165,8 +165,7 @@ class YearTest(life.LifeTest):
 
 class ShortYearTest(YearTest):
     """It compares neither CPU times, which need an idle machine, nor heaps: on its day 40, the
-    writers have not yet trained their dictionaries. It counts the index's tables by their bytes
-    alone, because their number rises and falls with compactions, of which it sees too few."""
+    writers have not yet trained their dictionaries."""
 
     days = (0, 20, 35, 40, 395, 400)
     idle_seconds = 1
@@ -177,8 +176,8 @@ class ShortYearTest(YearTest):
 
     def sample(self, control):
         self.idle()
-        figures = footprint.measure(self.deployment, uncounted_suffix=".sst")
-        return {key: value for key, value in figures.items() if key[1] != footprint.HEAP}
+        return {key: value for key, value in footprint.measure(self.deployment).items()
+                if key[1] != footprint.HEAP}
 
 
 class CommandsTest(support.NodeTest):
