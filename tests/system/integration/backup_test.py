@@ -197,7 +197,7 @@ class DirectoryTest(Scenarios):
                              "--every", "0.2", stdout=subprocess.DEVNULL)
 
         def receipts():
-            return {name for name in destination.names("receipts/") if "/." not in name}
+            return {name for name in destination.names("receipts/catalogs/") if "/." not in name}
 
         def save(second):
             before = receipts()
