@@ -21,10 +21,13 @@ void ChangeLog::End(const WriteDone& write) {
   if (write.status.ok() && !write.already_stored) {
     for (const std::uint64_t hash : ended.added) added_.Append(hash);
   }
-  ended_.Append({.bucket = std::move(ended.bucket),
-                 .epoch = ended.epoch,
-                 .first_added = first_added,
-                 .end_added = added_.end()});
+  if (ended_.end() >= kMaxEntries) {
+    const auto evicted = ended_[ended_.first()].bucket;
+    if (--evicted->second == 0) buckets_.erase(evicted);
+  }
+  const auto bucket = buckets_.try_emplace(std::move(ended.bucket)).first;
+  ++bucket->second;
+  ended_.Append({.bucket = bucket, .epoch = ended.epoch, .first_added = first_added});
 }
 
 ChangesReply ChangeLog::Read(const ReplicaChanges& request, std::uint64_t boot) const {
@@ -44,11 +47,12 @@ ChangesReply ChangeLog::Read(const ReplicaChanges& request, std::uint64_t boot) 
   if (reply.has_gap && since == LogPosition()) at = end;
   for (; at < end; ++at) {
     const Entry& entry = ended_[at];
-    add(entry.bucket, entry.epoch);
+    add(entry.bucket->first, entry.epoch);
     if (entry.first_added < added_.first()) {
       if (!request.bucket.empty()) reply.has_gap = true;
-    } else if (entry.bucket == request.bucket) {
-      for (std::uint64_t hash = entry.first_added; hash < entry.end_added; ++hash) {
+    } else if (entry.bucket->first == request.bucket) {
+      const std::uint64_t end_added = at + 1 < end ? ended_[at + 1].first_added : added_.end();
+      for (std::uint64_t hash = entry.first_added; hash < end_added; ++hash) {
         reply.added[entry.epoch].insert(added_[hash]);
       }
     }

@@ -15,13 +15,18 @@ namespace carillon {
 // from other replicas, or on behalf of other nodes. A write enters the log before it becomes
 // readable, and stays until newer entries evict it.
 //
-// Pure. One caller at a time. Memory: kMaxEntries of 56 bytes, and kMaxAdded of 8.
+// Pure. One caller at a time. Memory: kMaxEntries of 24 bytes, kMaxAdded of 8, and the names of
+// the buckets in the log.
 class ChangeLog {
  public:
   static constexpr std::size_t kMaxEntries = 32'768;
   // The log keeps the key hashes of this many chunks that the newest writes added. If a request for
   // one bucket covers writes whose hashes were dropped, the reply reports a gap (`has_gap`).
   static constexpr std::size_t kMaxAdded = 65'536;
+
+  ChangeLog() = default;
+  ChangeLog(const ChangeLog&) = delete;
+  ChangeLog& operator=(const ChangeLog&) = delete;
 
   void Begin(OperationId write, const CommitWrite& lines);
   // Records that a manifest write passed to Begin has finished, whether it succeeded or failed.
@@ -39,11 +44,11 @@ class ChangeLog {
     Epoch epoch;
     std::vector<std::uint64_t> added;  // ChunkKeyHash; a repair and a repeat add none
   };
+  using EntryCounts = std::map<std::string, std::size_t>;  // by bucket
   struct Entry {
-    std::string bucket;
+    EntryCounts::iterator bucket;
     Epoch epoch;
-    std::uint64_t first_added = 0;  // the sequence numbers of its hashes in `added_`
-    std::uint64_t end_added = 0;
+    std::uint64_t first_added = 0;  // its hashes in `added_` go from here to the next entry's
   };
 
   // The newest `kCapacity` values, by their sequence numbers. They share one allocation: small ones
@@ -65,6 +70,7 @@ class ChangeLog {
   };
 
   std::map<OperationId, Write> under_way_;
+  EntryCounts buckets_;
   Newest<Entry, kMaxEntries> ended_;
   Newest<std::uint64_t, kMaxAdded> added_;
 };

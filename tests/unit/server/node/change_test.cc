@@ -44,6 +44,28 @@ TEST(ChangeLogTest, ReportsAGapAfterARestartAndWhenItHasMovedOn) {
   EXPECT_TRUE(log.Read({.since = start}, 9).has_gap);
 }
 
+TEST(ChangeLogTest, NamesTheBucketsOfItsEntriesWhileOthersAreEvicted) {
+  ChangeLog log;
+  std::uint64_t writes = 0;
+  const auto write_to = [&](const std::string& bucket, std::size_t count) {
+    for (std::size_t i = 0; i < count; ++i) {
+      CommitWrite write = WriteTo(++writes);
+      write.commit.bucket = bucket;
+      log.Begin(OperationId(writes), write);
+      log.End({.operation = OperationId(writes)});
+    }
+    std::string names;
+    for (const auto& [name, seconds] : log.Read({.since = {.boot = 9}}, 9).changed) names += name;
+    return names;
+  };
+  EXPECT_EQ(write_to("a", 2), "a");
+  EXPECT_EQ(write_to("b", 1), "ab");
+  EXPECT_EQ(write_to("c", ChangeLog::kMaxEntries - 2), "abc");
+  EXPECT_EQ(write_to("c", 1), "bc");
+  EXPECT_EQ(write_to("b", 1), "bc");  // it evicts the only other entry of its bucket
+  EXPECT_EQ(write_to("a", 1), "abc");
+}
+
 TEST(ChangeLogTest, HasTheKeysOfTheNewestWritesAndReportsAGapBeforeThem) {
   constexpr std::uint64_t kChunks = 1000;
   constexpr std::uint64_t kKept = ChangeLog::kMaxAdded / kChunks;
