@@ -412,7 +412,10 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
   checks.Add(SeedSearchOf(config, core_options.address, core.get(), network.peers()));
   checks.Add({.name = "list of collectors", .step = [&collectors] { return collectors.Step(); }});
-  checks.Add(ReleaseOfFreeMemory([&queries] { queries.DropUnusedResults(); }));
+  checks.Add(ReleaseOfFreeMemory([&] {
+    queries.DropUnusedResults();
+    core->indexes()->ShrinkQuietCache();
+  }));
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();
   collectors.Save();

@@ -12,6 +12,7 @@
 #include <rocksdb/advanced_cache.h>  // defines Cache since RocksDB 8
 #endif
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <filesystem>
@@ -24,6 +25,7 @@ namespace {
 
 // Few shards: a filter, or the index of a table, is up to a MiB, and must fit in one many times.
 constexpr int kCacheShardBits = 2;
+constexpr std::size_t kQuietCacheBytes = std::size_t{16} << 20;  // 2,000 blocks
 constexpr std::uint64_t kOpenBytes = std::uint64_t{1} << 20;
 constexpr std::uint64_t kVerifyAtOpenBytes = std::uint64_t{256} << 20;
 constexpr std::size_t kMaxDigestSums = 16'384;  // in memory; 2 MB
@@ -304,6 +306,11 @@ class RocksdbFactory final : public KeyValueFactory {
   Status Destroy(const std::string& directory) override {
     rocksdb::Options options(db_options_, family_options_);
     return FromRocksdb(rocksdb::DestroyDB(directory, options));
+  }
+
+  void ShrinkQuietCache() override {
+    const std::size_t limit = std::min(kQuietCacheBytes, cache_->GetCapacity() / 2);
+    if (cache_->GetUsage() < limit) cache_->EraseUnRefEntries();
   }
 
  private:

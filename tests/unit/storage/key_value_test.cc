@@ -227,6 +227,28 @@ TEST_P(KeyValueTest, AgreesWithAMap) {
   }
 }
 
+TEST(RocksdbKeyValueTest, OnlyAQuietCacheShrinks) {
+  const TemporaryDirectory temporary;
+  const auto factory = NewRocksdbFactory({.cache_bytes = 8 << 20});
+  const auto store = factory->Open(temporary.path() + "/index");
+  ASSERT_TRUE(store.ok());
+  constexpr int kKeys = 1200;  // their values fill over half of the cache
+  KeyValueBatch batch;
+  for (int n = 0; n < kKeys; ++n) batch.Put(Family::kChunks, std::to_string(n), Bytes(4000, 'x'));
+  ASSERT_TRUE((*store)->Write(batch).ok());
+  ASSERT_TRUE((*store)->Flush().ok());
+  const auto stays_cached_after_reads = [&](int keys) {
+    for (int n = 0; n < keys; ++n) {
+      EXPECT_TRUE((*store)->Get(Family::kChunks, std::to_string(n)).ok());
+    }
+    EXPECT_TRUE((*store)->GetAtOnce(Family::kChunks, "0"));
+    factory->ShrinkQuietCache();
+    return (*store)->GetAtOnce(Family::kChunks, "0").has_value();
+  };
+  EXPECT_FALSE(stays_cached_after_reads(10));
+  EXPECT_TRUE(stays_cached_after_reads(kKeys));
+}
+
 // Copies the files of a store that still runs: what a crash of the process leaves. All that was
 // flushed is there, and each batch is there in all families or in none.
 TEST(RocksdbKeyValueTest, AfterACrashAllFamiliesAreOfOneMoment) {
