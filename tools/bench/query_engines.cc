@@ -230,7 +230,9 @@ class ClickHouseEngine final : public ShellEngine {
  private:
   Status Configure() {
     return Ask("SET use_query_condition_cache = 0, format_tsv_null_representation = '', "
-               "schema_inference_make_columns_nullable = 'auto'")
+               "schema_inference_make_columns_nullable = 'auto', "
+               "input_format_json_use_string_type_for_ambiguous_paths_in_named_tuples_inference_"
+               "from_objects = 1")
         .status();
   }
 
