@@ -239,8 +239,20 @@ def load(engine: Engine) -> None:
             post(engine.address, engine.insert_path, body, "application/x-ndjson")
 
 
+def files_in(root: str) -> Iterator[str]:
+    return filter(os.path.isfile, glob.glob(f"{root}/**", recursive=True))
+
+
+def disk_bytes(root: str) -> int:
+    total = 0
+    for path in files_in(root):
+        with contextlib.suppress(FileNotFoundError):
+            total += os.stat(path).st_blocks * 512
+    return total
+
+
 def drop_from_page_cache(root: str) -> None:
-    for path in filter(os.path.isfile, glob.glob(f"{root}/**", recursive=True)):
+    for path in files_in(root):
         with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
             os.fsync(file)
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
@@ -263,6 +275,7 @@ def measure(engine: Engine, is_wanted: Callable[[str], bool]) -> dict[str, Figur
             walls.append((time.monotonic() - began) * 1000)
             costs.append((cpu_seconds(*engine.servers) - before) * 1000)
         figures[name] = Figure(statistics.median(costs), statistics.median(walls), answers)
+    figures["bytes on disk, an event"] = Figure(disk_bytes(engine.root) / engine.logs.events)
     if isinstance(engine, Carillon):
         logs, nodes = engine.logs, engine.servers
         size = sum(metric(node, "column_bytes") for node in nodes)
