@@ -7,8 +7,13 @@
     tests/bench/readme_figures.py --victoria PROGRAM [--suite EVENTS QUERIES TIME_FIELD]...
 
 It runs the benchmarks one after the other, and prints each command with its output. The section
-"Beside other servers" of docs/MEASUREMENTS.md names the packages that peers_bench needs. The events
-and queries of ClickBench and JSONBench are not in this repository, so each needs a --suite.
+"Beside other servers" of docs/MEASUREMENTS.md names the packages that peers_bench needs. The last
+two rows of README's table each need a --suite. The events and queries of ClickBench are not in this
+repository:
+
+    tests/bench/social_events.py social.ndjson 1000000
+    --suite hits.ndjson queries.sql /EventTime
+    --suite social.ndjson tests/bench/social_events.sql /time_us
 
 Exit code 1: a benchmark failed. 3: other programs ran beside a benchmark, so take it again.
 """
@@ -38,7 +43,7 @@ def commands(options: argparse.Namespace) -> list[tuple[str, list[str]]]:
     bench = [programs.CLI, "bench"]
     return [
         ("steady", [*bench, "steady", "--tls", *size(
-            "--seconds 10m --rate 8M", "--seconds 4 --rate 200k --readers 2 --chunks 10000 "
+            options.steady, "--seconds 4 --rate 200k --readers 2 --chunks 10000 "
             "--expire-every 1 --segment-size 100k")]),
         ("range", [f"{HERE}/aims.py", "--only", "range",
                    *size("--seconds 4", "--seconds 1 --runs 1")]),
@@ -87,6 +92,8 @@ def main() -> int:
     parser.add_argument("--victoria", metavar="PROGRAM", default="victoria-logs")
     parser.add_argument("--suite", nargs=3, metavar=("EVENTS", "QUERIES", "TIME_FIELD"),
                         action="append", default=[], help="files for `carillon bench query --file`")
+    parser.add_argument("--steady", metavar="FLAGS", default="--seconds 10m --rate 8M",
+                        help="of `carillon bench steady` (default: %(default)s)")
     parser.add_argument("--only", nargs="+", metavar="PART",
                         choices=["steady", "range", "search", "queries", "servers"],
                         help="of %(choices)s")
@@ -109,7 +116,7 @@ def main() -> int:
     if failed:
         print(f"\nfailed: {' '.join(failed)}")
     if disturbed:
-        print(f"\nthe machine was busy; repeat with --only {' '.join(disturbed)}")
+        print(f"\nthe machine was busy; repeat with --only {' '.join(dict.fromkeys(disturbed))}")
     return 1 if failed else 3 if disturbed else 0
 
 
