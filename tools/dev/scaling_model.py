@@ -8,13 +8,13 @@ import contextlib
 import math
 import sys
 
-# These costs come from docs/MEASUREMENTS.md. Change them here when they change there.
-# "A full store": the cores of all nodes at this write rate, with TLS, expiry, and six readers.
+# The cores of all nodes at this write rate, with TLS, expiry, and six readers. Change both when
+# "A full store" in docs/MEASUREMENTS.md changes.
 STEADY_CORES = 1.39
 STEADY_WRITE_GB_PER_SECOND = 0.0079
-# "A busy hour in 1 GiB": the columns of five fields, beside the eight that the run above uses.
+# The columns of five fields, beside the eight of the run above (tests/bench/column_cost.py).
 COLUMN_CPU_SECONDS_PER_JSON_GB = 3.4
-# "Thirty nodes": a request between two nodes, on both of them.
+# A request between two nodes, on both of them (`carillon bench scale --nodes 30`).
 CPU_SECONDS_PER_REQUEST = 0.0003
 
 # A node that runs a view, a hook, or a consumer group polls every other node so often.
