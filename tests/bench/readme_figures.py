@@ -15,11 +15,13 @@ repository:
     --suite hits.ndjson queries.sql /EventTime
     --suite social.ndjson tests/bench/social_events.sql /time_us
 
-Exit code 1: a benchmark failed. 3: other programs ran beside a benchmark, so take it again.
+Exit code 1: a benchmark or some of its operations failed. If the readers of the steady load fall
+behind, lower its rate with --steady. 3: other programs ran beside a benchmark, so take it again.
 """
 
 import argparse
 import os
+import re
 import resource
 import shlex
 import shutil
@@ -33,6 +35,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 PEERS_BENCH = os.path.join(programs.BINARIES, "peers_bench")
 # Of all cores. The kernel's threads that write a benchmark's files count as other programs too.
 MAX_OTHER_SHARE = 0.15
+# `carillon bench steady` and aims.py count failed operations, and still exit with 0.
+FAILED_OPERATIONS = re.compile(r": failed +[1-9]|\d operations failed")
 
 
 def commands(options: argparse.Namespace) -> list[tuple[str, list[str]]]:
@@ -76,14 +80,16 @@ def others_cpu_seconds() -> float:
     return (user + nice + system + steal) / os.sysconf("SC_CLK_TCK") - ours.ru_utime - ours.ru_stime
 
 
-def run(command: list[str]) -> tuple[int, float]:
-    """Returns the exit code, and the share of the machine that other programs used meanwhile."""
+def run(command: list[str]) -> tuple[bool, float]:
+    """Returns whether it succeeded, and the share of the machine that other programs used."""
     os.sync()  # what the benchmark before has left to write
     before, began = others_cpu_seconds(), time.monotonic()
-    done = subprocess.run(command, check=False,
+    done = subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True,
                           env={**os.environ, "PATH": peers.PATH, "NODE_PATH": engines.CHDB})
     available = (time.monotonic() - began) * (os.cpu_count() or 1)
-    return done.returncode, max(0, others_cpu_seconds() - before) / available
+    print(done.stdout, end="")
+    succeeded = done.returncode == 0 and not FAILED_OPERATIONS.search(done.stdout)
+    return succeeded, max(0, others_cpu_seconds() - before) / available
 
 
 def main() -> int:
@@ -107,9 +113,10 @@ def main() -> int:
     failed, disturbed = [], []
     for part, command in chosen:
         print(f"\n== {part}: {shlex.join(command)}", flush=True)
-        code, other_share = run(command)
-        print(f"== exit code {code}; other programs used {other_share:.0%} of the machine")
-        if code != 0:
+        succeeded, other_share = run(command)
+        print(f"== {'ok' if succeeded else 'FAILED'}; "
+              f"other programs used {other_share:.0%} of the machine")
+        if not succeeded:
             failed.append(part)
         elif other_share > MAX_OTHER_SHARE:
             disturbed.append(part)
