@@ -8,8 +8,9 @@ import contextlib
 import math
 import sys
 
-# The cores of all nodes at this write rate, with TLS, expiry, and six readers. Change both when
-# "A full store" in docs/MEASUREMENTS.md changes.
+# The cores of all nodes at this write rate, with TLS, expiry, and six readers, on an AMD EPYC
+# (`carillon bench steady --tls --seconds 10m --rate 8M`, release 0.5.0). Take both from a run that
+# leaves some CPU idle.
 STEADY_CORES = 1.39
 STEADY_WRITE_GB_PER_SECOND = 0.0079
 # The columns of five fields, beside the eight of the run above (tests/bench/column_cost.py).
