@@ -30,6 +30,7 @@ BUILD = ROOT / "build" / "dev"  # compiles each source alone
 CLANG, TIDY = "clang++-22", "clang-tidy-22"  # older ones check system headers too: 3 times as long
 # The commands are gcc's, and so is the standard library, which uses what it calls deprecated.
 FOR_CLANG = ["-Wno-unknown-warning-option", "-Wno-deprecated-declarations"]
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # fewer page faults and TLB misses
 KEPT_DAYS = 30
 SKIPPED = 77  # the exit code that tools/test counts as a skip
 
@@ -129,7 +130,8 @@ class Tidy:
         if not clean(files).exists():
             self.looked_at += 1
             command = [TIDY, "--quiet", f"--line-filter={self.lines}", source, "--", *flags]
-            done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+            done = subprocess.run(command, cwd=ROOT, env=HUGE_PAGES | os.environ,
+                                  capture_output=True, text=True)
             if done.returncode != 0:
                 print(done.stdout or done.stderr, flush=True)
                 return False
