@@ -83,7 +83,10 @@ class PackagesTest(support.NodeTest):
         self.assertNotRegex(fresh, r"(?m)^> .*(start|enable)")
         self.assertEqual(glob.glob(f"{self.root}/etc/systemd/system/*/*"), [], "it is not enabled")
         self.assertIn("systemctl enable --now carillond", fresh)
-        self.assertIn("> deb-systemd-invoke restart carillond", self.configure_package("0.2.0-1"))
+        upgrade = self.configure_package("0.2.0-1")
+        self.assertIn("> deb-systemd-invoke restart carillond", upgrade)
+        for unit in ("carillon-backup.service", "carillon-replicate@*.service"):
+            self.assertIn(f"> deb-systemd-invoke try-restart {unit}", upgrade)
 
 
 if __name__ == "__main__":
