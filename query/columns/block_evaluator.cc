@@ -115,7 +115,8 @@ std::size_t BlockEvaluator::BytesOfNotes() const {
 }
 
 Status BlockEvaluator::ReportWarnings(std::span<const std::uint32_t> except_chunks) {
-  Scratch scratch(partial_->warnings());
+  Warnings raised;  // points into the expressions, and the partial outlives a SearchingQuery
+  Scratch scratch(&raised);
   for (const Note& note : std::exchange(notes_, {})) {
     columns_->LoadChunks();
     const BlockColumns::Inputs inputs = columns_->InputsOf(*note.expression);
@@ -126,6 +127,7 @@ Status BlockEvaluator::ReportWarnings(std::span<const std::uint32_t> except_chun
       RETURN_IF_ERROR(partial_->CountWork(scratch.bytes()));
     }
   }
+  partial_->warnings()->Merge(raised);
   return OkStatus();
 }
 
