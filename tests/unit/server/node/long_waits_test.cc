@@ -61,5 +61,16 @@ TEST_F(LongWaitsTest, AreForgottenWhenThereAreTooMany) {
   EXPECT_EQ(WaitsOf(RequestId(1), milliseconds(50)).size(), 1u);
 }
 
+TEST_F(LongWaitsTest, AreAlwaysExactlyTheNewest) {
+  for (std::size_t i = 1; i <= 3 * Operations::kRemembered; ++i) {
+    operations_.End(Begin(RequestId(i), peer_, milliseconds(0)), start_ + milliseconds(20));
+    if (i < Operations::kRemembered || i % 500 != 0) continue;
+    const auto waits = operations_.LongWaitsOf(RequestId(0), RequestId(i), start_);
+    ASSERT_EQ(waits.size(), Operations::kRemembered);
+    ASSERT_EQ(waits.front().request, RequestId(i + 1 - Operations::kRemembered));
+    ASSERT_EQ(waits.back().request, RequestId(i));
+  }
+}
+
 }  // namespace
 }  // namespace carillon
