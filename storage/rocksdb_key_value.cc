@@ -153,6 +153,8 @@ class RocksdbStore final : public KeyValueStore {
   }
 
   Status Write(const KeyValueBatch& batch) override {
+    // Otherwise the sums of past hours would stay for days, each on a page of its own.
+    if (unflushed_bytes_ == 0) sums_.clear();
     const Status written = WriteWithSums(batch);
     if (!written.ok() || sums_.size() > kMaxDigestSums) sums_.clear();
     return written;
@@ -238,7 +240,7 @@ class RocksdbStore final : public KeyValueStore {
   const std::shared_ptr<rocksdb::Cache> cache_;  // of all stores
   const rocksdb::ReadOptions reads_;
   std::atomic<std::uint64_t> unflushed_bytes_ = 0;
-  std::unordered_map<Bytes, Digest> sums_;  // of recently changed digests; only Write uses them
+  std::unordered_map<Bytes, Digest> sums_;  // changed since the last flush; only Write uses them
 };
 
 class RocksdbFactory final : public KeyValueFactory {
