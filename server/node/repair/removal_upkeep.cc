@@ -7,6 +7,7 @@ namespace carillon {
 void RemovalUpkeep::Rest(Outbox* out) {
   state_ = State::kIdle;
   open_.clear();
+  stats_ = StatRounds();  // frees the last batch
   look_at_ = out->scene().time.now + kPause;
   out->WakeAt(look_at_);
 }
