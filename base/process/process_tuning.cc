@@ -44,7 +44,9 @@ void TuneProcess() {
 void ReleaseHeapTops() {
   int heaps = static_cast<int>(UsableCores());
   (void)::mallopt(M_TRIM_THRESHOLD, 0);
+  (void)::mallopt(M_TOP_PAD, 0);  // a trim leaves this much of each heap resident
   FreeInNextHeaps(&heaps);
+  (void)::mallopt(M_TOP_PAD, kMiB);
   (void)::mallopt(M_TRIM_THRESHOLD, kKeptBytes);
 }
 
