@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 import signal
+import statistics
 import tempfile
 import time
 
@@ -88,9 +89,17 @@ def measure_cpu(deployment, control, idle):
     return {(name, CPU): cpu_ms(pid) - before[name] for name, pid in pids.items()}
 
 
-def least(footprints):
-    """A temporary file, a passing connection, or a busy machine can only raise a figure."""
-    return {key: min(one[key] for one in footprints if key in one) for key in footprints[-1]}
+def combine(footprints, hours):
+    """Makes one footprint of at least `hours` footprints that were taken an hour apart.
+
+    A figure gets its least value, because a passing connection or a busy machine can only raise it.
+    FILES gets its mean over the first `hours`. Each hour adds segments, so its least value would be
+    the first, which depends on how many counts are built, and on when the index last compacted."""
+    def value(key):
+        values = [one[key] for one in footprints if key in one]
+        return statistics.mean(values[:hours]) if key[1] == FILES else min(values)
+
+    return {key: value(key) for key in footprints[-1]}
 
 
 def growth(early, late, factor):

@@ -20,6 +20,7 @@ MINUTE, HOUR, DAY = 60, 3600, 86400
 EARLY_DAY, LAST_DAY = 40, 400
 MAX_GROWTH = 1.2
 MERGED_AFTER = 2 * DAY + 3 * HOUR
+SAMPLES = 6  # an hour apart; the index is compacted every fourth hour
 EVENTS = [0] * 10  # the ages of the events that each way in gets at a time
 LATE_EVENTS = range(DAY, DAY + 15)
 # A restart would hide a leak of `load`, and make `tail` begin anew.
@@ -39,7 +40,6 @@ class YearTest(life.LifeTest):
 
     days = sorted({*range(0, LAST_DAY + 1, 10), 5, EARLY_DAY - 5, LAST_DAY - 5})
     idle_seconds = 3
-    samples = 6
 
     def fault_of(self, day):
         if day == 5:
@@ -124,6 +124,13 @@ class YearTest(life.LifeTest):
                                              "--keep", "10d"))
         print(f"day {day}: {time.monotonic() - began:.0f} s", fault.__name__ if fault else "")
 
+    def write_to_replica(self):
+        """An index is flushed when a segment expires. On the nodes, the metrics of `host` expire
+        each hour. Without this event, the replica would stay at one point of its compactions."""
+        events = pathlib.Path(self.root, "brief.ndjson")
+        events.write_text(ways_in.lines_of([{"timestamp": int(self.now())}]))
+        self.deployment.replica.node.output("--bucket", "brief", "load", events)
+
     def idle(self):
         """Includes the work that is due once an hour."""
         self.time.advance(HOUR)
@@ -138,11 +145,14 @@ class YearTest(life.LifeTest):
         # Until it is merged, the day's progress shows how many real seconds the visit has taken.
         self.time.advance(MERGED_AFTER)
         with self.start(f"{self.root}/control-{self.round}", self.config) as control:
-            samples = [self.sample(control) for _ in range(self.samples)]
-            while not is_wanted(footprint.least(samples)) and len(samples) < 3 * self.samples:
+            samples = []
+            while len(samples) < 3 * SAMPLES:
+                self.write_to_replica()
                 samples.append(self.sample(control))
+                if len(samples) >= SAMPLES and is_wanted(footprint.combine(samples, SAMPLES)):
+                    break
         self.await_delivered(["agent"])  # after a long jump, its last metrics would be dead letters
-        return footprint.least(samples)
+        return footprint.combine(samples, SAMPLES)
 
     def test_every_event_arrives_once_and_nothing_grows(self):
         self.time = moved_clock.MovedClock.for_test(self)
@@ -150,6 +160,7 @@ class YearTest(life.LifeTest):
         self.first_second = (int(self.time.now()) // DAY + 1) * DAY + 10 * MINUTE
         self.jump_to(self.first_second)
         self.deploy(self.time.now)
+        self.deployment.replica.node.output("bucket", "create", "brief", "--ttl", "10m")
         print()
         for day in self.days:
             self.live(day, self.fault_of(day))
@@ -169,7 +180,6 @@ class ShortYearTest(YearTest):
 
     days = (0, 20, 35, 40, 395, 400)
     idle_seconds = 1
-    samples = 3
 
     def fault_of(self, day):
         return {20: self.lose_the_cluster}.get(day)
