@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <map>
 
 #include "base/random.h"
@@ -249,6 +250,28 @@ TEST(RocksdbKeyValueTest, OnlyAQuietCacheShrinks) {
   EXPECT_TRUE(stays_cached_after_reads(kKeys));
 }
 
+std::map<std::filesystem::path, std::uintmax_t> FileSizes(const std::string& directory) {
+  std::map<std::filesystem::path, std::uintmax_t> sizes;
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
+    std::error_code removed;
+    sizes[entry.path().filename()] = entry.file_size(removed);
+  }
+  return sizes;
+}
+
+// A crash leaves the files of one moment. So a copy is repeated if a flush or a compaction has
+// changed them meanwhile.
+void CopyAtOneMoment(const std::string& from, const std::string& to) {
+  for (int attempt = 0; attempt < 1000; ++attempt) {
+    const auto before = FileSizes(from);
+    std::error_code error;
+    std::filesystem::copy(from, to, error);
+    if (!error && FileSizes(from) == before) return;
+    std::filesystem::remove_all(to);
+  }
+  FAIL() << "cannot copy " << from;
+}
+
 // Copies the files of a store that still runs: what a crash of the process leaves. All that was
 // flushed is there, and each batch is there in all families or in none.
 TEST(RocksdbKeyValueTest, AfterACrashAllFamiliesAreOfOneMoment) {
@@ -269,8 +292,7 @@ TEST(RocksdbKeyValueTest, AfterACrashAllFamiliesAreOfOneMoment) {
     }
     if (n % 50 != 0) continue;
     const std::string copy = fmt::format("{}/copy{}", temporary.path(), n);
-    std::filesystem::copy(temporary.path() + "/index", copy,
-                          std::filesystem::copy_options::recursive);
+    CopyAtOneMoment(temporary.path() + "/index", copy);
     const auto crashed = factory->Open(copy);
     ASSERT_TRUE(crashed.ok()) << ToString(crashed.status());
     std::map<Family, int> count;
