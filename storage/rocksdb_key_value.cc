@@ -268,8 +268,10 @@ class RocksdbFactory final : public KeyValueFactory {
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     family_options_.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
     family_options_.write_buffer_size = options.write_buffer_bytes / 2;
-    // By default a family takes a MiB at a time, of which a quiet node uses a small part.
-    family_options_.arena_block_size = 128 << 10;
+    // By default a family takes a MiB at a time, of which a quiet node uses a small part. A block
+    // counts as used, so it must also be much smaller than the buffer.
+    family_options_.arena_block_size =
+        std::min<std::size_t>(128 << 10, family_options_.write_buffer_size / 8);
     // Expiry may ask for a flush while another runs: with two buffers that would stop all writes.
     family_options_.max_write_buffer_number = 3;
     // New keys are the rule: that one is new is found out without a search.

@@ -306,6 +306,19 @@ TEST(RocksdbKeyValueTest, AfterACrashAllFamiliesAreOfOneMoment) {
   }
 }
 
+TEST(RocksdbKeyValueTest, ASmallBufferHoldsManyWrites) {
+  const TemporaryDirectory temporary;
+  const auto factory = NewRocksdbFactory({.cache_bytes = 4 << 20, .write_buffer_bytes = 64 << 10});
+  auto store = factory->Open(temporary.path());
+  ASSERT_TRUE(store.ok());
+  for (int n = 0; n < 30; ++n) {
+    KeyValueBatch batch;
+    batch.Put(Family::kChunks, fmt::format("{:04}", n), Bytes(200, 'x'));
+    ASSERT_TRUE((*store)->Write(batch).ok());
+  }
+  for (const auto& [name, size] : FileSizes(temporary.path())) EXPECT_NE(name.extension(), ".sst");
+}
+
 TEST(RocksdbKeyValueTest, ADamagedTableIsDataLoss) {
   const TemporaryDirectory temporary;
   const std::string directory = temporary.path() + "/index";
