@@ -154,6 +154,10 @@ class YearTest(life.LifeTest):
         self.await_delivered(["agent"])  # after a long jump, its last metrics would be dead letters
         return footprint.combine(samples, SAMPLES)
 
+    def count_files(self):
+        """The stored counts of `events` on all nodes: a file for each day that has events."""
+        return set(self.deployment.root.glob("*/counts/events-*.counts"))
+
     def test_every_event_arrives_once_and_nothing_grows(self):
         self.time = moved_clock.MovedClock.for_test(self)
         # A day's work lies within that day, and the events of a visit within one hour.
@@ -166,9 +170,12 @@ class YearTest(life.LifeTest):
             self.live(day, self.fault_of(day))
             if day == EARLY_DAY:
                 early = self.measure()
+                early_counts = self.wait_until(self.count_files, "the counts are saved")
         late = self.measure(lambda late: not footprint.growth(early, late, MAX_GROWTH))
         print(f"Days {EARLY_DAY} and {LAST_DAY}:\n{footprint.table(early, late)}", flush=True)
         self.faults += footprint.growth(early, late, MAX_GROWTH)
+        # A leak of these few files could stay below MAX_GROWTH.
+        self.faults += [f"{path} outlives its events" for path in early_counts & self.count_files()]
         self.live(LAST_DAY + 5, self.restart_services)
         self.await_well()
         self.assert_no_fault()
