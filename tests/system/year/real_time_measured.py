@@ -1,8 +1,11 @@
-"""The deployment of year_test.py on the real clock, for CARILLON_MINUTES (90).
+"""The deployment of year_test.py on the real clock, for CARILLON_MINUTES (120).
 
 It gets 13 events a second, and a deletion every ten minutes. Each minute, the test prints the mean
 heap of each node, which must be level in the second half. Every event must arrive once by every
 way.
+
+A heap rises and falls with the clock hour, whose columns are built ten minutes after its end. In a
+run of two hours, the middle and the end lie at the same point of that cycle, whenever it starts.
 """
 
 import os
@@ -15,7 +18,7 @@ import ways_in
 import ways_out
 from harness import cluster, support
 
-MINUTES = int(os.environ.get("CARILLON_MINUTES", "90"))
+MINUTES = int(os.environ.get("CARILLON_MINUTES", "120"))
 MAX_GROWTH = 1.1
 SMOOTHED_MINUTES = 10  # the heap falls whenever the index is flushed
 support.TEST_SECONDS = 60 * MINUTES + 1800
