@@ -72,6 +72,15 @@ bool AppendRestyled(std::string_view text, JsonStyle style, std::string* out) {
   return json.at() == text.data() + text.size();
 }
 
+// Whether simdjson has refused a number. Only its newer versions have a code for long integers.
+template <typename ErrorCode>
+bool IsNumberError(ErrorCode error) {
+  if constexpr (requires { ErrorCode::BIGINT_ERROR; }) {
+    if (error == ErrorCode::BIGINT_ERROR) return true;
+  }
+  return error == ErrorCode::NUMBER_ERROR;
+}
+
 // `json` with 0 for each of its numbers. JSON has numbers of any size, and simdjson does not.
 std::string WithZerosForNumbers(std::string_view json) {
   static const auto* const token = new re2::RE2(
@@ -117,7 +126,7 @@ std::optional<Value> ValueOfJson(std::string_view json, Scratch* scratch) {
   simdjson::dom::parser& parser = json.size() <= kMaxReusedBytes ? reused : own;
   simdjson::dom::element element;
   simdjson::error_code error = parser.parse(json.data(), json.size()).get(element);
-  if (error == simdjson::NUMBER_ERROR) error = parser.parse(WithZerosForNumbers(json)).get(element);
+  if (IsNumberError(error)) error = parser.parse(WithZerosForNumbers(json)).get(element);
   if (error != simdjson::SUCCESS) return std::nullopt;
   if (std::string_view text; element.get(text) == simdjson::SUCCESS) {
     return Value::Text(scratch->New()->assign(text));
