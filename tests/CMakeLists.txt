@@ -30,6 +30,13 @@ function(carillon_test_run name program label)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 900)
 endfunction()
 
+# carillon_split_test(NAME LABEL): half of the cases run as NAME_2, so that a second core helps.
+function(carillon_split_test name label)
+  carillon_test_run(${name}_2 ${name} ${label})
+  set_tests_properties(${name} PROPERTIES ENVIRONMENT "GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=0")
+  set_tests_properties(${name}_2 PROPERTIES ENVIRONMENT "GTEST_TOTAL_SHARDS=2;GTEST_SHARD_INDEX=1")
+endfunction()
+
 add_subdirectory(sim)
 add_subdirectory(unit)
 add_subdirectory(bench)
