@@ -1,9 +1,8 @@
 #include "query/values/compound.h"
 
 #include <map>
+#include <optional>
 #include <utility>
-
-#include <simdjson.h>
 
 #include "query/events/event_reader.h"
 #include "query/values/json_text.h"
@@ -31,10 +30,14 @@ void AppendSortedObject(std::span<const Value> pairs, int depth, std::string* ou
 
 void AppendCanonical(const Value& value, int depth, std::string* out) {
   constexpr int kMaxDepth = 64;  // below it the text stays
-  if (value.kind != Kind::kJson || depth >= kMaxDepth) return AppendJson(value, out);
+  if (!(IsArray(value) || IsObject(value)) || depth >= kMaxDepth) return AppendJson(value, out);
   Scratch texts;
   std::vector<Value> members;
-  AppendMembers(value, &texts, &members);
+  for (Members member(value, &texts); member.Next();) {
+    if (IsObject(value)) members.push_back(Value::Text(member.key()));
+    // A number beyond the range of a double reads as null, but must not equal one.
+    members.push_back(member.value().is_null() ? Value::Json(member.text()) : member.value());
+  }
   if (IsObject(value)) return AppendSortedObject(members, depth, out);
   out->push_back('[');
   for (const Value& element : members) {
@@ -61,13 +64,15 @@ bool Members::Next() {
     key_ = key.text;
   }
   value_ = Value::Null();
-  if (const char first = json_.Peek(); first == '{' || first == '[') {
-    const char* const begin = json_.at();
+  const char first = json_.Peek();
+  const char* const begin = json_.at();
+  if (first == '{' || first == '[') {
     if (!json_.Skip()) return false;
     value_ = NormalJson(Value::Json({begin, json_.at()}), scratch_);
   } else if (!TakeScalar(&json_, scratch_, &value_)) {
     return false;
   }
+  text_ = {begin, json_.at()};
   has_more_ = json_.Take(',');
   return true;
 }
@@ -99,11 +104,11 @@ void AppendMembers(const Value& of, Scratch* scratch, std::vector<Value>* out) {
 }
 
 std::string CanonicalJson(std::string_view json) {
-  simdjson::dom::parser parser;
-  const simdjson::padded_string padded(json);  // also of an empty view, whose pointer may be null
-  if (parser.parse(padded).error() != simdjson::SUCCESS) return std::string(json);
+  Scratch scratch;
+  const std::optional<Value> value = ValueOfJson(json, &scratch);
+  if (!value) return std::string(json);
   std::string canonical;
-  AppendCanonical(Value::Json(json), 0, &canonical);
+  AppendCanonical(*value, 0, &canonical);
   return canonical;
 }
 

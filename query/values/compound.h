@@ -34,6 +34,7 @@ class Members {
   bool Next();
   std::string_view key() const { return key_; }  // in an object
   const Value& value() const { return value_; }
+  std::string_view text() const { return text_; }  // the JSON of value(), as it was written
 
  private:
   JsonScanner json_;
@@ -42,6 +43,7 @@ class Members {
   bool has_more_ = false;
   std::string_view key_;
   Value value_;
+  std::string_view text_;
 };
 
 // ArrayOf builds a JSON array, and PackRow one string of encoded values. Both store the result's
