@@ -35,6 +35,14 @@ bool HasKeys(const ExportSettings& settings) {
   return settings.parquet || settings.with_key;
 }
 
+// The error for a batch of which GroupMember::IsLost is true.
+Status Lost(const TakenBatch& batch) {
+  return Aborted(
+      "batch {} has changed, as after a deletion, or its lease has ended, or it belongs to another "
+      "member of the export's consumer group now",
+      batch.id);
+}
+
 }  // namespace
 
 Exporter::Exporter(ExportSettings settings, ExportMember* source, Destination* destination,
@@ -111,10 +119,7 @@ StatusOr<bool> Exporter::ExportOne() {
     // What the destination has by now may be the other member's work.
     const bool is_lost = source_->batches().IsLost(*batch);
     source_->batches().GiveBack(*batch);
-    return is_lost
-               ? Aborted("batch {} belongs to another member of the export's consumer group now",
-                         batch->id)
-               : result.status();
+    return is_lost ? Lost(*batch) : result.status();
   }
   const Status finished = source_->batches().Finish(*batch, *std::move(result));
   // The batch has changed meanwhile, or another member has it and makes the same file.
@@ -343,9 +348,7 @@ StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch) {
   }
   RETURN_IF_ERROR(bytes.status());
   const auto is_wanted = [&] { return !source_->batches().IsLost(batch); };
-  if (!is_wanted())
-    return Aborted("batch {} belongs to another member of the export's consumer group now",
-                   batch.id);
+  if (!is_wanted()) return Lost(batch);
   const WindowFiles names = NamesOf(batch.window.first.value());
   const FinishedFile finished =
       FinishFile(std::move(counted), names.FileName(id.number), *std::move(bytes));
