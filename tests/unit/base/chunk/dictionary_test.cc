@@ -214,6 +214,36 @@ TEST(DictionaryCacheTest, KeepsWhatWasUsedLast) {
   EXPECT_EQ(cache.Find(at(1)), nullptr);
 }
 
+TEST(DictionaryCacheTest, CachesShareADictionaryThatEachHasFetched) {
+  const auto dictionary = Trained();
+  ChunkKey key = kPlace;
+  key.number = dictionary->id();
+  std::weak_ptr<const Dictionary> kept;
+  {
+    DictionaryCache first;
+    DictionaryCache second;
+    kept = *first.Keep(key, dictionary->bytes());
+    EXPECT_EQ(second.Find(key), nullptr);
+    EXPECT_EQ(*second.Keep(key, dictionary->bytes()), kept.lock());
+    EXPECT_EQ(second.Find(key), first.Find(key));
+  }
+  EXPECT_TRUE(kept.expired());
+}
+
+TEST(DictionaryCacheTest, CachesTellDictionariesOfOneIdApart) {
+  const auto dictionary = Trained();
+  ChunkKey key = kPlace;
+  key.number = dictionary->id();
+  Bytes other = dictionary->bytes();
+  other.back() = static_cast<char>(other.back() ^ 1);
+  DictionaryCache first;
+  DictionaryCache second;
+  ASSERT_TRUE(first.Keep(key, dictionary->bytes()).ok());
+  ASSERT_TRUE(second.Keep(key, other).ok());
+  EXPECT_EQ(first.Find(key)->bytes(), dictionary->bytes());
+  EXPECT_EQ(second.Find(key)->bytes(), other);
+}
+
 // Chooses for small chunks until there is a dictionary, or for so many chunks.
 std::shared_ptr<const Dictionary> ChooseUntilMade(DictionaryMaker* maker, int chunks) {
   Random random(9);
