@@ -27,6 +27,8 @@ std::string_view VersionOfLevel(RingLevel level) {
       return "0.5";
     case kLevel6:
       return "0.6";
+    case kLevel7:
+      return "0.7";
     default:
       return "newer";
   }

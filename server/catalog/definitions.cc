@@ -275,7 +275,7 @@ Status CheckCanDefine(const CatalogCall& call, const DefinitionKind& kind) {
 }
 
 Status CheckAllNodesRead(const CatalogCall& call, std::string_view text) {
-  static_assert(sql::kNewestSqlVersion == kNewestLevel);
+  static_assert(sql::kNewestSqlVersion <= kNewestLevel);
   // The SQL of version 0.5 is stored at any level, with a mark (sql::SqlToStore).
   const sql::SqlVersion needed = sql::VersionNeededBy(text);
   if (needed <= std::max(call.host->state()->level, kLevel5)) return OkStatus();

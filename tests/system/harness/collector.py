@@ -54,6 +54,17 @@ class Collector(process.Server):
         return float(found.group(1)) if found else 0
 
 
+def spans(service):
+    """An OpenTelemetry request with 20 spans, of which four have failed."""
+    began = time.time_ns()
+    return {"resourceSpans": [{
+        "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": service}}]},
+        "scopeSpans": [{"spans": [{
+            "name": f"GET /r{n}", "traceId": f"{n:032x}", "spanId": f"{n:016x}", "kind": 2,
+            "startTimeUnixNano": str(began), "endTimeUnixNano": str(began + n * 10**6),
+            "status": {"code": 0 if n % 5 else 2}} for n in range(1, 21)]}]}]}
+
+
 def read_events(node, bucket="events", seconds=3600, type_=None):
     """All events of the last hour, as objects."""
     now = int(time.time())

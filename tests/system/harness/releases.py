@@ -5,11 +5,12 @@ tests/data/released/README.md describes the files.
 
 import json
 import os
+import pathlib
 import re
 import subprocess
 import sys
 
-from harness import support
+from harness import collector, support
 from harness.programs import cli_output
 
 DATA = os.path.join(support.REPOSITORY, "tests", "data", "released")
@@ -29,6 +30,13 @@ MORE_QUERIES = (
 LAKE_QUERY = ("SELECT type, count(*), sum(ms), count(*) FILTER (WHERE visitor = 'v7') AS v7 "
               "FROM history GROUP BY 1 ORDER BY 1")
 RAISED_SEARCH = "SELECT count(*) FROM history WHERE event::text ILIKE '%coupon 7%'"
+MERGED_SEARCH = ("SELECT count(*), coalesce(sum(n), 0) FROM events "
+                 "WHERE event::text ILIKE '%{}%' AND type = 'APP'")
+MERGED_WORDS = ("zeppelin", "9e3779b97f4a7c15f39cc0605cedc835", "37.50", "absentword")
+MERGED_LEVELS = ("SELECT _level, count(*), sum(_duration_ms), max(_http_status), min(_message), "
+                 "min(_trace_id), count(*) FILTER (WHERE visitor = 'v5') AS v5 FROM app "
+                 "GROUP BY 1 ORDER BY 1")
+FROM_AGENT = "FROM events WHERE type IN ('shop', 'cart', 'lines')"
 
 
 def path(commit, *names):
@@ -159,6 +167,71 @@ def raised_answers(node):
         "== a view and an alert with the SQL of 0.5.0\n",
         rows("SELECT plan, sum(events) FROM plans GROUP BY 1 ORDER BY 1"),
         f"alert {alert['name']}\n"])
+
+
+def csv_of(node, sql):
+    return node.output("sql", "--all", "--as", "csv", sql).decode().replace("\r", "")
+
+
+def last_row(node, sql):
+    return csv_of(node, sql).splitlines()[-1]
+
+
+def start_agent(test, node, directory):
+    """The agent of merged.tar.zst, which is unpacked in `directory`."""
+    config = pathlib.Path(test.root, "agent.toml")
+    config.write_text(f"open = 'demo'\n[[tail]]\nname = 'logs'\npaths = '{directory}/logs/*.log'\n"
+                      "stream = 'lines'\nstart = 'end'\n", "utf-8")
+    agent = collector.Collector(f"{directory}/spool", node.grpc, "--config", config)
+    test.addCleanup(agent.kill)
+    return agent
+
+
+def merged_answers(test, node, directory):
+    """Yields the text of merged-answers.txt in parts. `test` is a NodeTest that has started the
+    `node` of the unpacked `directory`, which changes."""
+    yield "== the columns of log lines, after a deletion\n" + csv_of(node, MERGED_LEVELS)
+    yield "== searches, which the filters of column files serve\n"
+    yield from (f"{word} {last_row(node, MERGED_SEARCH.format(word))}\n" for word in MERGED_WORDS)
+    yield "== a view and an alert with the SQL of 0.6.0\n"
+    yield csv_of(node, "SELECT level, sum(lines), sum(ms) FROM levels GROUP BY 1 ORDER BY 1")
+    yield re.search(r"sample=(\S+)", node.output("alert", "test", "errors").decode())[1] + "\n"
+    yield "== a posted line of Serilog, by its @t\n"
+    yield csv_of(node, "SELECT epoch - (SELECT min(epoch) FROM app) AS second, _message "
+                       "FROM serilog")
+
+    yield ("== merged progress: the group gets only a late event, "
+           "and the removed job does not delete it\n")
+    late = {"timestamp": int(last_row(node, "SELECT min(epoch) FROM app")), "type": "APP",
+            "n": 6000, "visitor": "v5", "level": "info"}
+    with node.client() as client:
+        test.assertEqual(client.request("POST", "/v1/events", json.dumps(late)).status, 200)
+    billed = test.wait_until(lambda: node.output("consume", "billing", "--for", 2), "a batch")
+    yield from (f'"n":{json.loads(line)["n"]}\n' for line in billed.splitlines()[:3])
+    yield csv_of(node, "SELECT count(*) AS v5 FROM app WHERE visitor = 'v5'")
+
+    yield ("== a ttl that was raised to forever and then shortened hides its events, "
+           "and keeps them\n")
+    shown = node.output("--bucket", "undone", "read", "--from", 0, "--to", "now")
+    node.output("bucket", "set", "undone", "--ttl", "forever")
+    yield f"{len(shown.splitlines())}\n" + csv_of(node, "SELECT count(*), sum(n) FROM undone")
+
+    yield "== spans and lines, some of them from the spool of a killed agent\n"
+    # The agent reads this file only if it remembers that this is not its first start.
+    pathlib.Path(directory, "logs", "later.log").write_text("WARN line 41\n", "utf-8")
+    agent = start_agent(test, node, directory)
+    test.wait_until(lambda: int(last_row(node, f"SELECT count(*) {FROM_AGENT}")) >= 81, agent.log)
+    test.stop(agent)
+    yield csv_of(node, "SELECT type, span_kind, _level, count(*), sum(_duration_ms), "
+                       f"count(DISTINCT _trace_id) {FROM_AGENT} GROUP BY 1, 2, 3 ORDER BY 1, 3")
+
+    yield "== the backup, restored with its buckets' properties\n"
+    empty = test.start(os.path.join(directory, "empty"))
+    empty.output("restore", f"{directory}/backup")
+    yield csv_of(empty, "SELECT type, count(*) FROM events GROUP BY 1 ORDER BY 1")
+    for bucket, name in (("events", "pinned_fields"), ("undone", "columns")):
+        properties = json.loads(empty.output("--format", "json", "bucket", "show", bucket))
+        yield f'"{name}":{json.dumps(properties[name])}\n'
 
 
 def json_list(printed):

@@ -409,6 +409,31 @@ class RaisedTtlTest(ReleaseTest):
         self.outlive_the_old_ttl(node.directory)
 
 
+@releases.for_each(releases.having("merged.tar.zst"))
+class MergedProgressTest(ReleaseTest):
+    """A node that has merged the progress of its followers, its backup, and an agent's spool."""
+
+    seconds_later = 3600
+
+    def check_answers(self, directory):
+        node = self.start(f"{directory}/node")
+        self.assertEqual("".join(releases.merged_answers(self, node, directory)),
+                         self.read("merged-answers.txt").decode())
+        self.stop(node)
+        self.assert_done(support.run_cli("check", node.directory))
+
+    def test_they_answer_as_the_release_did(self):
+        self.check_answers(self.unpack("merged"))
+
+    def test_they_answer_alike_with_a_finished_upgrade_and_a_rebuilt_index(self):
+        directory = self.unpack("merged")
+        node = self.start(f"{directory}/node")
+        node.output("ring", "upgrade", "--finish")
+        self.stop(node)
+        shutil.rmtree(f"{node.directory}/index")
+        self.check_answers(directory)
+
+
 if __name__ == "__main__":
     namespaces.enter_own_network()  # where the ports of a stored ring are free
     support.main()

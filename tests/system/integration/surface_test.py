@@ -26,6 +26,7 @@ FIELD_PROPERTIES = ("name", "label", "type", "type_name", "proto3_optional")
 METHOD_PROPERTIES = ("input_type", "output_type", "client_streaming", "server_streaming")
 
 EVENT = b'{"type": "WEB", "subtype": "app", "n": 1}\n'
+LOG_LINE = {"level": "error", "msg": "m", "trace_id": "t", "status": 503, "duration_ms": 1}
 JSON = {"Content-Type": "application/json"}
 
 # One route of each protocol, and the routes that clients probe. The tests with real and recorded
@@ -46,7 +47,7 @@ COLLECTOR_ROUTES = (
     ("POST", "/_bulk", '{"index": {"_index": "logs"}}\n{"n": 1}\n'),
     ("POST", "/logs/_doc", {"n": 1}),
     ("GET", "/_license", None), ("GET", "/_cluster/health", None),
-    ("POST", "/v1/logs", {"resourceLogs": []}),
+    ("POST", "/v1/logs", {"resourceLogs": []}), ("POST", "/v1/traces", {"resourceSpans": []}),
     ("POST", "/loki/api/v1/push", {"streams": []}),
     ("POST", "/i/v0/e/", {"event": "e", "distinct_id": "u"}),
     ("POST", "/flags/", {}),
@@ -345,7 +346,8 @@ class WiderAnswers(Answers):
         with node.client() as client:
             for method, path, body in (
                     ("POST", "/v1/events", {"type": "WEB", "timestamp": second}),
-                    ("POST", "/v1/levels", {"events": [{"level": "error"}]}),
+                    ("POST", "/v1/levels", {"events": [LOG_LINE], "columns": True}),
+                    ("POST", "/v1/levels", {"events": []}),
                     ("GET", "/v1/changes", None), ("GET", "/v1/jobs", None),
                     ("PUT", "/v1/views/counts", {"sql": view}),
                     ("DELETE", "/v1/views/counts", None),
@@ -441,8 +443,11 @@ class WiderAnswers(Answers):
             for path in ("/v1/collectors", "/v1/tenants"):
                 yield from self.route(client, "GET", path)
         yield from self.answer(node, "tenant show", "shop")
+        listed = json.loads(node.cli("--format", "json", "collector", "status", "--all").stdout)
+        yield from describe_json("carillon collector status --all", listed)
         for one in (main, peer):
             one.kill()
+        yield from self.answer(node, "collector forget", listed[0]["status"]["name"])
 
     def describe_users(self, node):
         password = os.path.join(self.root, "password")
