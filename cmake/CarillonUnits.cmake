@@ -2,13 +2,20 @@
 # header, and instantiates each template, once for all of them. The preset `dev` compiles each alone.
 option(CARILLON_JOIN "unity build: quicker for a whole build, slower for one file" ON)
 
-# The subfolders that are parts of their parent: one library, and one unit.
+# The subfolders that are parts of their parent: one library, and by default one unit.
 set(CARILLON_PARTS_base model process text time)
 set(CARILLON_PARTS_client admin read routing transport write)
 set(CARILLON_PARTS_query aggregates columns events functions parser plan result stages values)
 set(CARILLON_PARTS_ring changes consensus gossip placement report state)
 set(CARILLON_PARTS_server_node membership protocol read repair write)
 set(CARILLON_PARTS_server_query columns compute counts run views)
+
+# The parts that are units of their own, so that a change compiles less. A release keeps the code
+# that runs for each event in one unit, within which the compiler inlines.
+set(CARILLON_SEPARATE_PARTS query/parser)
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+  list(APPEND CARILLON_SEPARATE_PARTS query/columns query/functions query/stages)
+endif()
 
 # carillon_join(TARGET): puts each source of TARGET into the unit of its folder, or into the one
 # that names it below.
@@ -24,7 +31,7 @@ function(carillon_join target)
       cmake_path(GET unit FILENAME part)
       cmake_path(GET unit PARENT_PATH parent)
       string(MAKE_C_IDENTIFIER "${parent}" parent)
-      if(part IN_LIST CARILLON_PARTS_${parent})
+      if(part IN_LIST CARILLON_PARTS_${parent} AND NOT unit IN_LIST CARILLON_SEPARATE_PARTS)
         set(unit ${parent})
       endif()
     endif()
