@@ -12,7 +12,7 @@ import time
 
 from harness import cluster, collector, releases, support
 
-RELEASED = os.environ.get("CARILLON_UPGRADE_FROM") or releases.NEWEST
+RELEASED = releases.UPGRADE_FROM
 MIXED_SECONDS = 4 * cluster.ROUNDS
 EVENTS = 50
 FINISH = b"carillon ring upgrade --finish"

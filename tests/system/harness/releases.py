@@ -58,6 +58,7 @@ def made(commit):
 
 ALL = sorted((entry.name for entry in os.scandir(DATA) if entry.is_dir()), key=made)
 NEWEST = ALL[-1]
+UPGRADE_FROM = os.environ.get("CARILLON_UPGRADE_FROM") or NEWEST
 AFTER_FIRST = [commit for commit in ALL if commit != FIRST]
 
 

@@ -242,11 +242,15 @@ class RightsTest(support.NodeTest):
             with self.subTest(name):
                 self.check_command(name, arguments, wanted, rights[name])
 
-    def check_command(self, name, arguments, wanted, right):
-        self.user = right
+    def words_of(self, name, arguments):
         words = [word for word in name.split() if not word.isupper()]
         words += [re.sub(r"{(\w+)}", lambda found: getattr(self, found[1]), word)
                   for word in shlex.split(arguments)]
+        return words
+
+    def check_command(self, name, arguments, wanted, right):
+        self.user = right
+        words = self.words_of(name, arguments)
         if right != "none" and name not in ("login", "logout", *NEVER_REFUSED):
             # On a busy machine, the second of `--for 1` can end before the refusal arrives.
             patient = ["60" if before == "--for" else word
@@ -273,14 +277,14 @@ class RightsTest(support.NodeTest):
             return {"CARILLON_USER": "password", "CARILLON_PASSWORD_FILE": "password", **profile}
         return self.only[right]
 
-    def run_as(self, login, words, wanted=""):
-        """Returns the exit code, and all output."""
+    def run_as(self, login, words, wanted="", stderr=subprocess.STDOUT):
+        """Returns the exit code, and by default all output."""
         environment = {"CARILLON_ENDPOINT": self.node.grpc,
                        "CARILLON_PROFILE": os.path.join(self.root, "none.json"), **login}
         bucket = [] if "--only-accounts" in words else ["--bucket", "shop"]
         child = self.spawn(support.CLI, *bucket, *words, environment=environment,
                            cwd=self.root, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                           stderr=subprocess.STDOUT, errors="replace")
+                           stderr=stderr, errors="replace")
         if isinstance(wanted, Until):
             self.wait_until(lambda: getattr(self, wanted) or child.poll() is not None, wanted)
             child.send_signal(signal.SIGINT)

@@ -1,0 +1,37 @@
+"""Sorts the differences between a release and this build by the list in accepted.toml."""
+
+import collections
+import pathlib
+import re
+import tomllib
+
+from harness import releases
+
+LIST = pathlib.Path(__file__).with_name("accepted.toml")
+
+
+def reason_for(section, text):
+    """The reason of the first entry of `section` that matches `text`, or None."""
+    for entry in tomllib.loads(LIST.read_text("utf-8")).get(section, []):
+        applies = entry.get("release") in (None, releases.UPGRADE_FROM)
+        if applies and re.match(entry["match"], text):
+            return entry["reason"]
+    return None
+
+
+def unaccepted(section, differences):
+    """Returns the differences that are not listed, and prints how many of the others there are."""
+    by_reason = collections.defaultdict(list)
+    for difference in sorted(differences):
+        by_reason[reason_for(section, difference)].append(difference)
+    left = by_reason.pop(None, [])
+    for reason, accepted in by_reason.items():
+        print(f"ACCEPTED ({len(accepted)}): {reason}", flush=True)
+    return left
+
+
+def check(section, differences):
+    """Fails with all differences that are not listed."""
+    if left := unaccepted(section, differences):
+        title = f"{len(left)} differences from {releases.UPGRADE_FROM} are not in {LIST.name}:"
+        raise AssertionError("\n".join([title, *left]))
