@@ -25,7 +25,6 @@ class Deletion:
     filters: dict  # `where` and `type`, as the API takes them
     fits: object  # whether an event meets the filters
     warnings: str = ""
-    is_of_last_release: bool = False
 
     def matches(self, event):
         return self.first <= event.second < self.limit and self.fits(event)

@@ -49,7 +49,7 @@ class Copy:
 
     def may_keep(self, event):
         """Whether a deleted event may stay once the bucket does not show it."""
-        return any(one.is_of_last_release or self.is_named_by(one) for one in event.deletions)
+        return any(self.is_named_by(one) for one in event.deletions)
 
     def _error_of(self, event, count, now):
         bucket = self.world.events
@@ -187,8 +187,7 @@ class Replica(Copy):
                                if deletion.matches(event) and deletion not in event.deletions)
 
     def read(self):
-        if self.world.is_upgraded:  # after a raise, the last release refuses what it has advised
-            self._repeat_deletions()
+        self._repeat_deletions()
         return reads.get_events(self.node, to="now+1m", **{"from": 0})
 
 

@@ -47,7 +47,6 @@ def delete(world, bucket, deletion):
             world.command("delete", "--bucket", bucket.name, *flags_of(request), "--yes"))
     for job in await_jobs(world):
         world.deletions.setdefault(job, deletion)
-    deletion.is_of_last_release = not world.is_upgraded
     bucket.delete(deletion, began)
 
 

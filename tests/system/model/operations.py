@@ -163,7 +163,6 @@ def finish_upgrade(world):
     world.command("ring", "upgrade", "--finish")
     world.await_none(lambda: len({node.view()["version"] for node in world.cluster.members}) > 1
                      and "the nodes do not agree on the cluster state")
-    world.is_upgraded = True
 
 
 def check(world):

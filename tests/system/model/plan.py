@@ -23,7 +23,8 @@ WEIGHTS = {
     "change_ring": 1.5, "replace_disk": 0.7, "check": 3,
 }
 MOVES_THE_EDGE = {"set_ttl", "pass_time"}
-SAFE_IN_A_MIXED_RING = {"post", "load", "collect", "kill", "heal", "kill_service", "pass_time"}
+SAFE_IN_A_MIXED_RING = {"post", "load", "collect", "kill", "heal", "kill_service", "pass_time",
+                        "delete_where", "delete_range"}
 SHAPES = ["now", "hour", "hour", "dense", "edge", "known", "spread"]
 FOLLOWERS = ["view", "hook", "keyed_group", "printing_group", "tail", "table", "backup_service",
              "replica", "collector"]
@@ -117,8 +118,8 @@ class Planner:
         return steps
 
     def upgrade(self, nodes):
-        """The last release mishandles a deletion after a raise, so none comes in between."""
-        before = self.single_steps(4, SAFE_IN_A_MIXED_RING | {"delete_where", "delete_range"})
+        """The last release raises a ttl, and that story ends after the upgrade."""
+        before = self.single_steps(4, SAFE_IN_A_MIXED_RING)
         story = raise_after_expiry(self.chance)
         steps = before + story[:-2]
         for node in range(nodes):

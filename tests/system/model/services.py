@@ -2,7 +2,7 @@
 
 import os
 
-from harness import hook_program, ports, process, programs
+from harness import hook_program, ports, process
 from model import copies, reads
 from model.nodes import Cluster
 from model.world import accepted
@@ -21,8 +21,6 @@ class Service:
     def restart(self):
         self.kill()
         world = self.world
-        # If the last release's `consume` is killed, its command may store a part of a batch.
-        self.cuts_batches = "--exec" in self.words and world.programs != programs.BINARIES
         endpoints = ",".join(node.grpc for node in self.cluster.members)
         # A new tail begins again with the first event.
         with open(world.path(f"{self.name}.out"), "wb" if self.name == "tail" else "ab") as output:
@@ -31,16 +29,11 @@ class Service:
                 world.path(f"{self.name}.log"), stdout=output, cwd=world.root)
 
     def check_is_running(self):
-        if (code := self.running.process.poll()) is None:
-            return
-        if self.world.programs == programs.BINARIES:
+        if (code := self.running.process.poll()) is not None:
             raise AssertionError(f"{self.name} has exited with {code}: {self.running.log()[-600:]}")
-        self.restart()  # the last release's commands can end when a node stops
 
     def kill(self):
-        if self.running and self.cuts_batches:
-            self.running.stop()
-        elif self.running:
+        if self.running:
             self.running.kill()
 
 

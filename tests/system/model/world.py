@@ -55,10 +55,9 @@ class World:
         self.clock.advance((plan["first_minute"] * 60 - int(time.time())) % HOUR)
         self.now = self.clock.now
         self.origin = int(self.now()) // HOUR * HOUR - HISTORY
-        self.is_upgraded = not plan["upgrades"]
         # Of the command line and the services.
-        self.programs = (programs.BINARIES if self.is_upgraded
-                         else releases.programs(releases.NEWEST))
+        self.programs = (releases.programs(releases.NEWEST) if plan["upgrades"]
+                         else programs.BINARIES)
         self.cluster = Cluster(self.path("cluster"), self.programs)
         self.chance = random.Random(0)  # each step has its own, so a replay may leave steps out
         self.buckets = {name: Bucket(name, plan["ttl"]) for name in ("events", "side")}
