@@ -98,6 +98,11 @@ std::string EncodeAlert(const Alert& alert) {
   for (const std::string& url : alert.more_urls) json.Text(url);
   json.EndArray().Field("format", ToString(alert.format)).Field("summary", alert.summary);
   json.Field("link", alert.link).Field("owner", alert.owner).Field("id", alert.id);
+  if (alert.types) {
+    json.Key("types").BeginArray();
+    for (const std::string& type : *alert.types) json.Text(type);
+    json.EndArray();
+  }
   if (alert.version != 4) json.Field("version", alert.version);
   return json.EndObject().Take() + "\n";
 }
@@ -120,6 +125,7 @@ StatusOr<Alert> DecodeAlert(std::string_view line) {
               .owner = json.Text("owner"),
               .id = json.Number("id")};
   alert.version = json.Has("delay_seconds") ? json.GetOr<std::uint64_t>("version", 4) : 3;
+  if (json.Has("types")) alert.types = json.Texts("types");
   if (json.Has("more_urls")) alert.more_urls = json.Texts("more_urls");
   JsonFields source(object["anomalies"]);
   if (alert.sql.empty()) {

@@ -56,6 +56,9 @@ struct Alert {
   std::string sql = {};  // either this, or `anomalies`
   std::optional<AnomalySource> anomalies = {};
   std::vector<std::string> buckets = {};  // all that it may read, sorted
+  // The names in FROM that stood for event types at the alert's creation, sorted. nullopt: a
+  // release before 0.7 has stored the alert.
+  std::optional<std::vector<std::string>> types = {};
   std::uint64_t every_seconds = 30;
   std::uint64_t for_seconds = 0;  // a row fires when it has been there for so long
   // `delay_seconds` and `resolve_after_seconds` are 0 in an alert that release 0.3 has stored.

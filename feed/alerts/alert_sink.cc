@@ -107,7 +107,8 @@ StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
   if (!round.Resize(1).ok()) return kWhileOthersRun;
   const QueryCaller caller{
       .may_read = [this](const std::string& bucket, const std::string&) { return MayRead(bucket); },
-      .as_of = RangeEndOf(alert_, state_, now)};
+      .as_of = RangeEndOf(alert_, state_, now),
+      .name_rules = NameRulesOf(alert_)};
   const StatusOr<AlertEvaluation> evaluation =
       was_read_ ? Evaluate(alert_, state_, now, services_.run_query, caller)
                 : Annotate(read, "cannot read the alert's state");

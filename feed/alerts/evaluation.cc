@@ -271,4 +271,11 @@ AlertEvaluation FailedEvaluation(const Status& why) {
   return {.trouble = CutText(ToString(why), kMaxMessageBytes)};
 }
 
+sql::NameRules NameRulesOf(const Alert& alert) {
+  if (alert.anomalies) return {.prefers_buckets = true};
+  if (alert.types)
+    return {.known_types = *alert.types, .known_buckets = alert.buckets, .prefers_buckets = true};
+  return {.known_buckets = alert.buckets, .takes_unknown_as_type = true, .may_see_types = false};
+}
+
 }  // namespace carillon

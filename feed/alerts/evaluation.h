@@ -22,4 +22,8 @@ StatusOr<AlertEvaluation> Evaluate(const Alert& alert, const AlertState& state, 
 // The result of an evaluation that failed.
 AlertEvaluation FailedEvaluation(const Status& why);
 
+// The rules by which the names in FROM of a stored alert keep the meaning that they had at its
+// creation.
+sql::NameRules NameRulesOf(const Alert& alert);
+
 }  // namespace carillon

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "query/plan/type_table.h"
 #include "query/result/partial.h"
 
 // The node's query service, as alerts and the search for anomalies see it.
@@ -36,6 +37,7 @@ struct QueryCaller {
   // only a lower bound ends at this epoch, except in a query of a view. nullopt: now() is the
   // present time.
   std::optional<std::uint64_t> as_of = {};
+  sql::NameRules name_rules = {.prefers_buckets = true};  // the default suits generated SQL
 };
 
 struct QueryRows {

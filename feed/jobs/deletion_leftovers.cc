@@ -25,7 +25,7 @@ std::string NameCondition(std::string_view column, const std::optional<std::stri
 std::string SelectMatches(const DeletionRequest& request, const std::string& place) {
   const DeletionFilter& filter = request.filter;
   return fmt::format(
-      "SELECT dc, count(*), max(epoch) FROM \"{}\" events WHERE {}{}{}{} AND ({}\n) "
+      "SELECT dc, count(*), max(epoch) FROM bucket.\"{}\" events WHERE {}{}{}{} AND ({}\n) "
       "GROUP BY dc ORDER BY dc",
       request.bucket, place, filter.cell ? fmt::format(" AND cell = '{}'", *filter.cell) : "",
       NameCondition("type", filter.type), NameCondition("subtype", filter.subtype), *request.where);

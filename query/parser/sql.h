@@ -14,11 +14,11 @@
 namespace carillon::sql {
 
 struct SqlOptions {
-  std::int64_t now_us = 0;                // what now() is
-  std::vector<Value> parameters = {};     // $1, $2, ...
-  Explain explain = Explain::kNo;         // what EXPLAIN before the SELECT sets
-  const Views* views = nullptr;           // FROM may name them, too
-  const TypeTable* type_table = nullptr;  // likewise, unless a view has the name
+  std::int64_t now_us = 0;             // what now() is
+  std::vector<Value> parameters = {};  // $1, $2, ...
+  Explain explain = Explain::kNo;      // what EXPLAIN before the SELECT sets
+  const Views* views = nullptr;        // FROM may name them, too
+  FindTypes find_types = {};           // null: FROM names no event types
   // Set if some release of Carillon has already accepted this SQL, as with a stored view. An
   // expression that this release refuses then yields null with a warning, so that the view's stored
   // results stay readable.

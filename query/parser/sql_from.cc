@@ -293,10 +293,18 @@ Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
         fmt::format("{} has fewer columns than names in its list of column aliases", name));
   }
   const SqlOptions& options = *context_.options;
-  if (options.views != nullptr && options.views->contains(name)) {
+  const TableName from{.name = name,
+                       .is_view = options.views != nullptr && options.views->contains(name),
+                       .is_qualified = item.Text("schemaname") == "bucket"};
+  std::optional<TypeTable> types;
+  if (options.find_types) {
+    ASSIGN_OR_RETURN(types, options.find_types(from));
+  }
+  if (from.is_view && !types) {
     const View& view = options.views->at(name);
     SqlOptions of_view = options;
     of_view.views = nullptr;
+    of_view.find_types = nullptr;
     of_view.was_accepted = true;
     ASSIGN_OR_RETURN(const auto query, ParseSql(SqlToRun(view), of_view));
     const auto inner = std::make_shared<Query>(*query);
@@ -310,10 +318,6 @@ Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
     inner->times.first = static_cast<std::int64_t>(view.since) * kSecondUs;
     return AddRelation(std::make_shared<Relation>(Relation{.query = inner}), is_nullable);
   }
-  std::optional<TypeTable> types;
-  if (options.type_table != nullptr && options.type_table->name == name)
-    types = *options.type_table;
-  if (!types && context_.stages != nullptr) types = context_.stages->FindTypes(name);
   Table& table = scope_.tables().back();
   table.is_bucket = true;
   table.bucket = types ? types->bucket : name;

@@ -5,15 +5,26 @@
 
 #include <fmt/ranges.h>
 
+#include "base/model/system_buckets.h"
 #include "query/events/field_survey.h"
 
 namespace carillon::sql {
 
+bool YieldsToType(std::string_view name, const BucketProperties& bucket) {
+  return IsSystemBucket(name, bucket);
+}
+
+std::vector<std::string> TypesIn(std::span<const std::vector<Value>> rows) {
+  std::vector<std::string> types;
+  types.reserve(rows.size());
+  for (const std::vector<Value>& row : rows) types.emplace_back(row[0].text);
+  return types;
+}
+
 std::optional<TypeTable> TypeTableOf(const std::string& name,
-                                     std::span<const std::vector<Value>> all_types) {
+                                     std::span<const std::string> all_types) {
   TypeTable table{.name = name, .bucket = kBucketOfEvents, .types = {}};
-  for (const std::vector<Value>& row : all_types) {
-    const std::string_view type = row[0].text;
+  for (const std::string& type : all_types) {
     if (type == name || PlainName(type) == name) table.types.emplace_back(type);
   }
   return table.types.empty() ? std::nullopt : std::optional(std::move(table));

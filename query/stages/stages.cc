@@ -52,12 +52,6 @@ bool MayFitInParts(const Query& query) {
          (query.inner != nullptr || query.limit != Query::kNoLimit || !query.having.empty());
 }
 
-std::optional<TypeTable> Stages::FindTypes(const std::string& name) {
-  if (!sources_->find_types) return std::nullopt;
-  if (!types_.contains(name)) types_.emplace(name, sources_->find_types(name));
-  return types_.at(name);
-}
-
 Status Stages::CountSource() {
   if (++sources_read_ <= kMaxSources) return OkStatus();
   return InvalidArgument("{}", WithPsqlHint(fmt::format(
@@ -201,7 +195,9 @@ StatusOr<bool> Stages::HasField(const std::string& bucket, const std::vector<std
     ASSIGN_OR_RETURN(
         const auto newest,
         ParseSql("SELECT event FROM sampled WHERE epoch >= 0 ORDER BY time DESC LIMIT 1000",
-                 {.type_table = types.empty() ? nullptr : &table}));
+                 {.find_types = [&](const TableName&) {
+                   return types.empty() ? std::nullopt : std::optional(table);
+                 }}));
     const auto query = std::make_shared<Query>(*newest);
     query->bucket = bucket;
     ASSIGN_OR_RETURN(Result sample, Read(query));

@@ -25,8 +25,6 @@ namespace carillon::sql {
 struct Sources {
   // The answer to a query whose innermost SELECT reads a bucket or a view.
   std::function<StatusOr<Result>(const std::shared_ptr<const Query>& query)> read;
-  // The event types that a name in FROM stands for; nullopt: it names a bucket, or nothing.
-  std::function<std::optional<TypeTable>(const std::string& name)> find_types = {};
 
   // Without the next two, each source must fit into memory as a whole.
   // As SourceScan::run, with about `slice_bytes` for each partial result. Returns the warnings.
@@ -83,7 +81,6 @@ class Stages {
   const Limits& limits() const { return *limits_; }
   PartRunner* runner() { return &runner_; }
   SqlVersion version_of_nodes() const { return sources_->version; }
-  std::optional<TypeTable> FindTypes(const std::string& name);
   // Returns Sources::count_events, or 0 if `source` cannot be read in slices.
   StatusOr<std::uint64_t> CountEvents(const Query& source);
 
@@ -129,7 +126,6 @@ class Stages {
   int sources_read_ = 0;
   std::vector<std::string> plan_;                                               // lines for EXPLAIN
   std::map<std::pair<std::string, std::vector<std::string>>, Result> samples_;  // of HasField
-  std::map<std::string, std::optional<TypeTable>> types_;                       // by name
 };
 
 }  // namespace carillon::sql

@@ -169,29 +169,47 @@ Status DescribeAlert(const CatalogCall& call, const Definition& one, bool with_s
   return OkStatus();
 }
 
-// Evaluates the alert once with the caller's rights, and sets the buckets that it reads.
+Status NoBucketForAlert(const std::string& name) {
+  return InvalidArgument(
+      "no bucket or view '{0}': for an event type, write FROM events WHERE type = '{0}'", name);
+}
+
+// The rules for the names of an alert that is not stored yet. Replacing an alert keeps its types,
+// which may have no events now.
+StatusOr<sql::NameRules> NameRulesOfNew(const CatalogCall& call, const Alert& alert) {
+  if (alert.anomalies) return NameRulesOf(alert);
+  sql::NameRules rules{.may_see_types = call.May(Right::kRead, sql::kBucketOfEvents)};
+  ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kAlertKind));
+  if (const auto stored = FindDefinition(call, kAlertKind, all, alert.name); stored.ok()) {
+    const StatusOr<Alert> old = DecodeAlert((*stored)->line);
+    if (old.ok() && old->types) rules.known_types = *old->types;
+  }
+  return rules;
+}
+
+// Evaluates the alert once with the caller's rights, and sets the buckets and types that it reads.
 // `is_new`: the caller must also be allowed to define an alert on them.
-StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new, Alert* alert) {
+StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new, sql::NameRules rules,
+                                   Alert* alert) {
   if (!call.run_query) return Unimplemented("SQL is not available on this node");
   std::mutex mutex;
   std::set<std::string> buckets;
-  // A node of version 0.5 cannot run an alert on an event type.
-  const bool reads_types = !alert->anomalies && call.host->state()->level >= kLevel6;
-  Status unknown;
+  std::set<std::string> types;
   QueryCaller caller = QueryCallerOf(call);
   caller.may_read = [&](const std::string& bucket, const std::string& /*view*/) -> Status {
     const std::lock_guard lock(mutex);
-    if (!reads_types) RETURN_IF_ERROR(unknown);
     RETURN_IF_ERROR(call.require(Right::kRead, bucket));
     if (is_new) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, bucket));
-    // After this error, the query looks for an event type of that name.
-    if (!call.store()->FindBucket(bucket)) {
-      unknown = InvalidArgument(
-          "no bucket or view '{0}': for an event type, write FROM events WHERE type = '{0}'",
-          bucket);
-      return unknown;
-    }
+    if (!call.store()->FindBucket(bucket)) return NoBucketForAlert(bucket);
     buckets.insert(bucket);
+    return OkStatus();
+  };
+  caller.name_rules = std::move(rules);
+  caller.name_rules.on_type = [&](const std::string& name) {
+    // A node of version 0.5 cannot run an alert on an event type.
+    if (alert->anomalies || call.host->state()->level < kLevel6) return NoBucketForAlert(name);
+    const std::lock_guard lock(mutex);
+    types.insert(name);
     return OkStatus();
   };
   const AlertState none;
@@ -202,6 +220,7 @@ StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new, Alert* 
     RETURN_IF_ERROR(call.run_query("EXPLAIN " + alert->sql, {}, caller).status());
   }
   alert->buckets.assign(buckets.begin(), buckets.end());
+  alert->types.emplace(types.begin(), types.end());
   return evaluation;
 }
 
@@ -283,7 +302,8 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
   }
   if (!alert.more_urls.empty()) RETURN_IF_ERROR(CheckAllNodesKnow(call, "a second URL"));
   RETURN_IF_ERROR(CheckCanDefine(call, kAlertKind));
-  ASSIGN_OR_RETURN(const AlertEvaluation trial, TryAlert(call, /*is_new=*/true, &alert));
+  ASSIGN_OR_RETURN(const sql::NameRules rules, NameRulesOfNew(call, alert));
+  ASSIGN_OR_RETURN(const AlertEvaluation trial, TryAlert(call, /*is_new=*/true, rules, &alert));
   if (alert.buckets.empty()) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, kEveryBucket));
   for (const std::string& bucket : alert.buckets) RETURN_IF_ERROR(CheckBucketOpen(call, bucket));
   alert.owner = call.user;
@@ -344,15 +364,18 @@ Status GetAlert(const CatalogCall& call, const v1::GetAlertRequest& request,
 Status TestAlert(const CatalogCall& call, const v1::TestAlertRequest& request,
                  v1::TestAlertResponse* response) {
   Alert alert;
+  sql::NameRules rules;
   if (request.sql().empty() && !request.has_anomalies()) {
     ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kAlertKind));
     ASSIGN_OR_RETURN(const Definition* const one,
                      FindDefinition(call, kAlertKind, all, request.name()));
     ASSIGN_OR_RETURN(alert, DecodeAlert(one->line));
+    rules = NameRulesOf(alert);
   } else {
     ASSIGN_OR_RETURN(alert, AlertOfRequest(request, call.store()->NowSeconds()));
+    ASSIGN_OR_RETURN(rules, NameRulesOfNew(call, alert));
   }
-  ASSIGN_OR_RETURN(AlertEvaluation evaluation, TryAlert(call, /*is_new=*/false, &alert));
+  ASSIGN_OR_RETURN(AlertEvaluation evaluation, TryAlert(call, /*is_new=*/false, rules, &alert));
   response->set_trouble(std::exchange(evaluation.trouble, {}));
   for (const std::string& warning : evaluation.warnings) response->add_warnings(warning);
   AlertState state;

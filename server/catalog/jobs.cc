@@ -198,7 +198,7 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
   for (const std::string& warning : missed) response->add_warnings(warning);
   if (deletion.where) {
     const std::string select = fmt::format(
-        "SELECT count(*) FROM \"{}\" events WHERE epoch >= {} AND epoch < {} AND ({}\n)",
+        "SELECT count(*) FROM bucket.\"{}\" events WHERE epoch >= {} AND epoch < {} AND ({}\n)",
         deletion.bucket, request.from(), request.to(), *deletion.where);
     for (const std::string& warning : FindUnknownFields(call, select))
       response->add_warnings(warning);

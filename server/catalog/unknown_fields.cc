@@ -16,6 +16,7 @@ std::vector<std::string> FindUnknownFields(const CatalogCall& call, const std::s
   for (const std::uint64_t since : {std::uint64_t{0}, call.store()->NowSeconds() - 60}) {
     QueryCaller caller = QueryCallerOf(call);
     caller.since = since;
+    caller.name_rules = {};
     caller.is_cancelled = [&clock, end = clock.Now() + kMaxWait] { return clock.Now() >= end; };
     const StatusOr<QueryRows> rows = call.run_query(select, {}, caller);
     if (!rows.ok()) continue;

@@ -56,10 +56,16 @@ StatusOr<std::string> CheckViewSql(const std::string& text, bool is_upgraded) {
 // Returns the SELECT of a view with the definition of the event type that its FROM names, because
 // the view outlives the events by which that name is found. Other SQL stays as it is.
 StatusOr<std::string> WithTypesDefined(const CatalogCall& call, const std::string& text) {
-  const auto query = sql::ParseSql(text, {});
+  bool is_qualified = false;
+  const auto note = [&](const sql::TableName& from) -> std::optional<sql::TypeTable> {
+    is_qualified = from.is_qualified;
+    return std::nullopt;
+  };
+  const auto query = sql::ParseSql(text, {.find_types = note});
   if (!query.ok() || !call.run_query) return text;
   const std::string& name = (*query)->bucket;
-  if (name.empty() || call.store()->FindBucket(name) ||
+  const std::optional<BucketProperties> bucket = call.store()->FindBucket(name);
+  if (name.empty() || (bucket && (is_qualified || !sql::YieldsToType(name, *bucket))) ||
       !call.store()->FindBucket(sql::kBucketOfEvents) ||
       !call.May(Right::kRead, sql::kBucketOfEvents)) {
     return text;
@@ -67,7 +73,8 @@ StatusOr<std::string> WithTypesDefined(const CatalogCall& call, const std::strin
   ASSIGN_OR_RETURN(const QueryRows types,
                    call.run_query(sql::kListTypesSql, {}, QueryCallerOf(call)));
   if (types.is_partial) return ListIsPartial();
-  const std::optional<sql::TypeTable> table = sql::TypeTableOf(name, types.result.rows);
+  const std::optional<sql::TypeTable> table =
+      sql::TypeTableOf(name, sql::TypesIn(types.result.rows));
   if (!table) return text;
   std::string defined = sql::WithTypeTableDefined(*table, text);
   if (sql::ParseSql(defined, {}).ok()) return defined;

@@ -20,6 +20,7 @@
 #include "server/query/counts/count_keeper.h"
 #include "server/query/run/query_run.h"
 #include "server/query/run/staged_run.h"
+#include "server/query/run/table_names.h"
 #include "server/query/views/view_checker.h"
 
 namespace carillon {
@@ -32,24 +33,6 @@ constexpr std::size_t kMaxScanThreads = 32;
 std::size_t ThreadsOf(const QueryOptions& options) {
   if (options.scan_threads != 0) return options.scan_threads;
   return std::min(UsableCores(), kMaxScanThreads);
-}
-
-// Answers a query whose FROM names event types; otherwise returns `refusal`.
-StatusOr<QueryAnswer> AnswerOverTypes(const NodeContext& parts, QueryRequest request,
-                                      const CancelFlag& cancelled,
-                                      const QueryService::Progress& progress,
-                                      const Status& refusal) {
-  const auto query = sql::ParseSql(
-      request.sql,
-      {.now_us = request.NowMicros(parts.clock->WallNow()), .parameters = request.parameters});
-  if (!query.ok() || sql::SourceOf(**query).bucket.empty()) return refusal;
-  ASSIGN_OR_RETURN(FoundTypes found,
-                   FindTypeTable(parts, request, cancelled, sql::SourceOf(**query).bucket));
-  if (!found.table) return refusal;
-  request.type_table = std::make_shared<sql::TypeTable>(*std::move(found.table));
-  ASSIGN_OR_RETURN(QueryAnswer answer, QueryRun(parts, request, cancelled, progress).Answer());
-  answer.partial = answer.partial || found.partial;
-  return answer;
 }
 
 // Answers a query whose groups were too many, in parts; otherwise returns `refusal`.
@@ -133,6 +116,7 @@ QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runt
                                                  runtime->store.NowSeconds());
                                            })),
       days_(options.cache_bytes / 3),
+      recent_types_(std::make_unique<RecentTypes>()),
       parts_({.node = node,
               .store = &runtime->store,
               .computer = &computer_,
@@ -144,6 +128,7 @@ QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runt
               .view_checker = view_checker_.get(),
               .counts = counts_.get(),
               .days = &days_,
+              .recent_types = recent_types_.get(),
               .self = self,
               .clock = &runtime->store.clock(),
               .limits = options.limits}),
@@ -191,21 +176,21 @@ CancelFlag QueryService::Ask(QueryRequest request, Progress progress, Done done)
 }
 
 StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
+  TableNames names(&parts_, &query.request, query.cancelled);
+  QueryRequest request = query.request;
+  request.find_types = [&names](const sql::TableName& from) { return names.FindTypes(from); };
   StatusOr<QueryAnswer> answer =
-      QueryRun(parts_, query.request, query.cancelled, query.progress).Answer();
+      QueryRun(parts_, request, query.cancelled, query.progress).Answer();
+  // The replies of the nodes count in the memory of all queries.
+  const bool lacks_memory = HasReason(answer.status(), ErrorReason::kQueryTooLarge) ||
+                            answer.status().code() == StatusCode::kResourceExhausted;
   if (sql::NeedsStages(answer.status())) {
-    answer = AnswerInStages(parts_, query.request, query.cancelled, query.progress);
-  } else if (!answer.ok() && !query.cancelled->load()) {
-    answer =
-        AnswerOverTypes(parts_, query.request, query.cancelled, query.progress, answer.status());
-    // The replies of the nodes count in the memory of all queries.
-    if (HasReason(answer.status(), ErrorReason::kQueryTooLarge) ||
-        answer.status().code() == StatusCode::kResourceExhausted) {
-      answer =
-          AnswerInParts(parts_, query.request, query.cancelled, query.progress, answer.status());
-    }
+    answer = AnswerInStages(parts_, request, query.cancelled, query.progress);
+  } else if (lacks_memory && !query.cancelled->load()) {
+    answer = AnswerInParts(parts_, request, query.cancelled, query.progress, answer.status());
   }
   if (!answer.ok()) return answer;
+  names.AddTo(&*answer);
   RETURN_IF_ERROR(sql::CheckAnswerSize(answer->result, options_.limits));
   for (std::string& warning : sql::WarningsOf(answer->result)) {
     answer->warnings.push_back(std::move(warning));

@@ -27,6 +27,7 @@ class CountIndex;
 class CountKeeper;
 class DefinitionCache;
 class HourTokenCache;
+class RecentTypes;
 class Scheduler;
 class SharedFeed;
 class ViewChecker;
@@ -47,7 +48,8 @@ struct QueryRequest {
   // be null.
   std::function<void(const std::string& what, Instant began, std::optional<Instant> ended)> waits =
       {};
-  std::shared_ptr<const sql::TypeTable> type_table = {};  // set by the service
+  sql::NameRules name_rules = {};
+  sql::FindTypes find_types = {};  // set by the service
   // The service sets these when it runs one input of a join, a UNION, or a similar statement as a
   // query of its own. `plan` is then executed instead of `sql`, and other nodes receive
   // `shared_sql` as its text (from sql::EncodeSource, or the SELECT of a view).
@@ -113,6 +115,7 @@ struct NodeContext {
   ViewChecker* view_checker = nullptr;
   CountIndex* counts = nullptr;
   PartialCache* days = nullptr;  // of views: finished rows of days, groups of hours
+  RecentTypes* recent_types = nullptr;
   NodeId self;
   const Clock* clock = nullptr;
   sql::Limits limits;
@@ -191,6 +194,7 @@ class QueryService {
   const std::unique_ptr<ViewChecker> view_checker_;
   const std::unique_ptr<CountIndex> counts_;
   PartialCache days_;
+  const std::unique_ptr<RecentTypes> recent_types_;
   const NodeContext parts_;
   const std::unique_ptr<ColumnKeeper> column_keeper_;
   const std::unique_ptr<CountKeeper> count_keeper_;

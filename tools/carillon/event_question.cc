@@ -11,8 +11,8 @@ SqlQuestion AskEvents(std::string_view what, const RangeQuery& range, const std:
   SqlQuestion question;
   question.allow_partial = range.allow_partial;
   // A condition knows its table as `events`, whatever the bucket is called (EventFilter).
-  question.sql = fmt::format("SELECT {} FROM \"{}\" events WHERE epoch >= {} AND epoch < {}", what,
-                             range.bucket, range.range.first, range.range.limit);
+  question.sql = fmt::format("SELECT {} FROM bucket.\"{}\" events WHERE epoch >= {} AND epoch < {}",
+                             what, range.bucket, range.range.first, range.range.limit);
   const auto add = [&](std::string_view column, const std::string& text) {
     question.parameters.push_back({.kind = SqlValue::Kind::kText, .text = text});
     question.sql += fmt::format(" AND {} = ${}", column, question.parameters.size());

@@ -75,8 +75,10 @@ int RowsWanted(const PlannerInfo* root, const TablePlan& plan, bool is_sorted) {
 
 bool AppendFromWhere(NodeSql* sql, const TablePlan& plan) {
   const TableOptions options = OptionsOfTable(plan.table);
-  appendStringInfo(&sql->text, " FROM %s",
-                   quote_identifier(options.view == nullptr ? options.bucket : options.view));
+  const char* const name = options.view == nullptr ? options.bucket : options.view;
+  // Any name but `events` could also be that of an event type.
+  appendStringInfo(&sql->text, " FROM %s%s", strcmp(name, "events") == 0 ? "" : "bucket.",
+                   quote_identifier(name));
   const char* word = " WHERE ";
   if (options.type != nullptr) {
     sql->parameters =

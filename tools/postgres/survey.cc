@@ -32,7 +32,7 @@ struct Survey {
   void Ask(const std::string& bucket, std::string_view what, std::string_view behind,
            const std::string& parameters) {
     Question question{.has_conditions = true, .parameters = parameters};
-    question.sql = std::string("SELECT ").append(what) + " FROM " + bucket +
+    question.sql = std::string("SELECT ").append(what) + " FROM bucket." + bucket +
                    " WHERE epoch >= " + std::to_string(from) + std::string(behind);
     rows.Ask(std::move(question));
   }

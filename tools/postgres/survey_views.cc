@@ -113,7 +113,7 @@ Datum carillon_survey_view(PG_FUNCTION_ARGS) {
   Views* views = NewOfServer<Views>(fcinfo);
   const char* name = quote_identifier(text_to_cstring(PG_GETARG_TEXT_PP(1)));
   Protected([&] {
-    views->rows.Ask({.sql = "SELECT * FROM " + std::string(name) + " LIMIT 1000",
+    views->rows.Ask({.sql = "SELECT * FROM bucket." + std::string(name) + " LIMIT 1000",
                      .has_conditions = false,
                      .parameters = "[]"});
   });

@@ -99,8 +99,8 @@ StatusOr<Series> SeriesOf(const std::string& view, const std::string& select,
     } else if (bin && series.query.empty()) {
       series.time = column;
       series.bin_seconds = static_cast<std::uint64_t>((*bin + kSecondUs - 1) / kSecondUs);
-      series.query = fmt::format("SELECT * FROM {0} WHERE {1} >= $1 AND {1} < $2", QuotedName(view),
-                                 QuotedName(output.name));
+      series.query = fmt::format("SELECT * FROM bucket.{0} WHERE {1} >= $1 AND {1} < $2",
+                                 QuotedName(view), QuotedName(output.name));
     } else {
       series.keys.push_back(column);
       series.paths += ".{" + output.name + "}";

@@ -31,21 +31,6 @@ StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& 
   return ViewsOf(*definitions);
 }
 
-StatusOr<FoundTypes> FindTypeTable(const NodeContext& parts, const QueryRequest& request,
-                                   const CancelFlag& cancelled, const std::string& name) {
-  const SharedState state = parts.node->state();
-  if (!state || state->FindBucket(name) != nullptr ||
-      state->FindBucket(sql::kBucketOfEvents) == nullptr ||
-      (request.may_read && !request.may_read(sql::kBucketOfEvents, "").ok())) {
-    return FoundTypes();
-  }
-  QueryRequest survey{
-      .sql = sql::kListTypesSql, .allow_partial = request.allow_partial, .waits = request.waits};
-  ASSIGN_OR_RETURN(const QueryAnswer types,
-                   QueryRun(parts, std::move(survey), cancelled, {}).Answer());
-  return FoundTypes{.table = sql::TypeTableOf(name, types.result.rows), .partial = types.partial};
-}
-
 namespace {
 
 constexpr int kMaxAttempts = 50;  // of a read that meets deletions
@@ -80,12 +65,12 @@ Status QueryRun::Plan() {
     ASSIGN_OR_RETURN(query_, sql::ParseSql(request_.sql, {.now_us = now_us_,
                                                           .parameters = request_.parameters,
                                                           .views = &views_,
-                                                          .type_table = request_.type_table.get(),
+                                                          .find_types = request_.find_types,
                                                           .was_accepted = maintains_view_}));
     const std::string& view = sql::SourceOf(*query_).view;
     shared_sql_ = view.empty() ? request_.sql : views_.at(view).sql;
     // The SQL does not show the other nodes that FROM names types.
-    if (view.empty() && request_.type_table != nullptr) {
+    if (view.empty() && sql::TypeTableIn(sql::SourceOf(*query_))) {
       ASSIGN_OR_RETURN(shared_sql_, sql::EncodeSource(sql::SourceOf(*query_)));
     }
   }

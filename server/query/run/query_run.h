@@ -24,15 +24,6 @@ std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string
 // Returns the current view definitions for a new query. Blocks while they are listed.
 StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& request);
 
-struct FoundTypes {
-  std::optional<sql::TypeTable> table = {};
-  bool partial = false;  // further types may exist
-};
-// Finds the event types that `name` stands for in the FROM of `request`. There are none if a bucket
-// has the name, or if the caller may not read the events. Errors: those of a query.
-StatusOr<FoundTypes> FindTypeTable(const NodeContext& parts, const QueryRequest& request,
-                                   const CancelFlag& cancelled, const std::string& name);
-
 // Runs one query from its SQL to its answer: plans it, chooses its data sources (SecondsReader),
 // and starts over if a listed chunk is deleted before it is read. It runs on one thread, which
 // waits for the cluster.

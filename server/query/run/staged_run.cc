@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <type_traits>
 #include <utility>
 
 #include "base/process/parallel.h"
@@ -69,13 +70,15 @@ class StagedRun {
     options_.now_us = request.NowMicros(parts_.clock->WallNow());
     options_.parameters = request.parameters;
     options_.views = &views_;
+    options_.find_types = [this](const sql::TableName& from) {
+      return WithoutTurn([&] { return request_.find_types(from); });
+    };
   }
 
   StatusOr<QueryAnswer> Answer() {
     ASSIGN_OR_RETURN(views_, ReadViewsFor(parts_, request_));
     const sql::Sources sources{
         .read = [this](const std::shared_ptr<const sql::Query>& query) { return Read(query); },
-        .find_types = [this](const std::string& name) { return FindTypes(name); },
         .scan = std::bind_front(&StagedRun::Scan, this),
         .count_events = std::bind_front(&StagedRun::CountEvents, this),
         .version = static_cast<sql::SqlVersion>(
@@ -107,7 +110,7 @@ class StagedRun {
 
   // The turn is free meanwhile: `work` takes its own, or waits for other nodes.
   template <typename Work>
-  auto WithoutTurn(const Work& work) {
+  std::invoke_result_t<Work> WithoutTurn(const Work& work) {
     const bool has_turn = turn_.has_value();
     turn_.reset();
     auto result = work();
@@ -140,7 +143,6 @@ class StagedRun {
     } else {
       request.shared_sql = views_.at(source.view).sql;
     }
-    RETURN_IF_ERROR(outage_);
     RETURN_IF_ERROR(parts_.limits.poll());
     return WithoutTurn([&] {
       QueryRun run(parts_, std::move(request), cancelled_, report);
@@ -229,18 +231,6 @@ class StagedRun {
     return std::move(result.warnings);
   }
 
-  std::optional<sql::TypeTable> FindTypes(const std::string& name) {
-    const StatusOr<FoundTypes> found =
-        WithoutTurn([&] { return FindTypeTable(parts_, request_, cancelled_, name); });
-    // After an error the name stays a bucket, whose source is refused.
-    if (!found.ok()) {
-      outage_ = found.status();
-      return std::nullopt;
-    }
-    answer_.partial = answer_.partial || found->partial;
-    return found->table;
-  }
-
   NodeContext parts_;  // with the limits of this statement
   const QueryRequest& request_;
   const CancelFlag cancelled_;
@@ -248,7 +238,6 @@ class StagedRun {
   sql::Views views_;
   sql::SqlOptions options_;
   std::optional<ComputeTurns::Turn> turn_;  // while the last stage computes
-  Status outage_;                           // why it is unknown whether a name is an event type
   bool has_stream_ = false;                 // a source has set `complete_to`
   QueryAnswer answer_;
 

@@ -69,7 +69,7 @@ export async function readEvents(range, order, limit, signal) {
       event ??
       (
         await ask(
-          sql`SELECT event FROM ${name(range.bucket)} WHERE epoch = ${Math.floor(time)} AND type = ${type}
+          sql`SELECT event FROM bucket.${name(range.bucket)} WHERE epoch = ${Math.floor(time)} AND type = ${type}
             AND length(event::text) = ${size} AND left(event::text, ${startCharacters}) = ${start} LIMIT 1`,
           signal,
         )

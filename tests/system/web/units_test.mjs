@@ -48,7 +48,7 @@ test('values are parameters, and names are quoted', () => {
   const range = { bucket: 'a"b', from: 1, to: 2, where: whereOf('page:"x\' OR 1" http.status>200 50%') };
   assert.deepEqual(question(sql`SELECT count(*) ${among(range)}`), {
     sql:
-      'SELECT count(*) FROM "a""b" WHERE epoch >= $1 AND epoch < $2 AND any_element(event."page", event."page"::text = $3)' +
+      'SELECT count(*) FROM bucket."a""b" WHERE epoch >= $1 AND epoch < $2 AND any_element(event."page", event."page"::text = $3)' +
       ' AND any_element(event."http.status", event."http.status" > $4) AND event::text ILIKE $5',
     parameters: [1, 2, "x' OR 1", 200, '%50\\%%'],
   });

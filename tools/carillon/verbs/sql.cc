@@ -306,9 +306,10 @@ std::vector<std::string> NamesOfEvents(Session* session) {
   const StatusOr<Client*> client = session->client();
   if (!client.ok()) return names;
   const StatusOr<SqlAnswer> answer = (*client)->Query(
-      {.sql = fmt::format("SELECT type, event FROM \"{}\" WHERE time > '-7d' ORDER BY time DESC "
-                          "LIMIT 2000",
-                          session->options.bucket)});
+      {.sql = fmt::format(
+           "SELECT type, event FROM bucket.\"{}\" WHERE time > '-7d' ORDER BY time DESC "
+           "LIMIT 2000",
+           session->options.bucket)});
   if (!answer.ok()) return names;
   FieldSurvey survey;
   for (const std::vector<SqlValue>& row : answer->rows) {

@@ -31,8 +31,8 @@ const VerbText kTypesText = {
 
 SqlQuestion Question(const Session& session, const std::string& select, const EpochRange& range,
                      const std::string& more) {
-  return {.sql = fmt::format("SELECT {} FROM \"{}\" WHERE epoch >= {} AND epoch < {} {}", select,
-                             session.options.bucket, range.first, range.limit, more)};
+  return {.sql = fmt::format("SELECT {} FROM bucket.\"{}\" WHERE epoch >= {} AND epoch < {} {}",
+                             select, session.options.bucket, range.first, range.limit, more)};
 }
 
 StatusOr<SqlAnswer> QueryAndWarn(Client* client, const SqlQuestion& question) {
