@@ -239,6 +239,10 @@ Status SelectReader::ReadJoin(const Node& join, bool is_nullable) {
         "RIGHT or FULL JOIN with a function that expands an array or object is not supported");
   }
   if (!join.Has("quals")) return ReadUsing(join, first, left);
+  if (kind == JoinKind::kInner) NoteRangeConditions(join.Get("quals"), std::nullopt);
+  if (kind == JoinKind::kLeft) {
+    NoteRangeConditions(join.Get("quals"), static_cast<std::uint32_t>(inputs_.size() - 1));
+  }
   return ReadCondition(join.Get("quals"), "ON", &inputs_.back().step.on);
 }
 

@@ -20,6 +20,10 @@ const Output* FindNamed(const std::vector<Output>& outputs, std::string_view nam
   return found == outputs.end() ? nullptr : &*found;
 }
 
+std::string DottedTextOf(const FieldPath& name) {
+  return fmt::format("{}", fmt::join(name.parts, "."));
+}
+
 }  // namespace
 
 const Output* Table::Find(std::string_view column) const {
@@ -30,6 +34,11 @@ const Output* Table::Find(std::string_view column) const {
 const Output* Table::events() const {
   const Output* const event = FindNamed(columns, "event");
   return event != nullptr && event->value.kind == Kind::kJson ? event : nullptr;
+}
+
+void Scope::CopyTablesOf(const Scope& other) {
+  tables_ = other.tables_;
+  merged_ = other.merged_;
 }
 
 bool Scope::HasColumn(std::string_view name) const {
@@ -44,12 +53,18 @@ bool Scope::ReadsAllEventsOf(const Table& other) const {
   });
 }
 
-Status Scope::RefuseAsAmbiguous(const std::string& name,
-                                std::span<const std::uint32_t> tables) const {
+std::string Scope::QualifiedNames(const std::string& name,
+                                  std::span<const std::uint32_t> tables) const {
   std::vector<std::string> names;
   names.reserve(tables.size());
   for (const std::uint32_t i : tables) names.push_back(fmt::format("{}.{}", tables_[i].name, name));
-  return InvalidArgument("{} may be in several tables: write {}", name, fmt::join(names, " or "));
+  return fmt::format("{}", fmt::join(names, " or "));
+}
+
+Status Scope::RefuseAsAmbiguous(const std::string& name,
+                                std::span<const std::uint32_t> tables) const {
+  return InvalidArgument("{} may be in several tables: write {}", name,
+                         QualifiedNames(name, tables));
 }
 
 std::optional<std::uint32_t> Scope::TakeQualifier(FieldPath* name) const {
@@ -74,51 +89,137 @@ std::vector<std::uint32_t> Scope::TablesWithColumn(const FieldPath& name) const 
   return found;
 }
 
-// Those that may have it. A finished result has no sample.
-StatusOr<std::vector<std::uint32_t>> Scope::TablesWithField(const FieldPath& name) const {
+std::vector<std::uint32_t> Scope::TablesWithFields() const {
   std::vector<std::uint32_t> found;
   for (std::uint32_t i = 0; i < tables_.size(); ++i) {
-    bool may_have = tables_[i].has_fields();
-    if (!tables_[i].bucket.empty()) {
-      ASSIGN_OR_RETURN(may_have, stages_->HasField(tables_[i].bucket, tables_[i].types, name));
-    }
-    if (may_have) found.push_back(i);
+    if (tables_[i].has_fields()) found.push_back(i);
   }
   return found;
 }
 
-StatusOr<bool> Scope::IsOuter(const FieldPath& name) const {
-  if (outer_ == nullptr) return false;
-  FieldPath rest = name;
-  if (TakeQualifier(&rest) || !TablesWithColumn(name).empty()) return false;
-  const bool has_fields = std::ranges::any_of(tables_, &Table::has_fields);
-  for (const Scope* outer = outer_; outer != nullptr; outer = outer->outer_) {
-    if (outer->TakeQualifier(&rest)) return true;
-    const bool has_column = !outer->TablesWithColumn(name).empty();
-    const bool has_other_fields = std::ranges::any_of(outer->tables_, [&](const Table& table) {
-      return table.has_fields() && (table.bucket.empty() || !ReadsAllEventsOf(table));
-    });
-    if (!has_column && !has_other_fields) continue;
-    if (!has_fields) return true;
-    ASSIGN_OR_RETURN(const auto own, TablesWithField(name));
-    if (!own.empty()) return false;
-    ASSIGN_OR_RETURN(const auto others, outer->TablesWithField(name));
-    if (has_column || !others.empty()) return true;
+// A finished result is not searched, and counts as having every field.
+StatusOr<Presence> Scope::PresenceIn(std::uint32_t table, const FieldPath& name) const {
+  const Table& of = tables_[table];
+  if (of.bucket.empty()) return Presence::kPresent;
+  for (const FoundField& found : found_) {
+    if (found.table == table && found.name == name) return found.presence;
   }
-  return false;
+  ASSIGN_OR_RETURN(const Presence presence,
+                   stages_->fields()->Find(
+                       {of.bucket, of.types}, [&] { return range_of_(table); }, name));
+  found_.push_back({.table = table, .name = name, .presence = presence});
+  return presence;
+}
+
+StatusOr<Presence> Scope::PresenceInAny(const FieldPath& name) const {
+  Presence in_any = Presence::kAbsent;
+  for (const std::uint32_t table : TablesWithFields()) {
+    ASSIGN_OR_RETURN(const Presence presence, PresenceIn(table, name));
+    if (presence == Presence::kPresent) return presence;
+    in_any = std::max(in_any, presence);
+  }
+  return in_any;
+}
+
+StatusOr<Scope::Owner> Scope::OwnerOf(const FieldPath& name) const {
+  using enum Owner::Side;
+  if (outer_ == nullptr) return Owner();
+  FieldPath rest = name;
+  if (TakeQualifier(&rest) || !TablesWithColumn(name).empty()) return Owner();
+  for (const Scope* outer = outer_; outer != nullptr; outer = outer->outer_) {
+    if (outer->TakeQualifier(&rest)) return Owner{.side = kOuter};
+    const bool has_column = !outer->TablesWithColumn(name).empty();
+    std::vector<std::uint32_t> others = outer->TablesWithFields();
+    std::erase_if(others, [&](std::uint32_t i) {
+      return !outer->tables_[i].bucket.empty() && ReadsAllEventsOf(outer->tables_[i]);
+    });
+    if (!has_column && others.empty()) continue;
+    if (TablesWithFields().empty()) return Owner{.side = kOuter};
+    ASSIGN_OR_RETURN(const Presence inside, PresenceInAny(name));
+    if (inside == Presence::kPresent) break;
+    if (has_column) return Owner{.side = kOuterColumn, .inside = inside};
+    for (const std::uint32_t i : others) {
+      ASSIGN_OR_RETURN(const Presence outside, outer->PresenceIn(i, name));
+      if (outside != Presence::kPresent) continue;
+      return Owner{.side = kOuterField, .inside = inside, .outer_table = outer->tables_[i].name};
+    }
+  }
+  return Owner();
+}
+
+Status Scope::CheckOuterName(const FieldPath& name) const {
+  ASSIGN_OR_RETURN(const Owner owner, OwnerOf(name));
+  if (owner.side != Owner::Side::kOuterField || owner.inside == Presence::kAbsent)
+    return OkStatus();
+  const std::string text = DottedTextOf(name);
+  stages_->Warn(
+      fmt::format("{0} is taken from the outer query, but unread events of the subquery's table "
+                  "may have the field: write {1}.{0} or {2}",
+                  text, owner.outer_table, QualifiedNames(text, TablesWithFields())));
+  return OkStatus();
+}
+
+// A subquery cannot use the outer row here. A field that its events merely lack stays its own, so
+// that the statement does not fail in a quiet hour.
+Status Scope::CheckOwnName(const FieldPath& name) const {
+  using enum Owner::Side;
+  ASSIGN_OR_RETURN(const Owner owner, OwnerOf(name));
+  if (owner.side == kInner) return OkStatus();
+  const std::string text = DottedTextOf(name);
+  if (owner.side == kOuterField || (owner.side == kOuterColumn && expects_own_names_)) {
+    stages_->Warn(fmt::format(
+        "{} is read as a field of the subquery, but was found only in the outer query: write {} "
+        "if that is meant",
+        text, QualifiedNames(text, TablesWithFields())));
+    return OkStatus();
+  }
+  Status refusal = InvalidArgument(
+      "{} is a column of the outer query, which only EXISTS and a subquery for one value can "
+      "use, by comparing it with a value of their own (use carillon psql for this){}",
+      text, name.parts.size() > 1 ? "" : "; a field of the subquery needs the name of its table");
+  return WithReason(std::move(refusal), ErrorReason::kOuterColumn);
+}
+
+// Chooses among several tables with fields. If the newest events of only one table have the field,
+// releases have taken that table. So the older events of another table cause only a warning.
+StatusOr<std::uint32_t> Scope::TableWithField(const FieldPath& name) const {
+  const std::string text = DottedTextOf(name);
+  const std::vector<std::uint32_t> all = TablesWithFields();
+  if (stages_ == nullptr) return RefuseAsAmbiguous(text, all);
+  std::vector<std::uint32_t> newest;
+  std::vector<std::uint32_t> present;
+  std::vector<std::uint32_t> possible;
+  for (const std::uint32_t i : all) {
+    const Table& table = tables_[i];
+    bool is_in_newest = table.bucket.empty();
+    if (!is_in_newest) {
+      ASSIGN_OR_RETURN(is_in_newest,
+                       stages_->fields()->IsInNewest({table.bucket, table.types}, name));
+    }
+    ASSIGN_OR_RETURN(const Presence presence, PresenceIn(i, name));
+    if (is_in_newest) newest.push_back(i);
+    if (presence == Presence::kPresent) present.push_back(i);
+    if (presence == Presence::kPresent || presence == Presence::kUnknown) possible.push_back(i);
+  }
+  if (possible.empty()) {  // it is null in any table, and gets the warning of an unknown field
+    for (const std::uint32_t i : all) {
+      ASSIGN_OR_RETURN(const Presence presence, PresenceIn(i, name));
+      if (presence == Presence::kNotInRange) return i;
+    }
+    return InvalidArgument("no table in FROM has the field {}", text);
+  }
+  const auto& best = !newest.empty() ? newest : !present.empty() ? present : possible;
+  if (best.size() > 1) return RefuseAsAmbiguous(text, best);
+  if (possible.size() > 1) {
+    stages_->Warn(fmt::format("{} is taken from {}, but may be in several tables: write {}", text,
+                              tables_[best[0]].name, QualifiedNames(text, possible)));
+  }
+  return best[0];
 }
 
 StatusOr<std::optional<std::uint32_t>> Scope::TableOf(FieldPath* name) const {
-  const std::string text = fmt::format("{}", fmt::join(name->parts, "."));
-  ASSIGN_OR_RETURN(const bool is_outer, IsOuter(*name));
-  if (is_outer) {
-    Status refusal = InvalidArgument(
-        "{} is a column of the outer query, which only EXISTS and a subquery for one value can "
-        "use, by comparing it with a value of their own (use carillon psql for this){}",
-        text,
-        name->parts.size() > 1 ? "" : "; a field of the subquery needs the name of its table");
-    return WithReason(std::move(refusal), ErrorReason::kOuterColumn);
-  }
+  const std::string text = DottedTextOf(*name);
+  RETURN_IF_ERROR(CheckOwnName(*name));
   if (const std::optional<std::uint32_t> table = TakeQualifier(name)) return table;
   if (tables_.empty()) return InvalidArgument("FROM is missing: SELECT ... FROM events");
   if (FindNamed(merged_, name->parts[0]) != nullptr) return std::optional<std::uint32_t>();
@@ -133,20 +234,15 @@ StatusOr<std::optional<std::uint32_t>> Scope::TableOf(FieldPath* name) const {
     if (std::ranges::find(tables_, text, &Table::name) != tables_.end()) {
       return InvalidArgument("{} is a table, not a column: name one of its columns", text);
     }
-    for (std::uint32_t i = 0; i < tables_.size(); ++i) {
-      if (tables_[i].has_fields()) found.push_back(i);
-    }
+    found = TablesWithFields();
     if (found.empty()) return InvalidArgument("no table in FROM has a column {}", text);
     if (found.size() > 1) {
-      ASSIGN_OR_RETURN(found, TablesWithField(*name));
+      ASSIGN_OR_RETURN(const std::uint32_t table, TableWithField(*name));
+      found = {table};
     }
   }
   if (found.size() == 1) return std::optional(found[0]);
-  if (!found.empty()) return RefuseAsAmbiguous(text, found);
-  return InvalidArgument(
-      "no table in FROM has the field {} in its newest events: if older events have it, write "
-      "the table's name before it",
-      text);
+  return RefuseAsAmbiguous(text, found);
 }
 
 }  // namespace carillon::sql

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -12,7 +13,7 @@
 //
 // A bucket has no list of fields. So a name belongs to a table that is known to have such a column,
 // or else to the only bucket. If several buckets could have the field, in a join or in a subquery
-// and the query around it, the name belongs to the bucket whose newest events contain the field.
+// and the query around it, the name belongs to the bucket whose events contain it (FieldFinder).
 // An event type in FROM counts as a bucket of its own.
 namespace carillon::sql {
 
@@ -49,9 +50,32 @@ struct Table {
 
 class Scope {
  public:
-  // `outer` is the scope of the enclosing query if this SELECT is a subquery. Both arguments may be
+  // Returns a finalized query that selects at least the events which the SELECT reads of a table.
+  using RangeOfTable = std::function<Query(std::uint32_t table)>;
+
+  // The query to which a name in a subquery belongs.
+  struct Owner {
+    enum class Side : std::uint8_t {
+      kInner,
+      kOuter,  // by the SQL alone
+      // In the next two, the events of the subquery lack the field, and might have it at any time.
+      kOuterColumn,  // an outer subquery or function has such a column
+      kOuterField,   // the events of an outer table have it
+    };
+    Side side = Side::kInner;
+    Presence inside = Presence::kPresent;
+    std::string outer_table = {};  // for kOuterField
+  };
+
+  // `outer` is the scope of the enclosing query if this SELECT is a subquery. Both pointers may be
   // null, and must outlive this object.
-  Scope(Stages* stages, const Scope* outer) : stages_(stages), outer_(outer) {}
+  Scope(Stages* stages, const Scope* outer, RangeOfTable range_of)
+      : stages_(stages), outer_(outer), range_of_(std::move(range_of)) {}
+
+  void CopyTablesOf(const Scope& other);
+  // Set where the form of a subquery shows that its bare names are its own. TableOf then takes a
+  // kOuterColumn for a field that the subquery's events lack, as it always takes a kOuterField.
+  void set_expects_own_names(bool expects) { expects_own_names_ = expects; }
 
   std::vector<Table>& tables() { return tables_; }
   // The columns that USING has merged from two tables.
@@ -59,23 +83,39 @@ class Scope {
 
   // Returns the index of the table that `name` belongs to, and removes a qualifier from `name`.
   // nullopt: it is a column that JOIN ... USING has merged from two tables. INVALID_ARGUMENT: it is
-  // in no table, is ambiguous, or belongs to an enclosing query (IsOuter).
+  // in no table, is ambiguous, or belongs to an enclosing query.
   StatusOr<std::optional<std::uint32_t>> TableOf(FieldPath* name) const;
-  // Whether `name` is a column of a query around this one.
-  StatusOr<bool> IsOuter(const FieldPath& name) const;
+  StatusOr<Owner> OwnerOf(const FieldPath& name) const;
+  // Call it for each name that the subquery takes from the outer query. Warns if the name could
+  // belong to the subquery at another time.
+  Status CheckOuterName(const FieldPath& name) const;
   // Whether a subquery or a function in FROM, or JOIN ... USING, yields a column called `name`. The
   // fields of a bucket's events do not count.
   bool HasColumn(std::string_view name) const;
 
  private:
+  struct FoundField {
+    std::uint32_t table;
+    FieldPath name;
+    Presence presence;
+  };
+
   std::optional<std::uint32_t> TakeQualifier(FieldPath* name) const;
   std::vector<std::uint32_t> TablesWithColumn(const FieldPath& name) const;
-  StatusOr<std::vector<std::uint32_t>> TablesWithField(const FieldPath& name) const;
+  std::vector<std::uint32_t> TablesWithFields() const;
+  StatusOr<Presence> PresenceIn(std::uint32_t table, const FieldPath& name) const;
+  StatusOr<Presence> PresenceInAny(const FieldPath& name) const;
+  StatusOr<std::uint32_t> TableWithField(const FieldPath& name) const;
+  Status CheckOwnName(const FieldPath& name) const;
+  std::string QualifiedNames(const std::string& name, std::span<const std::uint32_t> tables) const;
   bool ReadsAllEventsOf(const Table& other) const;
   Status RefuseAsAmbiguous(const std::string& name, std::span<const std::uint32_t> tables) const;
 
   Stages* const stages_;
   const Scope* const outer_;
+  const RangeOfTable range_of_;
+  bool expects_own_names_ = false;
+  mutable std::vector<FoundField> found_;  // a cache of PresenceIn
   std::vector<Table> tables_;
   std::vector<Output> merged_;
 };

@@ -58,7 +58,8 @@ void SeparateColumns(std::vector<Table>* tables) {
 
 SelectReader::SelectReader(SelectContext context)
     : context_(std::move(context)),
-      scope_(context_.stages, context_.outer),
+      scope_(context_.stages, context_.outer,
+             [this](std::uint32_t table) { return RangeOf(table); }),
       reader_(context_, &query_, &scope_, this) {
   query_.explain = context_.options->explain;
 }
@@ -138,6 +139,7 @@ Status SelectReader::ReadUnplanned(const Node& select, Use use) {
 
 Status SelectReader::ReadClauses(const Node& select, Use use) {
   const std::vector<Node> from = select.List("fromClause");
+  NoteRangeConditions(select.Get("whereClause"), std::nullopt);
   is_in_from_ = true;
   for (const Node& item : from) {
     if (&item != from.data()) RETURN_IF_ERROR(NeedStages(item, "a join"));
@@ -152,6 +154,7 @@ Status SelectReader::ReadClauses(const Node& select, Use use) {
   }
   if (HasGroupingSets(select)) SeparateColumns(&scope_.tables());
   is_in_list_ = true;
+  scope_.set_expects_own_names(use == Use::kSet);
   RETURN_IF_ERROR(ReadTargets(select));
   return ReadGroups(select);
 }

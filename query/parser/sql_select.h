@@ -55,12 +55,18 @@ class SelectReader {
   using GroupingSets = std::vector<std::vector<std::uint32_t>>;  // numbers of keys
   static constexpr int kInnerSide = 1;                           // bits of SideOf
   static constexpr int kOuterSide = 2;
+  static constexpr int kLikelyOuterSide = 4;  // a name that the events of the subquery lack
   // A comparison that correlates a subquery with the outer query: `inner` is the subquery's
   // operand, `sign` the operator, such as "=", and `outer` the outer query's operand.
   struct Link {
     Expression inner;
     std::string sign;
     Node outer;
+  };
+  // A condition of WHERE or ON that names only built-in columns.
+  struct RangeCondition {
+    Node condition;
+    std::optional<std::uint32_t> table;  // the only one whose rows it removes; nullopt: any
   };
   // The row of a subquery whose first columns equal some values of the outer row.
   struct FoundRow {
@@ -111,6 +117,10 @@ class SelectReader {
   Expression AddColumn(std::uint32_t number, const Output& like);
   Status ReadValues(const Node& select);
   Status ReadSetOperation(const Node& select);
+
+  // These implement Scope::RangeOfTable (sql_table_range.cc).
+  void NoteRangeConditions(const Node& condition, std::optional<std::uint32_t> table);
+  Query RangeOf(std::uint32_t table) const;
 
   // Subqueries in expressions (sql_subquery.cc).
   StatusOr<int> SideOf(const Node& node) const;
@@ -165,6 +175,7 @@ class SelectReader {
   int depth_ = 0;                  // as Relation::depth
   std::vector<bool> has_name_;     // of the outputs: given by AS
   GroupingSets sets_;              // empty: an ordinary GROUP BY
+  std::vector<RangeCondition> range_conditions_;
   bool is_distinct_ = false;
   std::vector<Expression> distinct_on_;
   bool is_in_list_ = false;                     // a function that returns rows may stand here

@@ -41,8 +41,11 @@ StatusOr<Expression> ArrayOfColumn(const Relation& relation, const Result& resul
 StatusOr<int> SelectReader::SideOf(const Node& node) const {
   int sides = 0;
   for (const Node& column : NodesWithin(node, "ColumnRef")) {
-    ASSIGN_OR_RETURN(const bool is_outer, scope_.IsOuter(reader_.PathOf(column)));
-    sides |= is_outer ? kOuterSide : kInnerSide;
+    using enum Scope::Owner::Side;
+    ASSIGN_OR_RETURN(const Scope::Owner owner, scope_.OwnerOf(reader_.PathOf(column)));
+    sides |= owner.side == kInner   ? kInnerSide
+             : owner.side == kOuter ? kOuterSide
+                                    : kLikelyOuterSide;
   }
   return sides;
 }
@@ -59,9 +62,11 @@ Status SelectReader::ReadLinkedWhere(const Node& condition) {
     ASSIGN_OR_RETURN(is_link, AddLink(left, NamesOf(condition, "name").back(), right));
   } else if (condition.Text("kind") == "AEXPR_BETWEEN") {
     const std::vector<Node> ends = right.List("items");
+    std::vector<Link> before = links_;
     ASSIGN_OR_RETURN(const bool has_first, AddLink(left, ">=", ends.front()));
     ASSIGN_OR_RETURN(const bool has_last, AddLink(left, "<=", ends.back()));
     is_link = has_first && has_last;
+    if (!is_link) links_ = std::move(before);
   }
   // Other uses of the outer query's columns are refused where they are read.
   return is_link ? OkStatus() : ReadCondition(condition, "WHERE", &query_.conditions);
@@ -72,14 +77,25 @@ StatusOr<bool> SelectReader::AddLink(Node left, std::string sign, Node right) {
   if (OrderingsOf(sign) == 0) return false;
   ASSIGN_OR_RETURN(const int left_side, SideOf(left));
   ASSIGN_OR_RETURN(const int right_side, SideOf(right));
-  if (left_side * right_side != kInnerSide * kOuterSide) return false;
-  if (left_side == kOuterSide) {
+  // Opposite a name that is certainly the outer query's, a bare name is the subquery's own.
+  const auto links = [](int inner, int outer) {
+    if (inner == 0 || outer == 0 || (inner & kOuterSide) != 0 || (outer & kInnerSide) != 0)
+      return false;
+    return inner == kInnerSide || (outer & kOuterSide) != 0;
+  };
+  if (!links(left_side, right_side)) {
+    if (!links(right_side, left_side)) return false;
     std::swap(left, right);
     if (sign != "=" && sign != "<>") sign[0] = sign[0] == '<' ? '>' : '<';
   }
   // The outer query reads its side, and does not know the names of this one.
   if (!NodesWithin(right, "SubLink").empty()) return false;
+  for (const Node& column : NodesWithin(right, "ColumnRef")) {
+    RETURN_IF_ERROR(scope_.CheckOuterName(reader_.PathOf(column)));
+  }
+  scope_.set_expects_own_names(true);
   ASSIGN_OR_RETURN(Expression value, reader_.Read(left));
+  scope_.set_expects_own_names(false);
   if (HasOp(value, Op::kAggregate) || HasOp(value, Op::kWindow)) {
     return Refuse(left, "aggregates and window functions are not allowed in WHERE");
   }

@@ -4,7 +4,6 @@
 
 #include "base/reason.h"
 #include "query/compute.h"
-#include "query/events/log_columns.h"
 #include "query/functions/functions.h"
 #include "query/plan/versions.h"
 #include "query/result/result_memory.h"
@@ -185,29 +184,6 @@ StatusOr<RowStream> Stages::Keep(StatusOr<Result> result) {
 
 void Stages::NoteEstimates(std::span<const std::uint32_t> estimated) {
   if (!estimated.empty()) Warn("the result depends on an estimate in a subquery");
-}
-
-StatusOr<bool> Stages::HasField(const std::string& bucket, const std::vector<std::string>& types,
-                                const FieldPath& path) {
-  const std::pair key(bucket, types);
-  if (!samples_.contains(key)) {
-    const TypeTable table{.name = "sampled", .bucket = bucket, .types = types};
-    ASSIGN_OR_RETURN(
-        const auto newest,
-        ParseSql("SELECT event FROM sampled WHERE epoch >= 0 ORDER BY time DESC LIMIT 1000",
-                 {.find_types = [&](const TableName&) {
-                   return types.empty() ? std::nullopt : std::optional(table);
-                 }}));
-    const auto query = std::make_shared<Query>(*newest);
-    query->bucket = bucket;
-    ASSIGN_OR_RETURN(Result sample, Read(query));
-    samples_.emplace(key, std::move(sample));
-  }
-  EventReader reader({ResolveLogColumn(path)});
-  return std::ranges::any_of(samples_.at(key).rows, [&](const std::vector<Value>& row) {
-    Value value;
-    return reader.Read(row[0].text, row[0].text.size(), {&value, 1}) && !value.is_null();
-  });
 }
 
 StatusOr<Result> Stages::Answer(Relation* relation) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "query/parser/sql.h"
+#include "query/stages/field_finder.h"
 #include "query/stages/select_stream.h"
 #include "query/stages/spool.h"
 
@@ -22,9 +23,15 @@
 // a time.
 namespace carillon::sql {
 
+// A bucket of so many events needs no range of time: it serves as a lookup table.
+inline constexpr std::uint64_t kMaxLookupEvents = 100'000;
+
 struct Sources {
   // The answer to a query whose innermost SELECT reads a bucket or a view.
   std::function<StatusOr<Result>(const std::shared_ptr<const Query>& query)> read;
+  // The same for the planner's own queries, which add no warnings to the statement. Null: `read`.
+  std::function<StatusOr<Result>(const std::shared_ptr<const Query>& query)> read_quietly = {};
+  bool may_read_all = true;  // a source of any size needs no lower time bound
 
   // Without the next two, each source must fit into memory as a whole.
   // As SourceScan::run, with about `slice_bytes` for each partial result. Returns the warnings.
@@ -80,6 +87,7 @@ class Stages {
 
   const Limits& limits() const { return *limits_; }
   PartRunner* runner() { return &runner_; }
+  FieldFinder* fields() { return &fields_; }
   SqlVersion version_of_nodes() const { return sources_->version; }
   // Returns Sources::count_events, or 0 if `source` cannot be read in slices.
   StatusOr<std::uint64_t> CountEvents(const Query& source);
@@ -101,10 +109,6 @@ class Stages {
   // Adds a warning to the final answer if a subquery's result that an expression will use has
   // `estimated` columns.
   void NoteEstimates(std::span<const std::uint32_t> estimated);
-  // Whether one of the newest events of `bucket` has the field. If there are `types`, only their
-  // events count.
-  StatusOr<bool> HasField(const std::string& bucket, const std::vector<std::string>& types,
-                          const FieldPath& path);
 
   // Runs `relation`, the statement's outermost query, and returns its rows with the warnings of all
   // stages. With EXPLAIN, returns the plans of the queries over buckets instead. Call it last.
@@ -124,8 +128,8 @@ class Stages {
   const std::function<void()> on_list_too_large_;
   PartRunner runner_;
   int sources_read_ = 0;
-  std::vector<std::string> plan_;                                               // lines for EXPLAIN
-  std::map<std::pair<std::string, std::vector<std::string>>, Result> samples_;  // of HasField
+  std::vector<std::string> plan_;  // lines for EXPLAIN
+  FieldFinder fields_{sources_};
 };
 
 }  // namespace carillon::sql

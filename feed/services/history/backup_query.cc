@@ -25,7 +25,9 @@ class BackupQueryRun {
     ASSIGN_OR_RETURN(const auto found, repository_->FindState());
     if (found) state_ = found->second;
     const sql::Sources sources{
-        .read = [this](const std::shared_ptr<const sql::Query>& query) { return Read(*query); }};
+        .read = [this](const auto& query) { return Read(*query, /*checks_fields=*/true); },
+        .read_quietly =
+            [this](const auto& query) { return Read(*query, /*checks_fields=*/false); }};
     ASSIGN_OR_RETURN(sql::Result result,
                      AnswerInStages(query_.sql, query_.options, sources, limits_));
     for (std::string& warning : WarningsOf(result)) Warn(std::move(warning));
@@ -44,7 +46,7 @@ class BackupQueryRun {
     if (!warning.empty() && !Contains(warnings_, warning)) warnings_.push_back(std::move(warning));
   }
 
-  StatusOr<sql::Result> Read(const sql::Query& query) {
+  StatusOr<sql::Result> Read(const sql::Query& query, bool checks_fields) {
     const sql::Query& source = SourceOf(query);
     if (source.explain != sql::Explain::kNo) return InvalidArgument("EXPLAIN needs a cluster");
     const backup::SavedBucket* const bucket = state_.FindBucket(source.bucket);
@@ -65,7 +67,7 @@ class BackupQueryRun {
     for (; partials.size() > 1; partials.pop_back()) {
       RETURN_IF_ERROR(partials.front().Merge(std::move(partials.back())));
     }
-    WarnOfUnknownFields(source, *partials.front().warnings());
+    if (checks_fields) WarnOfUnknownFields(source, *partials.front().warnings());
     return Finish(query, partials.front(), limits_);
   }
 

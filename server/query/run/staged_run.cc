@@ -79,6 +79,8 @@ class StagedRun {
     ASSIGN_OR_RETURN(views_, ReadViewsFor(parts_, request_));
     const sql::Sources sources{
         .read = [this](const std::shared_ptr<const sql::Query>& query) { return Read(query); },
+        .read_quietly = std::bind_front(&StagedRun::ReadQuietly, this),
+        .may_read_all = request_.all,
         .scan = std::bind_front(&StagedRun::Scan, this),
         .count_events = std::bind_front(&StagedRun::CountEvents, this),
         .version = static_cast<sql::SqlVersion>(
@@ -91,9 +93,6 @@ class StagedRun {
   }
 
  private:
-  // A bucket of so many events needs no range of time: it serves as a lookup table.
-  static constexpr std::uint64_t kMaxLookupEvents = 100'000;
-
   void Report(const QueryProgress& progress) {
     const std::lock_guard lock(progress_mutex_);
     reported_ = progress;
@@ -157,7 +156,7 @@ class StagedRun {
     bool all = request_.all || source.explain == sql::Explain::kPlan;
     if (!all && !source.times.has_first()) {
       ASSIGN_OR_RETURN(auto events, Count(source, {}, 0));
-      all = events[0] <= kMaxLookupEvents;
+      all = events[0] <= sql::kMaxLookupEvents;
     }
     const auto report = [this](QueryProgress sum) {
       sum.read.Add(answer_.progress.read);
@@ -212,6 +211,14 @@ class StagedRun {
 
   StatusOr<sql::Result> Read(const std::shared_ptr<const sql::Query>& query) {
     return RunSource(query, &QueryRun::Answer);
+  }
+
+  StatusOr<sql::Result> ReadQuietly(const std::shared_ptr<const sql::Query>& query) {
+    const auto repeat = [this](const QueryProgress&) { RepeatProgress(); };
+    ASSIGN_OR_RETURN(QueryAnswer answered, Run(query, true, repeat, &QueryRun::Answer));
+    answered.warnings.clear();
+    Note(answered, /*is_of_stream=*/false);
+    return std::move(answered.result);
   }
 
   StatusOr<sql::Warnings> Scan(const std::shared_ptr<const sql::Query>& source,

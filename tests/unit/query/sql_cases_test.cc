@@ -19,6 +19,20 @@ struct SqlCase {
   std::string expected;
 };
 
+// An event, which may be followed by "in BUCKET", and that by "N times".
+TestChunk ChunkOfLine(const std::string& line, std::size_t number) {
+  static const re2::RE2 placed(R"((.*\}) in (\w+)(?: (\d+) times)?)");
+  TestChunk chunk{.key = fmt::format("{}:1:0:web:click:chunk{}", kTestSecond, number),
+                  .events = line};
+  std::string event;
+  std::string times;
+  if (!re2::RE2::FullMatch(line, placed, &event, &chunk.bucket, &times)) return chunk;
+  chunk.key = fmt::format("{}:1:0:web:click:chunk0", kTestSecond + static_cast<int>(number));
+  chunk.events.clear();
+  for (int i = times.empty() ? 1 : std::stoi(times); i > 0; --i) chunk.events += event + "\n";
+  return chunk;
+}
+
 std::vector<SqlCase> ReadSqlCases(const std::filesystem::path& path) {
   std::vector<SqlCase> cases;
   std::vector<TestChunk> chunks;
@@ -32,8 +46,7 @@ std::vector<SqlCase> ReadSqlCases(const std::filesystem::path& path) {
     if (is_event && !follows_event) chunks.clear();
     follows_event = is_event;
     if (is_event) {
-      chunks.push_back({.key = fmt::format("{}:1:0:web:click:chunk{}", kTestSecond, chunks.size()),
-                        .events = line});
+      chunks.push_back(ChunkOfLine(line, chunks.size()));
     } else if (line.empty()) {
       open = nullptr;
     } else if (open == nullptr && !line.starts_with('#')) {

@@ -121,7 +121,7 @@ TEST(StagesTest, ASeriesBoundsTheTimeOfItsEvents) {
   EXPECT_EQ(shop.last->times.limit, 180'000'000);
 }
 
-TEST(StagesTest, TheNewestEventsDecideWhoseAFieldIs) {
+TEST(StagesTest, TheEventsDecideWhoseAFieldIs) {
   const auto answer = [](std::string_view column) {
     return Answer(
         fmt::format("SELECT {} FROM events JOIN customers ON id = who ORDER BY ms", column),
