@@ -21,6 +21,13 @@ function(carillon_precompiled name flag)
   target_link_libraries(${name} PRIVATE carillon_options absl::statusor fmt::fmt Threads::Threads)
   target_compile_options(${name} PRIVATE ${flag})
   target_precompile_headers(${name} PRIVATE ${CARILLON_COMMON_HEADERS} ${ARGN})
+  if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+    # Clang writes the checkout's path into a precompiled header, so ccache hashes this file instead.
+    # The headers that a source includes itself are hashed with that source.
+    set(sum ${CARILLON_COMMON_HEADERS} ${ARGN} ${absl_VERSION} ${fmt_VERSION} ${gRPC_VERSION}
+      ${GTest_VERSION} ${Protobuf_VERSION} ${simdjson_VERSION})
+    file(CONFIGURE OUTPUT CMakeFiles/${name}.dir/cmake_pch.hxx.pch.sum CONTENT "${sum}")
+  endif()
 endfunction()
 
 # carillon_use_precompiled(TARGET NAME): only in the quick build, and with GCC in a unity build, so
@@ -34,6 +41,8 @@ endfunction()
 
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND CMAKE_BUILD_TYPE STREQUAL "Quick")
   add_compile_options("SHELL:-Xclang -fno-pch-timestamp")  # else ccache cannot reuse the units
+  # CMake's default also names the header's source, by a path that ccache does not make relative.
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 endif()
 carillon_precompiled(common_headers "")
 carillon_precompiled(common_headers_o1 -O1)

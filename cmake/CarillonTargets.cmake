@@ -26,6 +26,7 @@ find_program(CCACHE ccache)
 if(CCACHE)
   # Checkouts in other directories, and the build of the packages, share the results.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
+    CCACHE_PCH_EXTSUM=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 # malloc asks for transparent huge pages, which saves the compiler page faults and TLB misses.
