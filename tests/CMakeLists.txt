@@ -8,12 +8,11 @@ pkg_check_modules(brotlienc REQUIRED IMPORTED_TARGET libbrotlienc)
 carillon_precompiled(test_headers $<$<CONFIG:Release>:-Og> <gmock/gmock.h> <gtest/gtest.h>)
 target_link_libraries(test_headers PRIVATE GTest::gmock)
 
-# carillon_test(NAME LABEL FOLDERS folders... LINK libraries...): the sources of these folders as one
-# program, which runs in the top folder of the source.
+# carillon_test(NAME LABEL SOURCES files... LINK libraries...): a program that runs in the top folder
+# of the source.
 function(carillon_test name label)
-  cmake_parse_arguments(PARSE_ARGV 2 with "" "" "FOLDERS;LINK")
-  carillon_sources(sources ${with_FOLDERS})
-  add_executable(${name} ${sources})
+  cmake_parse_arguments(PARSE_ARGV 2 with "" "" "SOURCES;LINK")
+  add_executable(${name} ${with_SOURCES})
   carillon_join(${name})
   carillon_use_precompiled(${name} test_headers)
   target_link_libraries(${name} PRIVATE carillon_options ${with_LINK} GTest::gmock GTest::gtest_main)

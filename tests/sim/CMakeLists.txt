@@ -3,6 +3,7 @@ add_subdirectory(support)
 add_subdirectory(gossip)
 add_subdirectory(scenario)
 
-carillon_test(sim_test sim FOLDERS . LINK tests_sim_scenario tests_sim_gossip)
+carillon_sources(sources .)
+carillon_test(sim_test sim SOURCES ${sources} LINK tests_sim_scenario tests_sim_gossip)
 carillon_split_test(sim_test sim)
 set_tests_properties(sim_test sim_test_2 PROPERTIES TIMEOUT 3600)

@@ -1,11 +1,34 @@
 # tests/unit: one program for each folder of the sources; that of server/node is server_node_test.
 add_custom_target(unit_tests)
+add_custom_target(sweep_tests)
+
+# sweep_test(NAME SOURCES LIBRARIES): a program of only those tests whose sweeps grow with
+# CARILLON_EFFORT, and their fixtures. The quick build has run the other tests completely.
+function(sweep_test name sources libraries)
+  set(sweeps)
+  foreach(source ${sources})
+    file(STRINGS ${source} includes REGEX "^#include .(tests/effort|rapidcheck)")
+    if(includes)
+      list(APPEND sweeps ${source})
+    endif()
+  endforeach()
+  if(sweeps)
+    list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
+    carillon_test(${name} sweep SOURCES ${sources} ${sweeps} LINK ${libraries})
+    add_dependencies(sweep_tests ${name})
+  endif()
+endfunction()
 
 # unit_test(FOLDER [libraries...]): links the target of FOLDER, if there is one, and the libraries.
 function(unit_test folder)
   string(REPLACE "/" "_" tested ${folder})
-  carillon_test(${tested}_test unit FOLDERS ${folder} LINK $<TARGET_NAME_IF_EXISTS:${tested}> ${ARGN})
+  carillon_sources(sources ${folder})
+  set(libraries $<TARGET_NAME_IF_EXISTS:${tested}> ${ARGN})
+  carillon_test(${tested}_test unit SOURCES ${sources} LINK ${libraries})
   add_dependencies(unit_tests ${tested}_test)
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    sweep_test(${tested}_sweeps "${sources}" "${libraries}")
+  endif()
 endfunction()
 
 unit_test(base rapidcheck)
