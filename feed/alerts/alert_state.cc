@@ -21,11 +21,23 @@ bool IsDone(const AlertChange& change) {
   return change.is_stored && change.is_sent;
 }
 
-// A sample may be of an event that was deleted since. It is written only while a result has it, and
-// until its change is stored and sent.
-void DropSamples(const Alert& alert, AlertRow* row) {
+// A sample may be of an event that was deleted since. Its string is written only while a result has
+// it, and until its change is stored and sent. Its name stays, because receivers look it up.
+void ClearSamples(const Alert& alert, AlertRow* row) {
   if (alert.version < 5) return;
-  std::erase_if(row->values, [](const auto& value) { return IsSampleColumn(value.first); });
+  for (auto& [name, value] : row->values) {
+    if (!value.empty() && IsSampleColumn(name) && !IsComputedNumber(alert, name)) value.clear();
+  }
+}
+
+// Version 0.6 stored rows without the names of their samples. A receiver that needs one refuses
+// such a change, and with it all later ones.
+void RestoreSampleNames(const std::vector<std::string>& names, AlertState* state) {
+  for (AlertChange& change : state->changes) {
+    AlertInstance& changed = change.instance;
+    if (changed.resolved_at == 0 || changed.is_failure()) continue;
+    for (const std::string& name : names) changed.row.values.try_emplace(name);
+  }
 }
 
 void EnterPhase(const Alert& alert, AlertPhase phase, std::uint64_t now, AlertInstance* instance,
@@ -52,7 +64,7 @@ void EnterPhase(const Alert& alert, AlertPhase phase, std::uint64_t now, AlertIn
 void EndInstance(const Alert& alert, std::uint64_t now, AlertInstance* instance,
                  AlertState* state) {
   const bool is_pending = instance->phase == AlertPhase::kPending;
-  DropSamples(alert, &instance->row);
+  ClearSamples(alert, &instance->row);
   EnterPhase(alert, is_pending ? AlertPhase::kCancelled : AlertPhase::kResolved, now, instance,
              state);
 }
@@ -165,7 +177,7 @@ std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::
   if (evaluation.trouble.empty()) state->read_until = RangeEndOf(alert, *state, now).value_or(0);
   const std::size_t old_changes = state->changes.size();
   for (AlertChange& change : state->changes) {
-    if (IsDone(change)) DropSamples(alert, &change.instance.row);
+    if (IsDone(change)) ClearSamples(alert, &change.instance.row);
   }
   // The clock of another node may be behind, but no instance ends before it has begun.
   for (const AlertInstance& one : state->instances) now = std::max(now, one.changed_at());
@@ -193,7 +205,7 @@ std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::
       continue;
     }
     if (row == rows.end()) {
-      DropSamples(alert, &instance.row);
+      ClearSamples(alert, &instance.row);
     } else {
       instance.row = std::move(*row);
       rows.erase(row);
@@ -217,6 +229,7 @@ std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::
   state->evaluated_at = now;
   state->trouble = evaluation.trouble;
   state->warnings = evaluation.warnings;
+  RestoreSampleNames(evaluation.sample_names, state);
   if (alert.anomalies && alert.resolve_after_seconds > 0) MarkMinorChanges(old_changes, now, state);
   return ForgetOldChanges(&state->changes);
 }

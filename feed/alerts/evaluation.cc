@@ -217,6 +217,9 @@ AlertEvaluation EvaluationOfAnomalies(const AnomalyReport& report, const AlertSt
 AlertEvaluation EvaluationOf(const QueryRows& rows, std::uint64_t version) {
   AlertEvaluation evaluation;
   const std::vector<std::string> names = LabelNamesOf(rows.result.names);
+  for (std::size_t i = 0; version >= 5 && i < names.size(); ++i) {
+    if (IsSampleColumn(rows.result.names[i])) evaluation.sample_names.push_back(names[i]);
+  }
   const std::size_t count = std::min(rows.result.rows.size(), kMaxAlertRows + 1);
   for (const std::vector<sql::Value>& values : std::span(rows.result.rows).first(count)) {
     AlertRow row;

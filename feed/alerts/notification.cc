@@ -129,6 +129,7 @@ std::string ChatLineOf(const Alert& alert, const AlertInstance& changed) {
     line += " " + QuotedForChat(fmt::format("{}={}", name, value));
   }
   for (const auto& [name, value] : changed.row.values) {
+    if (value.empty()) continue;  // the sample of a row that is gone
     const bool is_fraction = RE2::FullMatch(value, kFraction);
     line +=
         " " + QuotedForChat(fmt::format(

@@ -69,6 +69,15 @@ bool IsSampleColumn(std::string_view name) {
   return name == "sample" || name.starts_with("sample_");
 }
 
+bool IsComputedNumber(const Alert& alert, std::string_view name) {
+  const auto parsed = sql::ParseSql(alert.sql, {});
+  return parsed.ok() && std::ranges::any_of((*parsed)->outputs, [&](const sql::Output& output) {
+           const sql::Kind kind = output.value.kind;
+           return output.name == name &&
+                  (kind == sql::Kind::kInteger || kind == sql::Kind::kDouble);
+         });
+}
+
 std::vector<std::string> ChangingLabelWarnings(const Alert& alert,
                                                const std::vector<std::string>& names,
                                                const std::vector<AlertRow>& rows,

@@ -13,6 +13,9 @@ namespace carillon {
 // Whether the column is named `sample`, or `sample_` and more.
 bool IsSampleColumn(std::string_view name);
 
+// Whether the SQL alone shows that the column is a number, as in `count(*) AS sample_size`.
+bool IsComputedNumber(const Alert& alert, std::string_view name);
+
 // The start of each warning of ChangingLabelWarnings.
 inline constexpr std::string_view kChangingLabel = "each new string in the column ";
 

@@ -63,7 +63,8 @@ export function instanceText(instance) {
   const change = changeOf(instance);
   const worse = instance.labels.worse ? ', worse than at first' : '';
   if (change) return told(change, 1).join('').replace(/\.$/, worse);
-  const values = Object.entries(instance.values).map(([name, value]) => [
+  const shown = Object.entries(instance.values).filter(([, value]) => value !== '');
+  const values = shown.map(([name, value]) => [
     name,
     isSample(name)
       ? exceptionOf(value) || value

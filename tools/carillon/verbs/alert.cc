@@ -91,7 +91,7 @@ StatusOr<Request> AlertRequestOf(const Session& session, const AlertOptions& opt
 std::string PairsText(const google::protobuf::Map<std::string, std::string>& pairs) {
   std::vector<std::string> words;
   for (const auto& [name, value] : std::map<std::string, std::string>(pairs.begin(), pairs.end())) {
-    words.push_back(fmt::format("{}={}", name, value));
+    if (!value.empty()) words.push_back(fmt::format("{}={}", name, value));
   }
   return EscapeControls(fmt::format("{}", fmt::join(words, " ")));
 }

@@ -59,6 +59,31 @@ TEST_F(SamplesTest, ASampleIsNotWrittenAgainOnceItsEventIsGone) {
   }
 }
 
+TEST_F(SamplesTest, AResolvedRowHasAnEmptySample) {
+  Define("last(message)", "sample");
+  for (const char* text : {"a", "a", "a", ""}) Play(text);
+  const std::string body = NotificationOf(alert_, state_).value_or("");
+  EXPECT_THAT(body, HasSubstr(R"("resolved","labels":{"service":"cart"},"values":{"sample":""})"));
+  EXPECT_THAT(body, testing::EndsWith(R"(a resolved `service=cart`"})"));
+}
+
+TEST_F(SamplesTest, AnUnsentChangeOfVersion6GetsAnEmptySample) {
+  Define("last(message)", "sample");
+  for (const char* text : {"a", "a", "a", ""}) Play(text);
+  const auto body = NotificationOf(alert_, state_);
+  state_.changes.back().instance.row.values.clear();
+  Play("");
+  EXPECT_EQ(NotificationOf(alert_, state_), body);
+}
+
+TEST_F(SamplesTest, AResolvedRowKeepsAComputedNumber) {
+  for (const auto& [expression, kept] : {std::pair("count(*)", "7"), std::pair("last(card)", "")}) {
+    Define(expression, "sample_n");
+    for (const char* text : {"7", "7", "7", ""}) Play(text);
+    EXPECT_EQ(state_.changes.back().instance.row.values.at("sample_n"), kept) << expression;
+  }
+}
+
 TEST_F(SamplesTest, ALongSampleKeepsItsLastLine) {
   Define("last(message)", "sample_trace");
   std::string trace = "Traceback";
