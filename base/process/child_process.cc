@@ -11,6 +11,7 @@ namespace carillon {
 StatusOr<pid_t> StartChild(std::vector<std::string> arguments, const ChildOptions& options) {
   posix_spawn_file_actions_t files;
   ::posix_spawn_file_actions_init(&files);
+  if (options.input >= 0) ::posix_spawn_file_actions_adddup2(&files, options.input, STDIN_FILENO);
   ::posix_spawn_file_actions_adddup2(&files, options.output, STDOUT_FILENO);
   if (options.errors >= 0)
     ::posix_spawn_file_actions_adddup2(&files, options.errors, STDERR_FILENO);

@@ -10,8 +10,9 @@
 namespace carillon {
 
 struct ChildOptions {
-  int output = -1;             // the descriptor that becomes its standard output
-  int errors = -1;             // the same for its standard error; -1: that of this process
+  int input = -1;   // the descriptor that becomes its standard input; -1: that of this process
+  int output = -1;  // the descriptor that becomes its standard output
+  int errors = -1;  // the same for its standard error; -1: that of this process
   bool has_own_group = false;  // a terminal's signals do not reach it
 };
 

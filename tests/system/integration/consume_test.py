@@ -95,7 +95,8 @@ class ConsumeTest(support.NodeTest):
     def test_a_command_gets_its_whole_batch_although_the_consumer_is_killed(self):
         events = 20_000  # more than a pipe holds
         self.load(range(events))
-        self.start_member(f"kill -9 $PPID; wc -l >{self.out}.new; mv {self.out}.new {self.out}")
+        self.start_member(f"kill -9 $PPID; (test -p /dev/stdin && cat) | wc -l >{self.out}.new; "
+                          f"mv {self.out}.new {self.out}")
         self.wait_until(self.written, "the command has read its input")
         self.assertEqual(self.written(), [str(events)])
 

@@ -1,6 +1,3 @@
-#include <sys/mman.h>
-
-#include <cstdio>
 #include <memory>
 #include <thread>
 
@@ -14,6 +11,7 @@
 #include "feed/groups/group_message.h"
 #include "query/events/event_lines.h"
 #include "tools/carillon/batch_reader.h"
+#include "tools/carillon/piped_command.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -158,26 +156,11 @@ class Consumer {
     return printed;
   }
 
-  // The command reads a complete file in memory. From a pipe, it would get a part of the batch if
-  // this process were killed, and could not tell.
   Status Execute() {
-    const std::unique_ptr<std::FILE, int (*)(std::FILE*)> input(
-        ::fdopen(::memfd_create("batch", 0), "w"), std::fclose);
-    if (!input || std::fwrite(events_.data(), 1, events_.size(), input.get()) != events_.size() ||
-        std::fflush(input.get()) != 0) {
-      return Unavailable("batch {}: no memory for the input of the command", batch_->id);
-    }
-    const std::string command = fmt::format(
-        "exec </dev/fd/{}; export CARILLON_GROUP={} CARILLON_BATCH={} CARILLON_LATE={}\n{}",
-        ::fileno(input.get()), options_.group, batch_->id, batch_->late ? 1 : 0, options_.command);
-    std::FILE* const shell = ::popen(command.c_str(), "w");
-    if (shell == nullptr) return Unavailable("cannot start a shell");
-    const int result = ::pclose(shell);
-    if (result == 0) return OkStatus();
-    const bool has_exited = WIFEXITED(result);
-    return Unavailable("batch {}: the command {} {}", batch_->id,
-                       has_exited ? "exited with" : "was ended by signal",
-                       has_exited ? WEXITSTATUS(result) : WTERMSIG(result));
+    const std::string command =
+        fmt::format("export CARILLON_GROUP={} CARILLON_BATCH={} CARILLON_LATE={}\n{}",
+                    options_.group, batch_->id, batch_->late ? 1 : 0, options_.command);
+    return Annotate(RunPipedCommand(command, events_), fmt::format("batch {}", batch_->id));
   }
 
   Session* const session_;
