@@ -1,5 +1,7 @@
 #include "tools/carillon/ring/upgrade_report.h"
 
+#include <algorithm>
+
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "ring/changes/ring_upgrade.h"
@@ -8,8 +10,15 @@
 
 namespace carillon {
 
+RingLevel UpgradeTarget(const ClusterView& view) {
+  RingLevel target = kNewestLevel;
+  for (const MemberHealth& health : view.health) target = std::max(target, health.level);
+  return target;
+}
+
 std::string UpgradeText(const ClusterView& view) {
   const ClusterState& state = *view.state;
+  const RingLevel target = UpgradeTarget(view);
   Table table({{"member"}, {"version"}, {"health"}});
   for (const std::size_t i : ByName(state)) {
     const MemberHealth& health = view.HealthOf(i);
@@ -18,13 +27,13 @@ std::string UpgradeText(const ClusterView& view) {
   }
   const std::string_view works_as = VersionOfLevel(state.level);
   std::string text = table.Render() + "\n";
-  if (state.level >= kNewestLevel) {
+  if (state.level >= target) {
     return text +
            fmt::format("the cluster works as version {}: the upgrade is finished\n", works_as);
   }
   text += fmt::format("the cluster works as version {}: every node can be downgraded to it\n",
                       works_as);
-  const std::vector<std::string> missing = MissingForLevel(view, kNewestLevel);
+  const std::vector<std::string> missing = MissingForLevel(view, target);
   for (const std::string& one : missing) text += fmt::format("missing: {}\n", one);
   if (missing.empty()) {
     text += "next: carillon ring upgrade --finish; after that, no node can be downgraded\n";
@@ -34,10 +43,11 @@ std::string UpgradeText(const ClusterView& view) {
 
 std::string UpgradeJson(const ClusterView& view) {
   const ClusterState& state = *view.state;
+  const RingLevel target = UpgradeTarget(view);
   JsonWriter json;
   json.BeginObject().Field("level", state.level).Field("version", VersionOfLevel(state.level));
-  json.Field("newest_level", kNewestLevel).Field("newest_version", VersionOfLevel(kNewestLevel));
-  json.Key("finished").Bool(state.level >= kNewestLevel).Key("members").BeginArray();
+  json.Field("newest_level", target).Field("newest_version", VersionOfLevel(target));
+  json.Key("finished").Bool(state.level >= target).Key("members").BeginArray();
   for (const std::size_t i : ByName(state)) {
     const MemberHealth& health = view.HealthOf(i);
     json.BeginObject().Field("name", state.members[i].name).Field("level", health.level);
@@ -45,13 +55,12 @@ std::string UpgradeJson(const ClusterView& view) {
     json.EndObject();
   }
   json.EndArray().Key("missing").BeginArray();
-  for (const std::string& one : MissingForLevel(view, kNewestLevel)) json.Text(one);
+  for (const std::string& one : MissingForLevel(view, target)) json.Text(one);
   return json.EndArray().EndObject().Take() + "\n";
 }
 
 std::string UpgradeHint(const ClusterView& view) {
   const ClusterState& state = *view.state;
-  if (state.level >= kNewestLevel) return {};
   std::size_t newer = 0;
   for (const MemberHealth& health : view.health) newer += health.level > state.level ? 1 : 0;
   if (newer == 0) return {};

@@ -8,6 +8,9 @@
 // Pure.
 namespace carillon {
 
+// The level at which the upgrade is finished: the newest one of this program or of any node.
+RingLevel UpgradeTarget(const ClusterView& view);
+
 std::string UpgradeText(const ClusterView& view);
 std::string UpgradeJson(const ClusterView& view);
 

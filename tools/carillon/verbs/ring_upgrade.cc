@@ -10,13 +10,14 @@ namespace {
 Outcome RunUpgrade(Session* session, bool finish) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   ASSIGN_OR_RETURN(ClusterView view, admin->View());
-  if (finish && view.state->level < kNewestLevel) {
+  const RingLevel target = UpgradeTarget(view);
+  if (finish && view.state->level < target) {
     RETURN_IF_ERROR(admin->FinishUpgrade().status());
     ASSIGN_OR_RETURN(view, admin->View());
   }
   RETURN_IF_ERROR(session->out().Write(session->json() ? UpgradeJson(view) : UpgradeText(view)));
-  const bool can_finish = MissingForLevel(view, kNewestLevel).empty();
-  return view.state->level >= kNewestLevel || can_finish ? ExitCode::kDone : ExitCode::kPartial;
+  const bool can_finish = MissingForLevel(view, target).empty();
+  return view.state->level >= target || can_finish ? ExitCode::kDone : ExitCode::kPartial;
 }
 
 }  // namespace

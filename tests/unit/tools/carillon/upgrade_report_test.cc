@@ -40,5 +40,20 @@ TEST(UpgradeReportTest, SaysWhatIsNext) {
   EXPECT_THAT(UpgradeHint(view), IsEmpty());
 }
 
+TEST(UpgradeReportTest, NodesOfALaterReleaseHaveAnUpgradeToFinish) {
+  constexpr RingLevel kLater = kNewestLevel + 1;
+  ClusterView view = ViewOfLevels({kLater, kNewestLevel, kLater});
+  const auto state = std::make_shared<ClusterState>(*view.state);
+  state->level = kNewestLevel;
+  view.state = state;
+  EXPECT_THAT(UpgradeText(view), HasSubstr("missing: n2 runs version"));
+  view.health[1].level = kLater;
+  EXPECT_THAT(UpgradeText(view), HasSubstr("next: carillon ring upgrade --finish"));
+  EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("finished":false)"));
+  EXPECT_THAT(UpgradeHint(view), HasSubstr("3 of 3 members"));
+  state->level = kLater;
+  EXPECT_THAT(UpgradeText(view), HasSubstr("the upgrade is finished"));
+}
+
 }  // namespace
 }  // namespace carillon
