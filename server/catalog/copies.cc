@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/model/system_buckets.h"
 #include "feed/groups/group.h"
+#include "feed/hooks/hook.h"
 #include "feed/jobs/job.h"
 #include "proto/replicated_dc.h"
 #include "query/parser/sql.h"
@@ -101,6 +102,16 @@ void AddFilterHashes(const DeletionRequest& request, v1::Deletion* deletion) {
   if (request.filter.subtype) add("subtype " + SortedNames(*request.filter.subtype));
   if (request.where) add("where " + MeaningOfCondition(request));
   std::ranges::sort(*deletion->mutable_filter_hashes());
+}
+
+// A second before which a hook or a group has delivered nothing. Each replay, range, and reset
+// leaves a further key of its name, and may have delivered any second.
+Epoch FirstDelivered(const Definitions& all, const Definition& one, const DefinitionKind& kind) {
+  if (std::ranges::count(all.keys, one.name, &ChunkKey::subtype) != 1) return Epoch();
+  if (&kind == &kHookKind) return Epoch(DecodeHook(one.line).value_or(Hook()).since);
+  const Group group = DecodeGroup(one.line).value_or(Group());
+  if (group.since == Group::kNever) return Epoch();
+  return Epoch(group.since - std::min(group.since, group.window));
 }
 
 }  // namespace
@@ -207,8 +218,9 @@ StatusOr<std::vector<std::string>> WarningsOfMissedDeletion(CatalogHost* host,
   const auto state = host->state();
   const BucketEdges edges = EdgesOf(RecordedTtlPast(*state, bucket), store->NowSeconds());
   std::vector<std::string> warnings;
-  const auto check = [&](const std::string& copy, std::uint64_t lag_seconds, bool has_files) {
-    if (first >= std::max(edges.whole, edges.ShownFor(lag_seconds))) return;
+  const auto check = [&](const std::string& copy, Epoch since, std::uint64_t lag_seconds,
+                         bool has_files) {
+    if (std::max(first, since) >= std::max(edges.whole, edges.ShownFor(lag_seconds))) return;
     warnings.push_back(fmt::format(
         "{} does not get the deletion of events that are hidden or expired when it looks{}", copy,
         has_files ? ": run carillon erase on its files" : ""));
@@ -221,13 +233,14 @@ StatusOr<std::vector<std::string>> WarningsOfMissedDeletion(CatalogHost* host,
       const bool is_export = group.ok() && group->files;
       // The export of a range looks only when somebody repeats its command.
       const bool follows = !is_export || group->since != Group::kNever;
-      check(one.label, follows ? kHourSeconds : kMaxTtlSeconds, is_export);
+      check(one.label, FirstDelivered(all, one, *kind), follows ? kHourSeconds : kMaxTtlSeconds,
+            is_export);
     }
   }
   ASSIGN_OR_RETURN(const std::vector<v1::Copy> copies, host->copies()->Read());
   for (const v1::Copy& copy : copies) {
     if (!IsBackupOf(copy, bucket)) continue;
-    check(copy.name(), std::max(kHourSeconds, copy.max_lag_seconds()), /*has_files=*/true);
+    check(copy.name(), Epoch(), std::max(kHourSeconds, copy.max_lag_seconds()), /*has_files=*/true);
   }
   return warnings;
 }

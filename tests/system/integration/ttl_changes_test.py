@@ -177,6 +177,17 @@ class TtlChangesTest(replication.ReplicationTest):
         self.assertIn(b"back 1 event older than the ttl", said.stderr)
         self.assertEqual(sorted(ids(self.node, "old")), [2])
 
+    def test_a_deletion_names_only_the_groups_that_may_have_got_hidden_events(self):
+        def named():
+            return re.findall(r"group (\w+) does not get the deletion", self.delete(1))
+
+        for name, since in (("recent", "-1h"), ("older", "-3d"), ("moved", "-3d")):
+            self.node.output("group", "create", name, "--from", since)
+        self.assertEqual(named(), [])
+        self.node.output("group", "reset", "moved", "--to", "now")
+        self.ttl("1d")
+        self.assertEqual(named(), ["moved", "older"])
+
     def test_a_backup_that_misses_a_deletion_is_named_by_both_commands(self):
         def back_up(name, *more):
             done = self.node.cli("backup", os.path.join(self.root, name), "--once", *more)
