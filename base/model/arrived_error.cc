@@ -105,6 +105,9 @@ Status ArrivedError(StatusCode code, std::string_view message) {
     const std::string_view before = message.substr(0, message.find(kNumberRemovedMark));
     facts.subject = before.substr(before.rfind(' ') + 1);  // without a space, all of it
   }
+  if (facts.reason == ErrorReason::kQueryTooLarge) {
+    facts.subject = message.substr(0, message.find(':'));  // advice follows
+  }
   if (code == StatusCode::kInvalidArgument) ReadSqlPosition(message, &facts);
   return WithFacts(MakeStatus(code, message), facts);
 }

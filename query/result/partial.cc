@@ -126,11 +126,11 @@ Status Partial::CheckMemory(std::size_t more) {
     Status status =
         memory_ <= limits_.memory
             ? CoverMemory(memory_, &lease_)
-            : QueryTooLarge(
-                  "the query needs more than {} MiB of memory ({} {}): narrow it with WHERE{}",
-                  limits_.memory >> 20, query_->groups ? groups() : rows(),
-                  query_->groups ? "groups" : "rows",
-                  query_->groups ? ", or group more coarsely" : " or LIMIT");
+            : WithAdvice(QueryTooLarge("the query needs more than {} MiB of memory ({} {})",
+                                       limits_.memory >> 20, query_->groups ? groups() : rows(),
+                                       query_->groups ? "groups" : "rows"),
+                         query_->groups ? "narrow it with WHERE, or group more coarsely"
+                                        : "narrow it with WHERE or LIMIT");
     if (status.code() != StatusCode::kInvalidArgument || !groups_->Shrink()) return status;
   }
 }
@@ -269,10 +269,9 @@ Status Partial::Keep(std::span<const Value> values, const Place& place) {
 Status Partial::CheckRows() {
   if (query_->lists_rows && list_.memory() != memory_) RETURN_IF_ERROR(CheckMemory());
   if (rows() <= limits_.rows || query_->wanted_rows() <= limits_.rows) return OkStatus();
-  return QueryTooLarge(
-      "the result has more than {} rows: narrow the query with WHERE or LIMIT, or read whole "
-      "events with `carillon read`",
-      limits_.rows);
+  return WithAdvice(
+      QueryTooLarge("the result has more than {} rows", limits_.rows),
+      "narrow the query with WHERE or LIMIT, or read whole events with `carillon read`");
 }
 
 Status Partial::Merge(const Partial& other) {

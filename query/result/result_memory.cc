@@ -16,15 +16,14 @@ Status CoverMemory(std::size_t bytes, Lease* lease) {
 
 Status CheckResultStrings(std::size_t bytes, std::size_t max_bytes) {
   if (bytes <= max_bytes) return OkStatus();
-  return QueryTooLarge(
-      "the result has more than {} MiB of strings: narrow the query with WHERE or LIMIT",
-      max_bytes >> 20);
+  return WithAdvice(QueryTooLarge("the result has more than {} MiB of strings", max_bytes >> 20),
+                    "narrow the query with WHERE or LIMIT");
 }
 
 Status CheckResultRows(std::size_t rows, std::size_t max_rows) {
   if (rows <= max_rows) return OkStatus();
-  return QueryTooLarge("the result has {} rows; the limit is {}: add LIMIT or HAVING", rows,
-                       max_rows);
+  return WithAdvice(QueryTooLarge("the result has {} rows; the limit is {}", rows, max_rows),
+                    "add LIMIT or HAVING");
 }
 
 Limits IntermediateLimits(Limits limits) {

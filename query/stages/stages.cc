@@ -32,14 +32,10 @@ std::shared_ptr<const Query> AllOf(const std::shared_ptr<const Query>& view) {
   return reader;
 }
 
-// The advice behind the colon of a QueryTooLarge error is for a query without stages.
-std::string_view WithoutAdvice(std::string_view refusal) {
-  return refusal.substr(0, refusal.find(':'));
-}
-
+// The error's own advice is for a query without stages.
 Status WithAdviceForStage(const Status& error) {
   if (!HasReason(error, ErrorReason::kQueryTooLarge)) return error;
-  return InvalidArgument("a stage of the query is too large: {}; {}", WithoutAdvice(Message(error)),
+  return InvalidArgument("a stage of the query is too large: {}; {}", FactsOf(error).subject,
                          kAdviceForLargeStage);
 }
 
@@ -151,8 +147,8 @@ StatusOr<Result> Stages::Collect(Relation* relation, std::size_t max_rows,
   const auto append = [&](PackedRows* rows) {
     *has_too_many_rows = result.rows.size() + rows->RangeOf().rows > max_rows;
     if (*has_too_many_rows) {
-      return QueryTooLarge("the result has more than {} rows: narrow the query with WHERE or LIMIT",
-                           max_rows);
+      return WithAdvice(QueryTooLarge("the result has more than {} rows", max_rows),
+                        "narrow the query with WHERE or LIMIT");
     }
     AddEstimated(rows->estimated(), &result.estimated);
     return rows->ForEachRow([&](std::span<const Value> row) {

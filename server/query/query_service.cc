@@ -81,13 +81,12 @@ sql::Limits LimitsOfQuery(const sql::Limits& of_node, std::function<bool()> is_c
   if (of_node.budget == nullptr) return limits;
   const std::size_t max_bytes = of_node.budget->limit() / 4 * 3;
   limits.budget = std::shared_ptr<Budget>(
-      new Budget(
-          {.limit = max_bytes,
-           .refusal = sql::QueryTooLarge("the query needs more than {} MiB of memory on one "
-                                         "node: narrow it with WHERE or LIMIT, or group more "
-                                         "coarsely",
+      new Budget({.limit = max_bytes,
+                  .refusal = sql::WithAdvice(
+                      sql::QueryTooLarge("the query needs more than {} MiB of memory on one node",
                                          max_bytes >> 20),
-           .parent = of_node.budget}),
+                      "narrow it with WHERE or LIMIT, or group more coarsely"),
+                  .parent = of_node.budget}),
       DeleteQueryBudget);
   return limits;
 }

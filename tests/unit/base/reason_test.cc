@@ -61,6 +61,9 @@ TEST(ArrivedErrorTest, ReadsTheMessagesOfReleasedNodes) {
   EXPECT_EQ(name_of("bucket b is being removed"), "");
   EXPECT_EQ(FactsOf(ArrivedError(StatusCode::kInvalidArgument, "syntax error, at character 8: x")),
             (ErrorFacts{.sql_position = 8, .subject = "syntax error"}));
+  EXPECT_EQ(
+      FactsOf(ArrivedError(StatusCode::kInvalidArgument, "the result has 9 rows: add LIMIT")),
+      (ErrorFacts{.reason = ErrorReason::kQueryTooLarge, .subject = "the result has 9 rows"}));
 }
 
 TEST(ArrivedErrorTest, QuotedTextOfAUserIsNoReason) {
