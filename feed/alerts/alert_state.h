@@ -35,7 +35,8 @@ struct AlertEvaluation {
   std::vector<AlertRow> rows = {};  // at most kMaxAlertRows, with different labels
   std::string trouble = {};         // why rows may be missing; empty: the result is complete
   std::vector<std::string> warnings = {};
-  std::vector<std::string> sample_names = {};  // of the columns that are samples (samples.h)
+  std::vector<std::string> label_warnings = {};  // the part of `warnings` about changing labels
+  std::vector<std::string> sample_names = {};    // of the columns that are samples (samples.h)
 };
 
 //   (a row appears) --> pending --(for_seconds)--> firing --(gone for a while)--> resolved

@@ -12,7 +12,6 @@
 #include "base/model/settled.h"
 #include "base/reason.h"
 #include "feed/alerts/stored_defaults.h"
-#include "query/events/expired_range.h"
 #include "query/events/field_check.h"
 #include "query/events/log_columns.h"
 #include "query/parser/sql.h"
@@ -89,9 +88,6 @@ class TallyReader {
     if (shift == 0) {
       report_->is_partial = rows.is_partial;
       report_->warnings = rows.warnings;
-      // The window begins earlier than the range that the user has asked for.
-      std::erase_if(report_->warnings,
-                    [](const std::string& one) { return one.starts_with(kExpiredRange); });
       complete_to_ = rows.complete_to;
     } else if (rows.is_partial) {
       return Unavailable("some events cannot be read");
@@ -334,6 +330,7 @@ StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64
 
   QueryCaller checking = caller;
   checking.checked_fields = NamedFieldsOf(request);
+  checking.warns_of_expiry = false;  // the window begins before the range that the user asked for
   TallyReader reader(request, run, checking, &report);
   std::vector<DayTallies> days(1);
   StatusOr<DayTallies> today = reader.Read(0);

@@ -255,9 +255,9 @@ StatusOr<AlertEvaluation> Evaluate(const Alert& alert, const AlertState& state, 
   if (!alert.anomalies) {
     ASSIGN_OR_RETURN(const QueryRows rows, run(alert.sql, {}, caller));
     AlertEvaluation evaluation = EvaluationOf(rows, alert.version);
-    AddWarnings(
-        ChangingLabelWarnings(alert, LabelNamesOf(rows.result.names), evaluation.rows, state),
-        &evaluation);
+    evaluation.label_warnings =
+        ChangingLabelWarnings(alert, LabelNamesOf(rows.result.names), evaluation.rows, state);
+    AddWarnings(evaluation.label_warnings, &evaluation);
     return evaluation;
   }
   const AnomalyRequest request{.source = *alert.anomalies,

@@ -38,6 +38,7 @@ struct QueryCaller {
   // present time.
   std::optional<std::uint64_t> as_of = {};
   sql::NameRules name_rules = {.prefers_buckets = true};  // the default suits generated SQL
+  bool warns_of_expiry = true;                            // if the range begins before the ttl
 };
 
 struct QueryRows {

@@ -100,8 +100,9 @@ std::vector<std::string> ChangingLabelWarnings(const Alert& alert,
         std::ranges::any_of(rows, [&](const AlertRow& row) { return row.labels.contains(name); });
     if (is_first ? !is_string : !CancelsPendingRow(name, rows, state)) continue;
     warnings.push_back(fmt::format(
-        "{0}{1} is a new label, so it {2}; to show the string as a value, write AS sample_{1}",
-        kChangingLabel, name,
+        "each new string in the column {0} is a new label, so it {1}; to show the string as a "
+        "value, write AS sample_{0}",
+        name,
         alert.for_seconds > 0 ? "restarts the wait of --for, and the alert may never fire"
                               : "resolves the row and fires a new one"));
   }

@@ -16,9 +16,6 @@ bool IsSampleColumn(std::string_view name);
 // Whether the SQL alone shows that the column is a number, as in `count(*) AS sample_size`.
 bool IsComputedNumber(const Alert& alert, std::string_view name);
 
-// The start of each warning of ChangingLabelWarnings.
-inline constexpr std::string_view kChangingLabel = "each new string in the column ";
-
 // Warns about each label of an alert whose string an aggregate takes from the events, such as
 // last(message), because each new string starts a new row. Some alerts do that on purpose. So only
 // the first evaluation warns of all such labels; a later one warns only of a label whose change has

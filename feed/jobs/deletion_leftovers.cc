@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "base/model/event_name.h"
+#include "base/model/warning_kind.h"
 #include "base/text/units.h"
 #include "base/time/event_time.h"
 

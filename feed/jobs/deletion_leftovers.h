@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "feed/jobs/deletion.h"
@@ -19,8 +18,6 @@ struct EventsOfDc {
 };
 // Runs a SELECT whose three columns are those of EventsOfDc.
 using SearchEvents = std::function<StatusOr<std::vector<EventsOfDc>>(const std::string& select)>;
-
-inline constexpr std::string_view kLeftoverWarning = "the deletion ";  // begins each warning
 
 // Warns of matches in other dcs if the request names a dc, and of later matches if its range ends
 // now. A search that fails gives a warning too. A request without a condition has no warnings.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/model/warning_kind.h"
 #include "base/text/units.h"
 
 namespace carillon {

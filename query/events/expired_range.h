@@ -12,8 +12,6 @@
 
 namespace carillon {
 
-inline constexpr std::string_view kExpiredRange = "the range begins before the ttl of ";
-
 // The warning for a range that reaches further back than the bucket `name` keeps events; otherwise
 // empty. `epoch >= 0` and `epoch > 0` mean all that is kept, and get none. Pure.
 inline std::string ExpiredRangeWarning(std::string_view name, const BucketProperties& bucket,
@@ -26,7 +24,7 @@ inline std::string ExpiredRangeWarning(std::string_view name, const BucketProper
       range.first.value() + margin >= shown.value()) {
     return "";
   }
-  return fmt::format("{}{}, which keeps only the last {}", kExpiredRange, name,
+  return fmt::format("the range begins before the ttl of {}, which keeps only the last {}", name,
                      FormatTtl(bucket.ttl_seconds));
 }
 

@@ -12,6 +12,7 @@
 #include "base/coding.h"
 #include "base/contains.h"
 #include "base/hash.h"
+#include "base/model/warning_kind.h"
 #include "base/text/spelling.h"
 #include "query/functions/warnings.h"
 #include "query/parser/field_names.h"

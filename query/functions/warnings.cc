@@ -190,8 +190,10 @@ bool Scratch::Admit(std::size_t first) {
   }
   texts_.resize(first);
   used_ = first;
-  Warn(fmt::format("functions {} {} MiB for one row, and returned null", kStringsTooLong,
-                   (max_bytes_ + (1 << 20) - 1) >> 20),
+  if (warnings_ != nullptr) warnings_->NoteStringsTooLong();
+  Warn(fmt::format(
+           "functions would build strings of more than {} MiB for one row, and returned null",
+           (max_bytes_ + (1 << 20) - 1) >> 20),
        1);
   return false;
 }
@@ -226,6 +228,7 @@ Warnings::Counts Warnings::All() const {
 void Warnings::Merge(const Warnings& other) {
   for (const auto& [text, count] : other.All()) Add(text, count);
   if (other.missing_) NoteMissingFields(*other.missing_);
+  if (other.has_strings_too_long_) NoteStringsTooLong();
 }
 
 void Warnings::NoteMissingFields(const std::vector<std::uint32_t>& ids) {

@@ -56,12 +56,6 @@ std::string SentenceOf(const Mismatch& mismatch);
 // truncate it if both operands are integers.
 std::string DivisionWarning(const Expression& quotient);
 
-// The start of each warning about a field that the query reads and no event has.
-inline constexpr std::string_view kUnknownField = "no event in the range has the field ";
-// A part of the warning that functions built too many bytes of strings for one row
-// (Scratch::Admit). The parser recognizes that warning by this text.
-inline constexpr std::string_view kStringsTooLong = "would build strings of more than";
-
 // Reasons why a result may not be what its query meant, each with the number of values concerned.
 // Keeps at most kMaxWarnings different ones. Pure; one caller at a time.
 class Warnings {
@@ -88,6 +82,11 @@ class Warnings {
   // Whether events were read, and each field that the query reads occurred in at least one of them.
   bool has_all_fields() const { return missing_ && missing_->empty(); }
 
+  // Notes that functions built too many bytes of strings for one row (Scratch::Admit). Merge keeps
+  // the note, but Encode does not.
+  void NoteStringsTooLong() { has_strings_too_long_ = true; }
+  bool has_strings_too_long() const { return has_strings_too_long_; }
+
   // The number of values that raised a warning, summed over all warnings.
   std::uint64_t values() const { return values_; }
   // Returns one sentence for each warning, in alphabetical order. A warning that counts values ends
@@ -105,6 +104,7 @@ class Warnings {
   std::vector<std::pair<Mismatch, std::uint64_t>> mismatches_;
   Counts texts_;
   std::uint64_t values_ = 0;
+  bool has_strings_too_long_ = false;
   std::optional<std::vector<std::uint32_t>> missing_;
 };
 

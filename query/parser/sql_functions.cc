@@ -175,7 +175,7 @@ StatusOr<Expression> ExpressionReader::FoldOrCheck(Expression call) {
   if (has_sample) probe.arguments[at] = SampleFor(call.arguments[at], call.function->Takes(at));
   Expression result;
   if (const Warnings raised = Try(probe, &result); raised.values() > 0) {
-    if (raised.Texts().front().find(kStringsTooLong) != std::string::npos) {
+    if (raised.has_strings_too_long()) {
       return Refuse(call.location, fmt::format("this constant would have more than {} MiB",
                                                kMaxConstantBytes >> 20));
     }

@@ -4,14 +4,11 @@
 #include <chrono>
 #include <string>
 
+#include "base/model/warning_kind.h"
 #include "ring/report/problem.h"
 
 // Distinguishes problems that are only advice from those that make a cluster unhealthy. Pure.
 namespace carillon {
-
-// All clock problems have the same `kind`. This substring of the text identifies a clock error that
-// is small enough to be harmless.
-inline constexpr char kSmallClockErrorMark[] = "differ as much";
 
 // The kinds of problem that say that events may not reach the cluster: a collector has not reported
 // for kCollectorSilence, or an agent cannot read a file, a directory, or the journal.
@@ -35,7 +32,7 @@ inline bool IsAboutSendersOrFollowers(const ClusterProblem& problem) {
 // repair of a node ends such a problem, so a script must not wait for its end.
 inline bool IsAdvice(const ClusterProblem& problem) {
   return problem.kind == "gossip_key" || IsAboutSendersOrFollowers(problem) ||
-         (problem.kind == "clock" && problem.text.find(kSmallClockErrorMark) != std::string::npos);
+         (problem.kind == "clock" && IsSmallClockError(problem.text));
 }
 
 inline bool IsClusterWell(const ClusterProblems& problems) {

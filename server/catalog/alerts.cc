@@ -4,12 +4,12 @@
 #include <mutex>
 #include <set>
 
+#include "base/model/warning_kind.h"
 #include "feed/alerts/alert_records.h"
 #include "feed/alerts/alert_sink.h"
 #include "feed/alerts/evaluation.h"
 #include "feed/alerts/samples.h"
 #include "query/compute.h"
-#include "query/functions/warnings.h"
 #include "query/parser/sql.h"
 
 namespace carillon {
@@ -330,8 +330,9 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
   WriteAlertMessage(call, alert, response->mutable_alert());
   std::vector<std::string> warnings = trial.warnings;
   std::erase_if(warnings, [](const std::string& one) {
-    return !one.starts_with(sql::kUnknownField) && !one.starts_with(kChangingLabel);
+    return KindOfWarning(one) != WarningKind::kFieldNotFound;
   });
+  warnings.insert(warnings.end(), trial.label_warnings.begin(), trial.label_warnings.end());
   if (old && old->id != alert.id) {
     if (const std::optional<std::string> warning = FinishAlert(call, *old))
       warnings.push_back(*warning);

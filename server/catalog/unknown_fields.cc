@@ -3,7 +3,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "query/functions/warnings.h"
+#include "base/model/warning_kind.h"
 #include "server/catalog/alerts.h"
 
 namespace carillon {
@@ -21,7 +21,7 @@ std::vector<std::string> FindUnknownFields(const CatalogCall& call, const std::s
     const StatusOr<QueryRows> rows = call.run_query(select, {}, caller);
     if (!rows.ok()) continue;
     for (const std::string& warning : rows->warnings) {
-      if (!warning.starts_with(sql::kUnknownField)) continue;
+      if (KindOfWarning(warning) != WarningKind::kFieldNotFound) continue;
       warnings.push_back(warning + (since == 0 ? "" : " (only the last minute was read)"));
     }
     break;

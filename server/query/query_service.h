@@ -63,6 +63,7 @@ struct QueryRequest {
   // If set, the query runs as of this epoch: now() is the last microsecond before it, and a time
   // range with only a lower bound ends there, except in a query on a view.
   std::optional<std::uint64_t> as_of = {};
+  bool warns_of_expiry = true;  // if the range begins before the ttl
 
   // The query's now(), in microseconds, if it begins at `began`.
   std::int64_t NowMicros(WallTime began) const {

@@ -115,6 +115,12 @@ ERROR_TEXT = r"(?:\bMessage\([^;]*?\)|\.(?:error_)?message\(\)|\bToString\([\w.>
 SEARCHES = (r"(?:{0}\s*\.(?:r?find\w*|starts_with|ends_with|contains|compare)\("
             r"|{0}\s*[!=]=\s*(?:\"|k[A-Z])|(?:Match|Contains|StartsWith|EndsWith)\(\s*{0})")
 SAME_ERROR = r"[!=]= ListIsPartial\(|\b(?:status|error|refusal)_?(?:\(\))? [!=]= (?!OkStatus)[A-Z]\w+\("
+# The same for warnings and problems. Released programs know a few of them only by their words.
+READS_WARNINGS = ("base/model/warning_kind.h", "server/web/lib/warnings.js", "tests/", "tools/dev/")
+WARNING_TEXT = r"(?:\b\w*warning\b|\bproblem(?:\.|->)text|(?:\bwarnings|\bTexts)(?:\(\))?(?:\.front\(\)|\[\w+\]))"
+SCRIPT_SEARCHES = (r"{0}\.(?:(?:starts|ends)[wW]ith|includes|indexOf|match)\("
+                   r"|\.(?:test|exec)\({0}\)|\bre\.\w+\(.*, {0}\)|[\"'] (?:not )?in {0}\b")
+WARNING_WORDS = r"(?:(?:_with|find)\(|[!=]= )k(?:\w+Warning|UnknownField|SmallClockErrorMark)\b"
 # Only these compute with a ttl. The collector knows only ttls, and turns them into an age.
 COMPUTES_WITH_TTL = ("base/model/", "storage/", "collector/tenant/event_shaper.cc", "tools/bench/", "tests/")
 GIVES_EXPIRY = "server/node/write/"
@@ -221,6 +227,15 @@ def check_error_texts(path: str, lines: list[str]) -> None:
             complain(path, number, "an error is recognized by its text: use HasReason (base/reason.h)")
 
 
+def check_warning_texts(path: str, lines: list[str]) -> None:
+    if path.startswith(READS_WARNINGS):
+        return
+    pattern = re.compile(f"{SEARCHES}|{SCRIPT_SEARCHES}|{WARNING_WORDS}".format(WARNING_TEXT))
+    for number, line in enumerate(lines, 1):
+        if re.search("arning|problem|Texts|Field|Mark", line) and pattern.search(line.split("//")[0]):
+            complain(path, number, "a warning is recognized by its text: see base/model/warning_kind.h")
+
+
 def check_type_names(path: str, lines: list[str]) -> None:
     """The linker takes two types of one name for one, and may call the wrong destructor."""
     if not path.endswith(".h") or path.startswith("tests/"):
@@ -239,13 +254,16 @@ def check_type_names(path: str, lines: list[str]) -> None:
 
 def main():
     listed = subprocess.run(
-        ["git", "ls-files", "-co", "--exclude-standard", "*.h", "*.cc", ":!tests/data"],
+        ["git", "ls-files", "-co", "--exclude-standard", "*.h", "*.cc", "*.js", "*.py", ":!tests/data"],
         capture_output=True, text=True, check=True).stdout.split()
     for path in listed:
         try:
             with open(path, encoding="utf-8") as file:
                 lines = file.read().splitlines()
         except FileNotFoundError:
+            continue
+        check_warning_texts(path, lines)
+        if path.endswith((".js", ".py")):
             continue
         check_layers(path, lines)
         check_pure(path, lines)

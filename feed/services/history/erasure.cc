@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/chunk/chunk_codec.h"
+#include "base/model/warning_kind.h"
 #include "base/process/parallel.h"
 #include "base/time/backoff.h"
 #include "query/events/condition_check.h"
@@ -131,7 +132,7 @@ void EventEraser::NoteUnknownFields() {
   if (tally_->events == 0) return;
   std::map<std::string, std::string> unknown;
   for (const std::string& warning : filter_->UnknownFields(/*is_filtered=*/false)) {
-    unknown[warning.substr(0, warning.find(';'))] = warning;
+    unknown[std::string(FieldOfWarning(warning))] = warning;
   }
   tally_->unknown_fields = std::move(unknown);
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/coding.h"
-#include "ring/report/advice.h"
+#include "base/model/warning_kind.h"
 
 namespace carillon {
 namespace {

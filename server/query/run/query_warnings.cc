@@ -158,7 +158,7 @@ void WarnOfExpiredRange(QueryState* state) {
 void AddQueryWarnings(const sql::Query& query, QueryState* state) {
   WarnOfUnknownFields(query, state);
   WithdrawNeedlessWarnings(state);
-  WarnOfExpiredRange(state);
+  if (state->request->warns_of_expiry) WarnOfExpiredRange(state);
   if (state->undecodable > 0) {
     state->answer.warnings.push_back(fmt::format(
         "skipped {} that cannot be decoded as events, such as {}",

@@ -115,6 +115,8 @@ class UnknownFieldsTest(support.NodeTest):
         self.assertIn(EXPIRED, self.stderr("read", "--from", "-9d"))
         self.assertEqual(self.stderr("read", "--from", "0"), "")
         self.assertEqual(self.header(from_="-9d"), EXPIRED)
+        self.node.output("bucket", "set", "events", "--ttl", "10m", "--yes")
+        self.assertNotIn("before the ttl", self.stderr("alert", "test", "odd", "--anomalies"))
 
     def test_an_alert_warns_until_an_event_has_its_field_and_is_no_problem(self):
         def warns():

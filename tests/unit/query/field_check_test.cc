@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/model/warning_kind.h"
 #include "query/columns/column_scan.h"
 #include "query/events/expired_range.h"
 #include "query/events/scan.h"

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/model/event_name.h"
+#include "base/model/warning_kind.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/backoff.h"
@@ -11,9 +12,7 @@
 #include "client/range_removal.h"
 #include "feed/jobs/deletion_check.h"
 #include "feed/jobs/deletion_leftovers.h"
-#include "feed/jobs/hidden_events.h"
 #include "query/events/event_filter.h"
-#include "query/functions/warnings.h"
 #include "query/plan/versions.h"
 #include "tools/carillon/event_question.h"
 #include "tools/carillon/output/table.h"
@@ -229,13 +228,14 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   const std::string range_text = fmt::format("from {} to {}", FormatTime(request.range.first),
                                              FormatTime(request.range.limit));
   const bool has_hidden = std::ranges::any_of(checked->warnings(), [](const std::string& warning) {
-    return warning.starts_with(kDeletesHiddenWarning);
+    return KindOfWarning(warning) == WarningKind::kDeletesHidden;
   });
   ASSIGN_OR_RETURN(const std::optional<std::string> events,
                    ShowDeletion(session, request, range_text, has_hidden));
   for (const std::string& warning : checked->warnings()) {
+    const WarningKind kind = KindOfWarning(warning);
     const bool is_in_preview =
-        warning.starts_with(sql::kUnknownField) || warning.starts_with(kLeftoverWarning);
+        kind == WarningKind::kFieldNotFound || kind == WarningKind::kLeavesMatches;
     if (!is_in_preview) PrintError(warning);
   }
   // A replica may have matches that have expired here, and learns of the deletion from its job.

@@ -4,9 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "base/model/partial_warning.h"
+#include "base/model/warning_kind.h"
 #include "base/text/json_writer.h"
-#include "query/functions/warnings.h"
 #include "tools/postgres/rows/answer_text.h"
 
 namespace carillon::postgres {
@@ -125,9 +124,10 @@ void NodeRows::AddWarnings(std::string_view last_line) {
   constexpr std::size_t kMaxWarnings = 20;
   is_partial_ = is_partial_ || IsMarkedPartial(last_line);
   for (std::string& warning : WarningsOfLine(last_line)) {
-    if (warning == kPartialWarning) continue;  // TakePartialMark reports it
+    const WarningKind kind = KindOfWarning(warning);
+    if (kind == WarningKind::kPartialResult) continue;  // TakePartialMark reports it
     // PostgreSQL has checked the names of the columns, and another page may have the field.
-    if (warning.starts_with(sql::kUnknownField)) continue;
+    if (kind == WarningKind::kFieldNotFound) continue;
     const bool is_new = std::ranges::find(warnings_, warning) == warnings_.end();
     if (is_new && warnings_.size() < kMaxWarnings) warnings_.push_back(std::move(warning));
   }

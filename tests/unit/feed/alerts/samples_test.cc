@@ -123,7 +123,7 @@ TEST_F(SamplesTest, TheFirstEvaluationWarnsOfALabelThatAnAggregatePicks) {
 TEST_F(SamplesTest, ALaterEvaluationWarnsOnlyIfTheLabelCancelsARow) {
   Define("last(reason)", "example");
   for (const char* text : {"", "a", "a"}) EXPECT_THAT(Play(text), IsEmpty());
-  EXPECT_THAT(Play("b"), ElementsAre(testing::StartsWith(std::string(kChangingLabel))));
+  EXPECT_THAT(Play("b"), ElementsAre(testing::StartsWith("each new string in the column example")));
 }
 
 }  // namespace
