@@ -35,7 +35,7 @@ def make_query(chance, where):
     return f"SELECT u % 5, count(*), count(v), sum(v) FROM ({rows}) t GROUP BY 1 ORDER BY 1"
 
 
-class LargeStagesTest(support.NodeTest):
+class StagesTest(support.NodeTest):
     def load(self, node, seconds, padding=0):
         """Each of 1,000 users has an event a second, with a pause of an hour in the middle."""
         self.first = (int(time.time()) // 3600 - 4) * 3600
@@ -58,6 +58,8 @@ class LargeStagesTest(support.NodeTest):
                          (sql, answer))
         return answer["rows"]
 
+
+class LargeStagesTest(StagesTest):
     def test_one_part_and_many_give_equal_rows(self):
         nodes = []
         for config in (SMALL, CONFIG + "memory_mib = 8192\n", CONFIG):
