@@ -45,6 +45,8 @@ struct NameRules {
   std::optional<bool> may_see_types = {};
   // If set, is called for each name that stands for a type. An error ends the query.
   std::function<Status(const std::string& name)> on_type = {};
+  // If set, also gets each warning about a name in FROM.
+  std::function<void(const std::string& warning)> on_warning = {};
 };
 
 // Whether an event type takes its name from this bucket. The cluster creates its system buckets at

@@ -302,7 +302,9 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
   }
   if (!alert.more_urls.empty()) RETURN_IF_ERROR(CheckAllNodesKnow(call, "a second URL"));
   RETURN_IF_ERROR(CheckCanDefine(call, kAlertKind));
-  ASSIGN_OR_RETURN(const sql::NameRules rules, NameRulesOfNew(call, alert));
+  ASSIGN_OR_RETURN(sql::NameRules rules, NameRulesOfNew(call, alert));
+  std::set<std::string> of_names;
+  rules.on_warning = [&](const std::string& warning) { of_names.insert(warning); };
   ASSIGN_OR_RETURN(const AlertEvaluation trial, TryAlert(call, /*is_new=*/true, rules, &alert));
   if (alert.buckets.empty()) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, kEveryBucket));
   for (const std::string& bucket : alert.buckets) RETURN_IF_ERROR(CheckBucketOpen(call, bucket));
@@ -329,8 +331,8 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
   RETURN_IF_ERROR(StoreDefinition(call, kAlertKind, alert.name, decide));
   WriteAlertMessage(call, alert, response->mutable_alert());
   std::vector<std::string> warnings = trial.warnings;
-  std::erase_if(warnings, [](const std::string& one) {
-    return KindOfWarning(one) != WarningKind::kFieldNotFound;
+  std::erase_if(warnings, [&](const std::string& one) {
+    return !of_names.contains(one) && KindOfWarning(one) != WarningKind::kFieldNotFound;
   });
   warnings.insert(warnings.end(), trial.label_warnings.begin(), trial.label_warnings.end());
   if (old && old->id != alert.id) {

@@ -16,7 +16,8 @@ std::vector<std::string> FindUnknownFields(const CatalogCall& call, const std::s
   for (const std::uint64_t since : {std::uint64_t{0}, call.store()->NowSeconds() - 60}) {
     QueryCaller caller = QueryCallerOf(call);
     caller.since = since;
-    caller.name_rules = {};
+    warnings.clear();
+    caller.name_rules = {.on_warning = [&](const std::string& one) { warnings.push_back(one); }};
     caller.is_cancelled = [&clock, end = clock.Now() + kMaxWait] { return clock.Now() >= end; };
     const StatusOr<QueryRows> rows = call.run_query(select, {}, caller);
     if (!rows.ok()) continue;

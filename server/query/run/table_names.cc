@@ -32,7 +32,9 @@ Status TableNames::CheckMayReadEvents() const {
 }
 
 void TableNames::Warn(std::string text) {
-  if (!Contains(warnings_, text)) warnings_.push_back(std::move(text));
+  if (Contains(warnings_, text)) return;
+  if (request_->name_rules.on_warning) request_->name_rules.on_warning(text);
+  warnings_.push_back(std::move(text));
 }
 
 StatusOr<std::optional<sql::TypeTable>> TableNames::LookUp(const std::string& name) {
