@@ -125,6 +125,7 @@ void FrameConnection::ReadDecrypted() {
 void FrameConnection::HandleRead(const boost::system::error_code& error, std::size_t bytes) {
   if (error) return End(Unavailable("{}", error.message()));
   ++progress_;
+  ++reads_;
   frames_.clear();
   delivered_ = 0;
   read_status_ = reader_.Take(bytes, &frames_);

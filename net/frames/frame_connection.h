@@ -72,6 +72,8 @@ class FrameConnection final : public Flushable,
 
   // Grows whenever bytes come or go: while it does, the other end is there.
   std::uint64_t progress() const { return progress_; }
+  // Grows only when bytes come.
+  std::uint64_t reads() const { return reads_; }
 
   // Who the other end says it is. From on_greeted on, on the socket's thread.
   NodeMark other_end() const { return reader_.other_end(); }
@@ -121,6 +123,7 @@ class FrameConnection final : public Flushable,
   boost::asio::steady_timer handshake_ends_;  // of the socket's thread
 
   std::atomic<std::uint64_t> progress_{0};
+  std::atomic<std::uint64_t> reads_{0};
 
   // Of the socket's thread.
   FrameReader reader_;

@@ -165,6 +165,7 @@ void FrameLink::HandleGreeted(std::uint64_t attempt,
   connecting_ = false;
   rest_ = kFirstRest;
   connection_ = connection;
+  unanswered_since_.reset();
   login_.clear();
   SendLoginIfNew();
   other_end_ = connection->other_end();
@@ -240,8 +241,23 @@ void FrameLink::HandleClosed(std::uint64_t attempt, const Status& why) {
   EndAll(std::move(ended), why);
 }
 
+// Requires: the lock is held.
+bool FrameLink::IsUnanswered(Instant now) {
+  if (connection_ == nullptr) return false;
+  const std::uint64_t reads = connection_->reads();
+  if (std::exchange(reads_, reads) != reads) unanswered_since_.reset();
+  if (calls_.empty()) return false;
+  if (!unanswered_since_) unanswered_since_ = now;
+  if (now - *unanswered_since_ <= kSilence) return false;
+  // On a slow network, later calls expire behind a large request that is still being sent.
+  const auto oldest =
+      std::ranges::min_element(calls_, {}, [](const auto& one) { return one.first; });
+  return oldest->second.expires <= now;
+}
+
 void FrameLink::Tick(Instant now) {
   std::unique_lock lock(mutex_);
+  const bool is_unanswered = IsUnanswered(now);
   Ended late;
   for (auto call = calls_.begin(); call != calls_.end();) {
     if (call->second.expires <= now) {
@@ -254,7 +270,7 @@ void FrameLink::Tick(Instant now) {
   const std::uint64_t progress = connection_ == nullptr ? 0 : connection_->progress();
   if (std::exchange(progress_, progress) != progress) moved_ = now;
   const bool stands = !calls_.empty() && now - moved_ > kSilence;
-  const auto silent = stands ? connection_ : nullptr;
+  const auto silent = stands || is_unanswered ? connection_ : nullptr;
   const std::uint64_t slow = connecting_ && connect_until_ <= now ? attempt_ : 0;
   lock.unlock();
   EndAll(std::move(late), DeadlineExceeded("the peer sent no answer in time"));

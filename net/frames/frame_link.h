@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -30,6 +31,8 @@ namespace carillon {
 // sent what he would not understand, and is known for it. Nor is a node sent what is meant for
 // another one that was at its address: that fails as if nobody were there. A node to and from which
 // no byte moves for kSilence while something is asked of it is given up: its connection is closed.
+// A dead connection can still take bytes, so it is also closed when its oldest call misses the
+// deadline, and no byte has come for kSilence.
 // Threads: any; the connection's work is done on `io`'s one.
 class FrameLink : public std::enable_shared_from_this<FrameLink> {
  public:
@@ -85,6 +88,7 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   void Fail(std::uint64_t attempt, const Status& why);
   void HandleFrame(Frame frame);
   void HandleClosed(std::uint64_t attempt, const Status& why);
+  bool IsUnanswered(Instant now);
   Ended TakeAll();
   static void EndAll(Ended ended, const Status& why);
 
@@ -112,7 +116,9 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   Duration rest_{kFirstRest};
   Status last_failure_;
   std::uint64_t progress_ = 0;  // of the connection, as Tick last saw it
-  Instant moved_;  // when that was seen to grow, or the node was asked after it was idle
+  Instant moved_;            // when that was seen to grow, or the node was asked after it was idle
+  std::uint64_t reads_ = 0;  // of the connection, as Tick last saw them
+  std::optional<Instant> unanswered_since_;  // also across calls that have expired
   Status stopped_;
 };
 

@@ -94,5 +94,64 @@ TEST_F(FrameLinkTest, ALateGreetingOfAnAttemptThatWasGivenUpHarmsNobody) {
   }
 }
 
+// The other end takes all requests, and replies only to "echo".
+class UnansweredLinkTest : public FrameLinkTest {
+ protected:
+  void SetUp() override {
+    Ask("echo", kTimeout);
+    peer_ = FrameConnection::New(Accept(), {.max_body_bytes = 1000});
+    peer_->Start(
+        [this](Frame frame) {
+          if (frame.body.view() == "echo") peer_->Send(FrameKind::kReply, frame.id, Rope());
+        },
+        [this](const Status&) { is_closed_ = true; });
+    RunUntil([this] { return replies_ == 1; });
+  }
+  void TearDown() override {
+    link_->Stop(Unavailable("the test ends"));
+    RunUntil([this] { return is_closed_; });
+  }
+  void Ask(const char* text, Duration timeout) {
+    link_->Ask(NodeMark::kNone, FrameKind::kCall, Rope(Bytes(text)), now_, timeout,
+               [this](const StatusOr<SharedBytes>& reply) { replies_ += reply.ok() ? 1 : 0; });
+    link_->Tick(now_);
+  }
+  void MissDeadline() {
+    Ask("ignored", kTimeout);
+    link_->Tick(now_ += kTimeout);
+  }
+  void ExpectEcho() {
+    const int before = replies_;
+    Ask("echo", kTimeout);
+    RunUntil([&] { return replies_ > before; });
+  }
+
+  static constexpr Duration kTimeout = std::chrono::seconds(10);
+  Instant now_ = SystemClock().Now();
+  std::shared_ptr<FrameConnection> peer_;
+  int replies_ = 0;
+  bool is_closed_ = false;
+};
+
+TEST_F(UnansweredLinkTest, MissedDeadlinesCloseAConnectionOnWhichNothingComes) {
+  MissDeadline();
+  MissDeadline();
+  RunUntil([this] { return is_closed_; });
+}
+
+TEST_F(UnansweredLinkTest, APeerThatAnswersSomeCallsKeepsItsConnection) {
+  for (int i = 0; i < 3; ++i) {
+    link_->Tick(now_ += std::chrono::hours(1));
+    MissDeadline();
+    ExpectEcho();
+  }
+}
+
+TEST_F(UnansweredLinkTest, CallsThatExpireBehindALongOneCloseNothing) {
+  Ask("ignored", std::chrono::minutes(5));
+  for (int i = 0; i < 3; ++i) MissDeadline();
+  ExpectEcho();
+}
+
 }  // namespace
 }  // namespace carillon
