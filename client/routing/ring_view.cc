@@ -151,6 +151,9 @@ NodeFrames* RingView::FramesTo(const std::string& endpoint) {
 
 void RingView::HandleEnd(const std::string& endpoint, const Status& status,
                          std::optional<Duration> latency) {
+  if (status.code() == StatusCode::kDeadlineExceeded) {
+    channels_.HandleMissedDeadline(endpoint, SystemClock().Now());
+  }
   std::shared_ptr<Fetch> fetch;
   {
     const std::lock_guard lock(mutex_);
@@ -268,6 +271,9 @@ void RingView::Start(std::shared_ptr<Fetch> fetch) {
 // Whoever waits is told before the fetch is over: they are calls that this view must outlive.
 void RingView::HandleFetched(const std::shared_ptr<Fetch>& fetch, const Status& status) {
   fetch->context.reset();
+  if (status.code() == StatusCode::kDeadlineExceeded) {
+    channels_.HandleMissedDeadline(fetch->endpoint, SystemClock().Now());
+  }
   std::vector<Waiter> waiters;
   {
     std::unique_lock lock(mutex_);

@@ -117,8 +117,9 @@ void ChannelPool::FollowCertificates() {
 std::shared_ptr<grpc::Channel> ChannelPool::To(const std::string& endpoint) {
   const std::lock_guard lock(mutex_);
   if (tls_ != nullptr) FollowCertificates();
-  std::shared_ptr<grpc::Channel>& channel = channels_[endpoint];
+  auto& [channel, kept_until] = channels_[endpoint];
   if (!channel) {
+    kept_until = SystemClock().Now() + kMinLifetime;
     std::vector<std::unique_ptr<ClientInterceptorFactoryInterface>> interceptors;
     if (!security_.authorization().empty() && security_.MayTell(endpoint)) {
       interceptors.push_back(std::make_unique<IntroductionFactory>(security_));
@@ -127,6 +128,21 @@ std::shared_ptr<grpc::Channel> ChannelPool::To(const std::string& endpoint) {
         endpoint, credentials_, Arguments(), std::move(interceptors));
   }
   return channel;
+}
+
+void ChannelPool::HandleMissedDeadline(const std::string& endpoint, Instant now) {
+  std::unique_lock lock(mutex_);
+  auto found = channels_.find(endpoint);
+  if (found == channels_.end()) return;
+  const std::shared_ptr<grpc::Channel> channel = found->second.channel;
+  // gRPC may run callbacks within a call of the channel, and within its destructor.
+  lock.unlock();
+  const bool is_connected = channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY;
+  const std::lock_guard again(mutex_);
+  found = channels_.find(endpoint);
+  if (found == channels_.end() || found->second.channel != channel) return;
+  if (!is_connected) found->second.kept_until = now + kMinLifetime;
+  if (now >= found->second.kept_until) channels_.erase(found);
 }
 
 }  // namespace carillon

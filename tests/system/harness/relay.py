@@ -2,7 +2,7 @@
 a time by chance. In order, as on a network that is long and not broken. TCP and UDP, on loopback.
 
 A process of its own, told by lines: `add PORT TARGET`, `delay PORT LOW HIGH` (seconds, one way),
-`cut PORT 1` or `0`, and `bytes PORT`.
+`cut PORT 1` or `0`, `forget PORT`, and `bytes PORT`.
 """
 
 import asyncio
@@ -44,6 +44,10 @@ class Relays:
         """Breaks the TCP connections, and the new ones until the next call."""
         self._tell("cut", port, int(is_cut))
 
+    def forget(self, port):
+        """The open TCP connections swallow all bytes from now on, and stay open. New ones work."""
+        self._tell("forget", port)
+
     def bytes(self, port):
         """The TCP payload so far, in both directions."""
         return int(self._tell("bytes", port)[0])
@@ -58,6 +62,7 @@ class Relay(asyncio.DatagramProtocol):
         self.bytes = 0
         self.is_cut = False
         self.writers = set()
+        self.forgotten = set()
 
     def due(self, last):
         """When what comes now is to go on, not before what came before it."""
@@ -119,7 +124,7 @@ class Relay(asyncio.DatagramProtocol):
                     await came.wait()
                 due, data = late.popleft()
                 await asyncio.sleep(max(0.0, due - loop.time()))
-                if data:
+                if data and writer not in self.forgotten:
                     writer.write(data)
                     await writer.drain()
                 state["bytes"] -= len(data)
@@ -127,7 +132,8 @@ class Relay(asyncio.DatagramProtocol):
         except OSError:
             pass
         went.set()
-        writer.close()
+        if writer not in self.forgotten:
+            writer.close()
 
 
 async def serve():
@@ -145,6 +151,8 @@ async def serve():
             relays[int(line[1])].low, relays[int(line[1])].high = map(float, line[2:4])
         elif line[0] == "cut":
             relays[int(line[1])].cut(line[2] == "1")
+        elif line[0] == "forget":
+            relays[int(line[1])].forgotten |= relays[int(line[1])].writers
         print("ok", relays[int(line[1])].bytes, flush=True)
 
 

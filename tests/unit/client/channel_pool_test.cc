@@ -39,5 +39,20 @@ TEST(ChannelPoolTest, ACallbackMayDropTheLastReferenceToAChannel) {
   }
 }
 
+TEST(ChannelPoolTest, AMissedDeadlineReplacesAConnectionUnlessItIsNew) {
+  const MapServer server;
+  ChannelPool pool{ClientSecurity()};
+  const std::shared_ptr<grpc::Channel> first = pool.To(server.endpoint());
+  const Instant later = SystemClock().Now() + std::chrono::hours(1);
+  pool.HandleMissedDeadline(server.endpoint(), later);
+  EXPECT_EQ(pool.To(server.endpoint()), first) << "it has not connected yet";
+  ASSERT_TRUE(first->WaitForConnected(std::chrono::system_clock::now() + std::chrono::minutes(1)));
+  pool.HandleMissedDeadline(server.endpoint(), later + ChannelPool::kMinLifetime / 2);
+  EXPECT_EQ(pool.To(server.endpoint()), first);
+  pool.HandleMissedDeadline(server.endpoint(), later + ChannelPool::kMinLifetime);
+  EXPECT_NE(pool.To(server.endpoint()), first);
+  EXPECT_EQ(first->GetState(false), GRPC_CHANNEL_READY) << "running calls continue";
+}
+
 }  // namespace
 }  // namespace carillon
