@@ -1,5 +1,7 @@
 #include "tools/postgres/rows/http_exchange.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -16,7 +18,60 @@ namespace {
 
 constexpr long kConnectTimeoutMs = 3000;
 constexpr long kAgainMs = 100;
-constexpr long kAliveAfterSeconds = 30;  // so that a node that has vanished is noticed
+constexpr long kAliveAfterSeconds = 10;  // so that a node that has vanished is noticed
+constexpr long kAliveEverySeconds = 5;
+
+// The last move of a request in this process, which has one thread.
+struct LastMove {
+  std::vector<std::string> nodes;
+  std::size_t to = 0;
+};
+LastMove last_move;
+
+// A probe has a connection of its own. So the kernel must notice that a firewall has forgotten the
+// request's connection.
+int LimitUnacknowledged(void* /*self*/, curl_socket_t socket, curlsocktype /*purpose*/) {
+  constexpr int kTimeoutMs = 30'000;
+  setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &kTimeoutMs, sizeof(kTimeoutMs));
+  return CURL_SOCKOPT_OK;
+}
+
+std::size_t DiscardBody(const char* /*bytes*/, std::size_t /*size*/, std::size_t count,
+                        void* /*self*/) {
+  return count;
+}
+
+bool IsConnectionError(CURLcode result) {
+  return result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST ||
+         result == CURLE_OPERATION_TIMEDOUT || result == CURLE_SEND_ERROR ||
+         result == CURLE_RECV_ERROR || result == CURLE_GOT_NOTHING;
+}
+
+SilenceWatch::Outcome OutcomeOfProbe(CURLcode result) {
+  if (result == CURLE_OPERATION_TIMEDOUT) return SilenceWatch::Outcome::kTimedOut;
+  return result == CURLE_OK ? SilenceWatch::Outcome::kAnswered : SilenceWatch::Outcome::kRefused;
+}
+
+// Returns a stopped timer that makes the epoll descriptor `events` readable, or -1.
+int AddTimer(int events) {
+  const int timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+  epoll_event event{.events = EPOLLIN, .data = {.fd = timer}};
+  if (timer < 0 || epoll_ctl(events, EPOLL_CTL_ADD, timer, &event) == 0) return timer;
+  close(timer);
+  return -1;
+}
+
+// 0 stops the timer.
+void TickEvery(int timer, time_t seconds) {
+  itimerspec when{};
+  when.it_value.tv_sec = when.it_interval.tv_sec = seconds;
+  timerfd_settime(timer, 0, &when, nullptr);
+}
+
+void ClearTimer(int timer) {
+  std::uint64_t times = 0;
+  (void)!read(timer, &times, sizeof(times));  // only so that it is no longer readable
+}
 
 std::uint32_t EpollOf(int what) {
   std::uint32_t events = 0;
@@ -41,13 +96,13 @@ std::vector<std::string> Split(std::string_view nodes) {
 
 HttpExchange::HttpExchange(const NodeEndpoint& door)
     : nodes_(Split(door.nodes)), has_tls_(!door.certs.empty()) {
+  if (last_move.nodes == nodes_) node_ = last_move.to;
   events_ = epoll_create1(EPOLL_CLOEXEC);
-  timer_ = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+  timer_ = AddTimer(events_);
+  ticker_ = AddTimer(events_);
   multi_ = curl_multi_init();
   request_ = curl_easy_init();
-  epoll_event event{.events = EPOLLIN, .data = {.fd = timer_}};
-  if (events_ < 0 || timer_ < 0 || multi_ == nullptr || request_ == nullptr ||
-      epoll_ctl(events_, EPOLL_CTL_ADD, timer_, &event) != 0) {
+  if (timer_ < 0 || ticker_ < 0 || multi_ == nullptr || request_ == nullptr) {
     Fail("cannot open a connection: out of file descriptors or memory");
     return;
   }
@@ -67,6 +122,8 @@ HttpExchange::HttpExchange(const NodeEndpoint& door)
   curl_easy_setopt(request_, CURLOPT_CONNECTTIMEOUT_MS, kConnectTimeoutMs);
   curl_easy_setopt(request_, CURLOPT_TCP_KEEPALIVE, 1L);
   curl_easy_setopt(request_, CURLOPT_TCP_KEEPIDLE, kAliveAfterSeconds);
+  curl_easy_setopt(request_, CURLOPT_TCP_KEEPINTVL, kAliveEverySeconds);
+  curl_easy_setopt(request_, CURLOPT_SOCKOPTFUNCTION, &LimitUnacknowledged);
 }
 
 void HttpExchange::SetDoor(const NodeEndpoint& door) {
@@ -108,6 +165,7 @@ HttpExchange::~HttpExchange() {
   if (multi_ != nullptr) curl_multi_cleanup(multi_);
   curl_slist_free_all(headers_);
   if (timer_ >= 0) close(timer_);
+  if (ticker_ >= 0) close(ticker_);
   if (events_ >= 0) close(events_);
 }
 
@@ -140,6 +198,7 @@ void HttpExchange::SetTimer(long milliseconds) {
 std::size_t HttpExchange::Receive(const char* bytes, std::size_t /*size*/, std::size_t count,
                                   void* self) {
   auto* exchange = static_cast<HttpExchange*>(self);
+  exchange->has_begun_ = exchange->has_news_ = true;
   if (exchange->is_paused_) return CURL_WRITEFUNC_PAUSE;
   exchange->received_.append(bytes, count);
   return count;
@@ -150,6 +209,7 @@ void HttpExchange::Ask(std::string body) {
   path_ = "/v1/query";
   body_ = std::move(body);
   tried_ = 0;
+  refusers_.clear();
   Start();
 }
 
@@ -158,6 +218,7 @@ void HttpExchange::Get(std::string path) {
   path_ = std::move(path);
   body_.clear();
   tried_ = 0;
+  refusers_.clear();
   Start();
 }
 
@@ -170,20 +231,40 @@ void HttpExchange::AskAgain() {
 
 void HttpExchange::Stop() {
   waits_ = false;
-  if (is_added_) curl_multi_remove_handle(multi_, request_);
-  is_added_ = false;
+  EndAttempt();
   if (multi_ != nullptr && state_ != State::kFailed) state_ = State::kIdle;
 }
 
+// libcurl closes the connection of an incomplete response.
+void HttpExchange::EndAttempt() {
+  if (!std::exchange(is_added_, false)) return;
+  EndProbe();
+  TickEvery(ticker_, 0);
+  curl_multi_remove_handle(multi_, request_);
+}
+
+std::string HttpExchange::UrlOf(std::size_t node, const std::string& path) const {
+  return (has_tls_ ? "https://" : "http://") + nodes_[node] + path;
+}
+
+void HttpExchange::MoveTo(std::size_t node) {
+  EndAttempt();
+  node_ = node % nodes_.size();
+  last_move = {.nodes = nodes_, .to = node_};
+  Start();
+}
+
 void HttpExchange::Start() {
-  const std::string url = (has_tls_ ? "https://" : "http://") + nodes_[node_] + path_;
-  curl_easy_setopt(request_, CURLOPT_URL, url.c_str());
+  curl_easy_setopt(request_, CURLOPT_URL, UrlOf(node_, path_).c_str());
   curl_easy_setopt(request_, CURLOPT_POSTFIELDS, body_.data());
   curl_easy_setopt(request_, CURLOPT_POSTFIELDSIZE, static_cast<long>(body_.size()));
   if (body_.empty()) curl_easy_setopt(request_, CURLOPT_HTTPGET, 1L);
   state_ = State::kUnderWay;
   is_added_ = curl_multi_add_handle(multi_, request_) == CURLM_OK;
   if (!is_added_) return Fail("libcurl could not start the HTTP request to the node");
+  has_begun_ = false;
+  watch_ = SilenceWatch(node_, nodes_.size());
+  TickEvery(ticker_, 1);
   int running = 0;
   curl_multi_socket_action(multi_, CURL_SOCKET_TIMEOUT, 0, &running);
   TakeResult();
@@ -194,11 +275,16 @@ void HttpExchange::Work() {
   std::array<epoll_event, 8> events{};
   const int count = epoll_wait(events_, events.data(), events.size(), 0);
   int running = 0;
+  bool has_ticked = false;
   for (int i = 0; i < count; ++i) {
     const epoll_event& event = events[static_cast<std::size_t>(i)];
+    if (event.data.fd == ticker_) {
+      ClearTimer(ticker_);
+      has_ticked = true;
+      continue;
+    }
     if (event.data.fd == timer_) {
-      std::uint64_t times = 0;
-      (void)!read(timer_, &times, sizeof(times));  // only so that it is no longer readable
+      ClearTimer(timer_);
       if (std::exchange(waits_, false)) return Start();
       curl_multi_socket_action(multi_, CURL_SOCKET_TIMEOUT, 0, &running);
       continue;
@@ -209,28 +295,79 @@ void HttpExchange::Work() {
     curl_multi_socket_action(multi_, event.data.fd, what, &running);
   }
   TakeResult();
+  if (has_ticked && is_added_ && probe_ == nullptr) Apply(watch_.HandleTick());
 }
 
 void HttpExchange::TakeResult() {
+  if (std::exchange(has_news_, false) || is_paused_) {
+    EndProbe();
+    watch_ = SilenceWatch(node_, nodes_.size());
+  }
   int left = 0;
   while (const CURLMsg* message = curl_multi_info_read(multi_, &left)) {
     if (message->msg != CURLMSG_DONE) continue;
     const CURLcode result = message->data.result;
-    curl_multi_remove_handle(multi_, request_);
-    is_added_ = false;
-    if (result == CURLE_OK) {
-      state_ = State::kDone;
-      return;
-    }
-    const bool is_away = result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST ||
-                         (result == CURLE_OPERATION_TIMEDOUT && received_.empty());
-    if (!is_away || ++tried_ >= nodes_.size()) return Fail(curl_easy_strerror(result));
-    node_ = (node_ + 1) % nodes_.size();
-    return Start();
+    if (message->easy_handle == request_) return HandleEnd(result);
+    EndProbe();
+    Apply(watch_.HandleProbe(OutcomeOfProbe(result), MayMove()));
   }
 }
 
+void HttpExchange::HandleEnd(CURLcode result) {
+  constexpr long kServiceUnavailable = 503;
+  EndAttempt();
+  if (result != CURLE_OK) {
+    if (!IsConnectionError(result) || !MayMove()) return Fail(curl_easy_strerror(result));
+    ++tried_;
+    return MoveTo(node_ + 1);
+  }
+  if (status() != kServiceUnavailable || nodes_.size() == 1 || refusers_.size() == nodes_.size()) {
+    state_ = State::kDone;
+    return;
+  }
+  // If all nodes refuse, the caller gets the response of the first one, and may ask it again.
+  refusers_.push_back(node_);
+  received_.clear();
+  tried_ = 0;
+  MoveTo(refusers_.size() == nodes_.size() ? refusers_.front() : node_ + 1);
+}
+
+void HttpExchange::Apply(SilenceWatch::Action action) {
+  switch (action) {
+    case SilenceWatch::Action::kWait:
+      return;
+    case SilenceWatch::Action::kProbe:
+      return StartProbe();
+    case SilenceWatch::Action::kMove:
+      ++tried_;
+      return MoveTo(watch_.probed());
+    case SilenceWatch::Action::kFail:
+      return Fail("the node does not respond");
+  }
+}
+
+// Any HTTP status is an answer. If the probe cannot start, the next tick tries again.
+void HttpExchange::StartProbe() {
+  probe_ = curl_easy_duphandle(request_);
+  if (probe_ == nullptr) return;
+  curl_easy_setopt(probe_, CURLOPT_URL, UrlOf(watch_.probed(), "/livez").c_str());
+  curl_easy_setopt(probe_, CURLOPT_HTTPGET, 1L);
+  curl_easy_setopt(probe_, CURLOPT_WRITEFUNCTION, &DiscardBody);
+  curl_easy_setopt(probe_, CURLOPT_FRESH_CONNECT, 1L);
+  curl_easy_setopt(probe_, CURLOPT_FORBID_REUSE, 1L);
+  curl_easy_setopt(probe_, CURLOPT_CONNECTTIMEOUT_MS, watch_.timeout_ms());
+  curl_easy_setopt(probe_, CURLOPT_TIMEOUT_MS, watch_.timeout_ms());
+  if (curl_multi_add_handle(multi_, probe_) != CURLM_OK) EndProbe();
+}
+
+void HttpExchange::EndProbe() {
+  if (probe_ == nullptr) return;
+  curl_multi_remove_handle(multi_, probe_);
+  curl_easy_cleanup(std::exchange(probe_, nullptr));
+}
+
 void HttpExchange::Fail(const std::string& why) {
+  EndAttempt();
   state_ = State::kFailed;
   error_ = "node " + nodes_[node_] + ": " + why;
 }

@@ -7,11 +7,15 @@
 #include <vector>
 
 #include "tools/postgres/rows/node_endpoint.h"
+#include "tools/postgres/rows/silence_watch.h"
 
 namespace carillon::postgres {
 
 // A non-blocking HTTP client that sends one request at a time to a node. One caller at a time. It
 // has no threads, except those in which libcurl resolves names.
+//
+// Until its response begins, a request moves to the next node if its node is unreachable, frozen
+// (SilenceWatch), or returns 503. The process then sends later requests to that node first.
 class HttpExchange {
  public:
   enum class State : unsigned char { kIdle, kUnderWay, kDone, kFailed };
@@ -49,23 +53,37 @@ class HttpExchange {
   void SetTimer(long milliseconds);
   void SetDoor(const NodeEndpoint& door);
   void SetLogin(const NodeEndpoint& door);
+  std::string UrlOf(std::size_t node, const std::string& path) const;
   void Start();
+  void MoveTo(std::size_t node);
+  void EndAttempt();
   void Fail(const std::string& why);
   void TakeResult();
+  void HandleEnd(CURLcode result);
+  bool MayMove() const { return !has_begun_ && tried_ + 1 < nodes_.size(); }
+  void Apply(SilenceWatch::Action action);
+  void StartProbe();
+  void EndProbe();
 
   const std::vector<std::string> nodes_;
   const bool has_tls_;
   std::size_t node_ = 0;
   std::size_t tried_ = 0;
-  int events_ = -1;  // epoll, of all of libcurl's sockets and the timer
+  std::vector<std::size_t> refusers_;  // the nodes that have returned 503 for this request
+  SilenceWatch watch_;
+  int events_ = -1;  // epoll, of all of libcurl's sockets and the timers
   int timer_ = -1;
+  int ticker_ = -1;  // for watch_
   CURLM* multi_ = nullptr;
   CURL* request_ = nullptr;
+  CURL* probe_ = nullptr;  // while a probe runs
   curl_slist* headers_ = nullptr;
   State state_ = State::kIdle;
   bool is_added_ = false;
   bool waits_ = false;  // to ask again
   bool is_paused_ = false;
+  bool has_begun_ = false;  // the response's body
+  bool has_news_ = false;   // bytes have come that watch_ does not know of
   std::string path_;
   std::string body_;  // empty: GET
   std::string received_;
