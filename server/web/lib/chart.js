@@ -1,6 +1,6 @@
 // Rows of counts over a time range, and what the node finds unusual in them. The page itself detects nothing.
 
-import { every, messageOf, post } from './api.js';
+import { every, messageOf, Overdue, post } from './api.js';
 import { countsOf, rowName } from './counts.js';
 import { startBeforeChanges, withoutLateRows } from './news.js';
 import { withRecentLevels } from './recent-levels.js';
@@ -154,7 +154,7 @@ export function watchChart({ range: chosen, seconds, reachesBack, ...source }, d
       judgeAt = isFinal ? Infinity : Date.now() + Math.max(leastPauseMs, pauseFactor * (Date.now() - began));
       if (chart && counting && !signal.aborted) await draw(chart, withoutLateRows(verdict, chart), signal);
     },
-    (error) => error && failed(error),
+    (error) => error && !(error instanceof Overdue) && failed(error),
   );
   return () => {
     endCounting();

@@ -1,0 +1,64 @@
+// The deadline of a page's refresh, and the age of its data. Needs no browser.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as settle } from 'node:timers/promises';
+
+import { every } from '../../../server/web/lib/api.js';
+
+globalThis.document = { hidden: false };
+
+/** Refreshes every 10 s for `seconds` of a simulated clock. `durations`: of the attempts; the last one repeats. */
+async function play({ mock }, seconds, durations, options) {
+  let nowMs = 1e12;
+  const timers = new Set();
+  const add = (run, ms, repeats) => {
+    const timer = { run, at: nowMs + ms, repeats };
+    timers.add(timer);
+    return timer;
+  };
+  mock.method(Date, 'now', () => nowMs);
+  mock.method(globalThis, 'setTimeout', (run, ms) => add(run, ms, false));
+  mock.method(globalThis, 'setInterval', (run, ms) => add(run, ms, true));
+  mock.method(globalThis, 'clearInterval', (timer) => timers.delete(timer));
+  const work = (signal) =>
+    new Promise((done, fail) => {
+      setTimeout(done, 1000 * (durations.length > 1 ? durations.shift() : durations[0]));
+      signal.onabort = () => fail(signal.reason);
+    });
+  const reports = [];
+  const end = every(10, work, (error) => reports.push(error?.message ?? 'ok'), options);
+  for (let second = 0; second < seconds; ++second) {
+    nowMs += 1000;
+    for (const timer of [...timers].filter(({ at }) => at <= nowMs)) {
+      if (!timer.repeats) timers.delete(timer);
+      timer.run();
+    }
+    await settle();
+  }
+  end();
+  await settle();
+  mock.restoreAll();
+  return reports;
+}
+
+test('a refresh that hangs shows the age of the data, and is repeated', async (context) => {
+  assert.deepEqual(await play(context, 55, [1, Infinity, 1]), [
+    'ok',
+    ...[20, 25, 30, 35].map((age) => `Waiting for the node. The data is ${age} s old.`),
+    'The node does not answer. The data is 40 s old.',
+    'ok',
+  ]);
+});
+
+test('a query that is always slow is no error', async (context) => {
+  assert.deepEqual(await play(context, 400, [120]), ['ok', 'ok', 'ok']);
+});
+
+test('a query that has become slow gets more time', async (context) => {
+  assert.deepEqual((await play(context, 400, [1, 100])).slice(-2), ['ok', 'ok']);
+});
+
+test('a stream has no deadline', async (context) => {
+  assert.deepEqual(await play(context, 700, [1, Infinity], { isStream: true }), ['ok']);
+});
