@@ -173,7 +173,8 @@ bool FileTailer::Look(bool siblings) {
     }
     const bool is_history = !has_looked_ && first_reads_.contains(files_.Find(open.number)->tail);
     const std::uint64_t history_end = is_history ? SizeOf(*file).value_or(0) : 0;
-    open_.emplace(open.number, Open{.file = *std::move(file), .history_end = history_end});
+    open_.emplace(open.number,
+                  Open{.file = *std::move(file), .history_end = history_end, .served = round_});
   }
   packed_.Clear(files_.Missed());
   TellNotes();
@@ -270,46 +271,6 @@ bool FileTailer::Save() {
   const Status saved = store_->Save();
   if (!saved.ok()) LogWarning("tail: the read positions are not saved: {}", ToString(saved));
   return saved.ok();
-}
-
-// Whether there is more to be read at once.
-bool FileTailer::Round() {
-  std::vector<Batch> batches(tails_.size());
-  for (std::size_t i = 0; i < tails_.size(); ++i) batches[i].tail = &tails_[i];
-  const bool more = ReadAll(&batches);
-  Send(&batches);
-  for (Batch& batch : batches) Finish(&batch);
-  return more;
-}
-
-// Begins behind the file that was the first to be left out the last time.
-bool FileTailer::ReadAll(std::vector<Batch>* batches) {
-  std::vector<std::uint64_t> numbers;
-  for (auto entry = open_.lower_bound(next_); entry != open_.end(); ++entry) {
-    numbers.push_back(entry->first);
-  }
-  for (auto entry = open_.begin(); entry != open_.lower_bound(next_); ++entry) {
-    numbers.push_back(entry->first);
-  }
-  bool more = false;
-  next_ = 0;
-  for (const std::uint64_t number : numbers) {
-    const TailOptions* tail = FindTail(tails_, files_.Find(number)->tail);
-    Batch& batch = (*batches)[static_cast<std::size_t>(tail - tails_.data())];
-    if (batch.bytes >= kBatchBytes || batch.events.size() >= LinesAtOnce(*tail)) {
-      if (next_ == 0) next_ = number;
-      more = true;
-      continue;
-    }
-    more = ReadOne(number, &batch) || more;
-  }
-  std::uint64_t behind = 0;
-  for (const auto& [number, open] : open_) {
-    const std::uint64_t offset = files_.Find(number)->offset;
-    behind += open.limit.size > offset ? open.limit.size - offset : 0;
-  }
-  counts_.behind = behind;
-  return more;
 }
 
 std::size_t FileTailer::LinesAtOnce(const TailOptions& tail) const {
@@ -541,29 +502,6 @@ std::string FileTailer::IdOf(std::uint64_t number, std::uint64_t end, bool rest_
                       .cut = rest_is_left_out});
 }
 
-// Returns when all that is to be kept is kept, or is not.
-void FileTailer::Send(std::vector<Batch>* batches) {
-  for (Batch& batch : *batches) {
-    if (batch.events.empty()) {
-      store_->Advance(batch.advances);
-      continue;
-    }
-    {
-      const std::lock_guard lock(mutex_);
-      ++under_way_;
-    }
-    // On the intake's thread, so that no event of the batch can leave the intake before.
-    keep_(batch.tail->tenant, &batch.events, [this, &batch](EdgeOutcome outcome) {
-      if (outcome.status.ok()) store_->Advance(batch.advances);
-      batch.outcome = std::move(outcome);
-      const std::lock_guard lock(mutex_);
-      if (--under_way_ == 0) kept_.notify_all();
-    });
-  }
-  std::unique_lock lock(mutex_);
-  kept_.wait(lock, [this] { return under_way_ == 0; });
-}
-
 void FileTailer::Finish(Batch* batch) {
   const Status& status = batch->outcome.status;
   const std::size_t lines = batch->events.size();
@@ -576,7 +514,10 @@ void FileTailer::Finish(Batch* batch) {
       LogWarning("tail: a line is left out: {}", ToString(status));
       store_->Advance(batch->advances);
     }
-    for (const TailAdvance& advance : batch->advances) files_.Advance(advance, clock_->Now());
+    for (const TailAdvance& advance : batch->advances) {
+      files_.Advance(advance, clock_->Now());
+      open_.at(advance.number).served = round_;
+    }
     counts_.lines += never ? 0 : lines - batch->events.rejected();
     counts_.refused += never ? 1 : batch->events.rejected();
     counts_.bytes += batch->bytes;

@@ -134,7 +134,8 @@ class FileTailer {
     std::optional<Held> held;
     std::uint64_t history_end = 0;  // the lines up to here precede the tail's first read
     Instant changed_at;
-    bool is_quiet = false;  // it was read after kUnendedLineWait without a change
+    bool is_quiet = false;     // it was read after kUnendedLineWait without a change
+    std::uint64_t served = 0;  // the last round that stored its lines, or found none
   };
   // Lines of one tail on their way.
   struct Batch {
@@ -143,6 +144,7 @@ class FileTailer {
     std::size_t bytes = 0;
     std::vector<TailAdvance> advances;
     EdgeOutcome outcome;
+    std::uint64_t served = 0;  // of its first file
   };
 
   void Loop();
@@ -195,8 +197,8 @@ class FileTailer {
   std::set<std::string> first_reads_;              // as in TailState
   LineReader reader_;
   std::string block_;
-  std::uint64_t next_ = 0;  // the file to begin with
-  Duration retry_{0};       // before anything is read again
+  std::uint64_t round_ = 0;
+  Duration retry_{0};  // before anything is read again
   bool has_looked_ = false;
   Instant looked_;
   Instant look_at_;  // at the earliest

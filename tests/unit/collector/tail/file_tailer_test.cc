@@ -365,5 +365,22 @@ TEST(FileTailerTest, ATraceIsOneEventAtTheEndOfABatch) {
   EXPECT_EQ(agent.stored(), wanted);
 }
 
+TEST(FileTailerTest, AtAQuotaABusyFileTakesTurnsWithAQuietOneOfAnyTail) {
+  std::string chatter;
+  for (std::size_t i = 0; i < 4 * kMaxEventsInRequest; ++i) chatter += "x\n";
+  for (const std::string quiet : {"b.log", "b.txt"}) {
+    PolledTailer agent("*.log");
+    agent.AddTail("*.txt");
+    agent.Append("a.log", chatter);
+    agent.Append(quiet, "payment refused\n");
+    for (const int batches : {1, 0, 1}) {
+      agent.SetQuota(batches);
+      agent.Poll();
+    }
+    EXPECT_TRUE(agent.stored().contains("x")) << quiet;
+    EXPECT_TRUE(agent.stored().contains("payment refused")) << quiet;
+  }
+}
+
 }  // namespace
 }  // namespace carillon

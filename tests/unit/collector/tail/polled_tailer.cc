@@ -157,12 +157,17 @@ void PolledTailer::Start() {
   const KeepLines keep = [this](const std::string&, SentEvents* events, const auto& done) {
     done(Keep(*events));
   };
-  tailer_.emplace(std::vector{tail}, "host", store_.get(), keep, static_cast<const Clock*>(this));
+  std::vector tails{tail};
+  if (!second_pattern_.empty()) {
+    tails.push_back({.name = "second", .paths = {PathOf(second_pattern_)}, .from_end = false});
+  }
+  tailer_.emplace(tails, "host", store_.get(), keep, static_cast<const Clock*>(this));
   is_down_ = false;
 }
 
 EdgeOutcome PolledTailer::Keep(const SentEvents& events) {
   if (is_down_ || is_full_) return {.status = Unavailable("not now")};
+  if (quota_ && --*quota_ < 0) return {.status = ResourceExhausted("over the quota")};
   constexpr std::string_view kKey = R"("message":")";
   for (std::size_t i = 0; i < events.size(); ++i) {
     const EventFields event = events.event(i);

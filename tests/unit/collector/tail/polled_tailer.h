@@ -36,6 +36,7 @@ class PolledTailer : private Clock {
 
   // Applies at the next start.
   void SetFormat(LineFormat format) { format_ = format; }
+  void AddTail(std::string pattern) { second_pattern_ = std::move(pattern); }
   // Starts the agent if it is down. Calls `meanwhile` around each call on a file.
   void Poll(Duration later = FileTailer::kPollEvery, std::function<void()> meanwhile = {});
   // Polls until nothing is held back, and files without a name are closed.
@@ -45,6 +46,8 @@ class PolledTailer : private Clock {
   // The intake drops its events, and with them the positions in their ids.
   void TrimIntake();
   void SetSpoolFull(bool full) { is_full_ = full; }
+  // Stores only so many further batches.
+  void SetQuota(int batches) { quota_ = batches; }
 
   // How often each line is stored.
   const std::map<std::string, int>& stored() const { return stored_; }
@@ -74,6 +77,8 @@ class PolledTailer : private Clock {
   const std::string pattern_;
   const bool has_births_;
   LineFormat format_ = LineFormat::kLine;
+  std::string second_pattern_;
+  std::optional<int> quota_;
   std::string root_;
   std::map<std::string, File> files_;
   std::vector<int> descriptors_;  // stay open, so that no inode is used twice
