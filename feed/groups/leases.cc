@@ -5,9 +5,13 @@
 
 namespace carillon {
 
-bool BatchLeases::Take(const BatchId& id, const std::string& member, Instant now) {
+bool BatchLeases::IsFree(const BatchId& id, Instant now) const {
   const auto lease = leases_.find(KeyOf(id));
-  if (lease != leases_.end() && lease->second.until > now) return false;
+  return lease == leases_.end() || lease->second.until <= now;
+}
+
+bool BatchLeases::Take(const BatchId& id, const std::string& member, Instant now) {
+  if (!IsFree(id, now)) return false;
   leases_[KeyOf(id)] = {.member = member, .until = now + kLease};
   return true;
 }

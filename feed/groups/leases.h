@@ -25,6 +25,7 @@ class BatchLeases {
   bool Renew(const BatchId& id, const std::string& member, Instant now);
   // Whether a consumer other than `member` holds the batch.
   bool IsOthers(const BatchId& id, const std::string& member, Instant now) const;
+  bool IsFree(const BatchId& id, Instant now) const;
   // Frees the batch, unless a consumer other than `member` holds it.
   void GiveBack(const BatchId& id, const std::string& member);
 

@@ -24,6 +24,7 @@ std::string EncodeBatch(const GroupBatch& batch) {
   json.BeginObject().Field("number", std::uint64_t{batch.number});
   json.Field("revision", std::uint64_t{batch.revision}).Field("bytes", batch.bytes);
   json.Key("late").Bool(batch.late).Key("done").Bool(batch.done);
+  if (batch.postponed) json.Key("postponed").Bool(true);
   json.Field("result", batch.result).Key("chunks").BeginArray();
   for (const std::string& key : batch.chunks) json.Text(key);
   json.EndArray().Key("removed").BeginArray();
@@ -38,6 +39,7 @@ bool DecodeBatch(simdjson::dom::element object, GroupBatch* batch) {
   batch->bytes = fields.Number("bytes");
   batch->late = fields.Get<bool>("late");
   batch->done = fields.Get<bool>("done");
+  batch->postponed = fields.GetOr("postponed", false);
   batch->result = fields.Text("result");
   batch->chunks = fields.Texts("chunks");
   batch->removed = fields.Texts("removed");
@@ -285,6 +287,7 @@ bool GroupWindow::Finish(const BatchId& id, std::string result) {
   GroupBatch& batch = batches_[id.number - 1];
   if (id.revision != batch.revision) return false;
   batch.done = true;
+  batch.postponed = false;
   batch.result = std::move(result);
   return true;
 }

@@ -41,7 +41,8 @@ struct GroupBatch {
   std::uint64_t bytes = 0;  // of the chunks' values
   bool late = false;        // added after the rest of their time
   bool done = false;
-  std::string result;  // from the member that finished the batch
+  std::string result;      // from the member that finished the batch
+  bool postponed = false;  // see BatchRetries; only while the batch is not done
 };
 
 // A group's finished and open batches in one window of time. Pure. One caller at a time.
@@ -90,6 +91,9 @@ class GroupWindow {
 
   // The oldest second in the batches whose events no consumer has finished yet.
   std::optional<Epoch> OldestUndelivered() const;
+
+  // Requires: `id` is an open batch of this window, and not an export's manifest file.
+  void Postpone(const BatchId& id) { batches_[id.number - 1].postponed = true; }
 
   // Marks the batch `id` as done, and records the consumer's `result`. False: there is no such
   // batch, or its revision is not that of `id`. Requires: `id` belongs to this time window, and has

@@ -28,6 +28,7 @@ void GroupSink::Unload(const Status& why) {
   postponed_ = {};
   ranges_done_.clear();
   late_files_ = {};
+  retries_ = {};
   // After a failed write this node is likely to go on, and its members with it.
   const bool may_go_on = why.code() == StatusCode::kAborted;
   if (!may_go_on) leases_ = {};
@@ -62,6 +63,7 @@ StatusOr<Duration> GroupSink::Serve() {
       return Aborted("{}", Message(status));
     }
   }
+  NoteFailures();
   RETURN_IF_ERROR(Save());
   const Instant now = store_->clock().Now();
   std::erase_if(waiting_, [&](const Waiting& one) { return Answer(one, now >= one.until); });
@@ -110,6 +112,7 @@ Status GroupSink::Finish(const v1::TakeBatchesRequest& request, const v1::DoneBa
   }
   if (held->window.Finish(*id, done.result())) {
     held->is_changed = true;
+    retries_.HandleDone(*id);
   } else {
     lost->push_back(done.id());
   }
@@ -134,6 +137,7 @@ Status GroupSink::ApplyRequest(Waiting* waiting) {
     const StatusOr<BatchId> id = ParseBatchId(text);
     if (id.ok() && id->generation == group_.generation) leases_.GiveBack(*id, request.member());
   }
+  if (!request.returned().empty()) last_failure_ = request.trouble().substr(0, kMaxTrouble);
   if (!request.member().empty()) {
     leases_.Hear(
         request.member(), now,
@@ -141,6 +145,30 @@ Status GroupSink::ApplyRequest(Waiting* waiting) {
   }
   if (request.leaves()) leases_.Leave(request.member());
   return OkStatus();
+}
+
+// A consumer may give a bad batch back, leave, or crash.
+void GroupSink::NoteFailures() {
+  const Instant now = store_->clock().Now();
+  for (const BatchId& id : retries_.Delivered()) {
+    if (!leases_.IsFree(id, now)) continue;
+    const auto held = windows_.find(id.window);
+    if (held == windows_.end() || !held->second.window.IsOpen(group_, id)) {
+      retries_.Forget(id);
+    } else if (retries_.HandleFailure(id, now) && !group_.files) {
+      held->second.window.Postpone(id);
+      held->second.is_changed = true;
+    }
+  }
+}
+
+// Empty: no batch keeps failing.
+std::string GroupSink::DescribeFailures() const {
+  const std::vector<BatchId> ids = retries_.Postponed();
+  if (ids.empty()) return "";
+  return fmt::format("batch {} {} failing{}", ToString(ids.front()),
+                     ids.size() == 1 ? "keeps" : fmt::format("and {} more keep", ids.size() - 1),
+                     last_failure_.empty() ? "" : "; last error: " + last_failure_);
 }
 
 // False: it waits on.
@@ -160,50 +188,63 @@ bool GroupSink::Answer(const Waiting& waiting, bool is_over) {
   return true;
 }
 
+// Batches that yield go only to a consumer that would otherwise get nothing. An export fails for
+// its destination and not for its events, so it keeps the order.
 void GroupSink::HandOut(const v1::TakeBatchesRequest& request, v1::TakeBatchesResponse* response) {
   const Instant now = store_->clock().Now();
   const std::size_t most = std::min<std::size_t>(request.max_batches(), kMaxBatchesAtOnce);
-  const bool wants_remainders = request.reading() == v1::READING_EVENTS;
   const auto is_full = [&] { return static_cast<std::size_t>(response->batches_size()) >= most; };
+  const auto add = [&](const BatchId& id) {
+    if (is_full() || !leases_.Take(id, request.member(), now)) return;
+    retries_.HandleDelivery(id);
+    FillBatch(id, request.reading(), response->add_batches());
+  };
+  std::set<std::pair<std::uint64_t, BatchId>> yielding;
   for (const auto& [start, held] : windows_) {
-    const GroupWindow& window = held.window;
-    const auto add = [&, first = start](const BatchId& id) -> v1::Batch* {
-      if (is_full() || !leases_.Take(id, request.member(), now)) return nullptr;
-      v1::Batch* const batch = response->add_batches();
-      batch->set_id(ToString(id));
-      batch->set_first_epoch(first);
-      batch->set_limit_epoch(first + group_.window);
-      return batch;
-    };
-    for (const GroupBatch& one : window.batches()) {
+    for (const GroupBatch& one : held.window.batches()) {
       if (is_full()) return;
-      v1::Batch* const batch = window.IsReady(one) ? add(window.IdOf(group_, one)) : nullptr;
-      if (batch == nullptr) continue;
-      // A replica that has missed a deletion would still return the removed chunks.
-      const std::set<std::string_view> own(one.chunks.begin(), one.chunks.end());
-      for (const std::string& key : window.RemainingChunks(one)) {
-        if (wants_remainders || own.contains(key)) batch->add_chunks(key);
+      if (!held.window.IsReady(one)) continue;
+      const BatchId id = held.window.IdOf(group_, one);
+      if (const auto turn = retries_.TurnIfYielding(id, now); turn && !group_.files) {
+        yielding.emplace(*turn, id);
+      } else {
+        add(id);
       }
-      for (const std::string& key : one.removed) batch->add_removed(key);
-      batch->set_late(one.late);
-      batch->set_bytes(one.bytes);
     }
-    if (!window.IsReportDue(group_)) continue;
-    v1::Batch* const report = add({.generation = group_.generation, .window = start});
-    if (report == nullptr) continue;
-    report->set_digest(window.ResultsDigest());
+    if (held.window.IsReportDue(group_)) add({.generation = group_.generation, .window = start});
+  }
+  if (!response->batches().empty()) return;
+  for (const auto& [turn, id] : yielding) add(id);
+}
+
+void GroupSink::FillBatch(const BatchId& id, v1::Reading reading, v1::Batch* batch) const {
+  const GroupWindow& window = windows_.at(id.window).window;
+  batch->set_id(ToString(id));
+  batch->set_first_epoch(id.window);
+  batch->set_limit_epoch(id.window + group_.window);
+  if (id.number == 0) {
+    batch->set_digest(window.ResultsDigest());
     for (const GroupBatch& one : window.batches()) {
-      v1::DoneBatch* const result = report->add_results();
+      v1::DoneBatch* const result = batch->add_results();
       result->set_id(ToString(window.IdOf(group_, one)));
       result->set_result(one.result);
     }
+    return;
   }
+  const GroupBatch& one = window.batches()[id.number - 1];
+  // A replica that has missed a deletion would still return the removed chunks.
+  const std::set<std::string_view> own(one.chunks.begin(), one.chunks.end());
+  for (const std::string& key : window.RemainingChunks(one)) {
+    if (reading == v1::READING_EVENTS || own.contains(key)) batch->add_chunks(key);
+  }
+  for (const std::string& key : one.removed) batch->add_removed(key);
+  batch->set_late(one.late);
+  batch->set_bytes(one.bytes);
 }
 
 void GroupSink::FillStatus(v1::GroupStatus* status) const {
   status->set_bucket(group_.bucket);
   status->set_position(end_ == Group::kNever ? 0 : end_);
-  status->set_trouble(trouble_);
   std::uint64_t bytes = 0;
   for (const auto& [start, held] : windows_) {
     if (!held.window.HasOpen(group_)) continue;
@@ -214,13 +255,17 @@ void GroupSink::FillStatus(v1::GroupStatus* status) const {
   }
   status->set_open(static_cast<std::uint32_t>(OpenBatches()));
   status->set_open_bytes(bytes);
+  bool has_error = !trouble_.empty();
   for (const BatchLeases::MemberWork& one : leases_.Members(store_->clock().Now())) {
     v1::GroupMember* const member = status->add_members();
     member->set_name(one.member);
     member->set_batches(static_cast<std::uint32_t>(one.batches));
     member->set_trouble(one.trouble.text);
     member->set_trouble_since(one.trouble.since);
+    has_error = has_error || !one.trouble.text.empty();
   }
+  // Clients print the group's error in place of a consumer's, which says more.
+  status->set_trouble(has_error ? trouble_ : DescribeFailures());
 }
 
 }  // namespace carillon

@@ -9,8 +9,9 @@
 namespace carillon {
 namespace {
 
-constexpr std::uint64_t kSealPatience = 600;  // seconds, for writers that do not seal
-constexpr std::size_t kMaxOpen = 64;          // batches; more are made when these are done
+constexpr std::uint64_t kSealPatience = 600;        // seconds, for writers that do not seal
+constexpr std::size_t kMaxOpen = 64;                // batches; more are made when these are done
+constexpr std::size_t kMaxPostponedBatches = 1000;  // further ones count for kMaxOpen
 constexpr auto kLookAtSealsEvery = std::chrono::seconds(1);
 constexpr auto kCompareAgainAfter = std::chrono::seconds(1);  // a failure
 
@@ -94,6 +95,9 @@ StatusOr<GroupSink::Held*> GroupSink::ReadWindow(std::uint64_t start,
     held.stored = std::move(record.versions);
     // Its writer may have died with the commit on one replica, where the next leader does not look.
     held.is_changed = held.window.HasOpen(group_);
+    for (const GroupBatch& batch : held.window.batches()) {
+      if (batch.postponed) retries_.Restore(held.window.IdOf(group_, batch));
+    }
   }
   return &windows_.emplace(start, std::move(held)).first->second;
 }
@@ -140,6 +144,11 @@ std::size_t GroupSink::OpenBatches() const {
   return open;
 }
 
+bool GroupSink::IsFull() const {
+  const std::size_t postponed = group_.files ? 0 : retries_.Postponed().size();
+  return OpenBatches() >= kMaxOpen + std::min(postponed, kMaxPostponedBatches);
+}
+
 bool GroupSink::HasOpenIn(const EpochRange& range) const {
   return std::any_of(windows_.lower_bound(group_.WindowOf(range.first.value())),
                      windows_.lower_bound(std::max(range.first, range.limit).value()),
@@ -155,7 +164,8 @@ std::optional<std::uint64_t> GroupSink::NoteIfDone(std::uint64_t hour) const {
 
 // A window of files is not due before it is over.
 Sink::Backlog GroupSink::BacklogOf(const EpochSet& pending) const {
-  Backlog backlog{.since = Sink::BacklogOf(pending).since, .trouble = trouble_};
+  Backlog backlog{.since = Sink::BacklogOf(pending).since,
+                  .trouble = trouble_.empty() ? DescribeFailures() : trouble_};
   const auto open = std::ranges::find_if(
       windows_, [this](const auto& one) { return one.second.window.HasOpen(group_); });
   if (open != windows_.end()) {
@@ -183,9 +193,11 @@ StatusOr<Duration> GroupSink::Follow(const Turn& turn) {
   }
   trouble_ = more.ok() ? "" : Message(more.status());
   const std::size_t open = OpenBatches();
+  const bool was_full = IsFull();
   ASSIGN_OR_RETURN(const Duration answer_after, Serve());
   Evict();
   if (more.ok() && OpenBatches() < open) return Duration(0);  // there is room, or a range is done
+  if (more.ok() && was_full && !IsFull()) return Duration(0);
   return std::min(more.value_or(kCompareAgainAfter), answer_after);
 }
 
@@ -236,7 +248,7 @@ Status GroupSink::FindDeletions(EpochSet* pending) {
 
 StatusOr<Duration> GroupSink::CompareNextPostponed() {
   const std::optional<EpochRange> next = postponed_.FirstIn(kEveryEpoch);
-  if (!next || OpenBatches() >= kMaxOpen) return kNoTurn;
+  if (!next || IsFull()) return kNoTurn;
   ASSIGN_OR_RETURN(const Epoch reached, Compare(*next));
   postponed_.Erase({.first = next->first, .limit = reached});
   return Duration(0);
@@ -247,7 +259,7 @@ StatusOr<Duration> GroupSink::CompareNextSeconds(EpochSet* pending, std::uint64_
   std::optional<EpochRange> next = pending->FirstIn(EpochsFrom(end_, limit));
   end_ = std::max(end_, next ? next->first.value() : limit);
   if (!next) next = pending->FirstIn(EpochsFrom(0, std::min(end_, limit)));
-  if (OpenBatches() >= kMaxOpen) return kNoTurn;
+  if (IsFull()) return kNoTurn;
   if (!next) return UntilDue(*pending, store_->clock());
   ASSIGN_OR_RETURN(const Epoch reached, Compare(*next));
   pending->Erase({.first = next->first, .limit = reached});
@@ -261,7 +273,7 @@ StatusOr<Duration> GroupSink::CompareNextWindows(EpochSet* pending, std::uint64_
   const std::optional<EpochRange> ahead = pending->FirstIn(EpochsFrom(end_, over));
   end_ = std::max(end_, ahead ? group_.WindowOf(ahead->first.value()) : over);
   const std::optional<EpochRange> next = pending->FirstIn(kEveryEpoch);
-  if (!next || OpenBatches() >= kMaxOpen) return kNoTurn;
+  if (!next || IsFull()) return kNoTurn;
   const std::uint64_t start = group_.WindowOf(next->first.value());
   if (start >= over) return UntilSecond(start + group_.window + kDeliveryDelay, store_->clock());
   const std::uint64_t ttl =
@@ -310,7 +322,7 @@ StatusOr<Duration> GroupSink::CompareNextRange() {
   std::erase_if(ranges_done_, [&](const auto& one) { return !ranges.contains(one.first); });
   for (const auto& [key, range] : ranges) {
     Epoch& done = ranges_done_.try_emplace(key, range.first).first->second;
-    if (done < range.limit && OpenBatches() < kMaxOpen) {
+    if (done < range.limit && !IsFull()) {
       if (done == range.first) RETURN_IF_ERROR(feed_->Poll());  // no list from before the request
       ASSIGN_OR_RETURN(done, Compare({.first = done, .limit = range.limit}));
       return Duration(0);
@@ -360,7 +372,7 @@ StatusOr<Epoch> GroupSink::Compare(const EpochRange& range) {
     const Epoch limit = std::min(range.limit, Epoch(start + group_.window));
     ASSIGN_OR_RETURN(Held* const held, ReadWindow(start, records));
     RETURN_IF_ERROR(CompareWindow(held, limit, listed));
-    if (OpenBatches() >= kMaxOpen) return limit;
+    if (IsFull()) return limit;
   }
   return all.end;
 }

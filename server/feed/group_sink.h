@@ -12,6 +12,7 @@
 #include "feed/groups/group.h"
 #include "feed/groups/late_files.h"
 #include "feed/groups/leases.h"
+#include "feed/groups/retries.h"
 #include "feed/groups/window.h"
 
 namespace carillon {
@@ -81,6 +82,7 @@ class GroupSink final : public Sink {
   Status Save();
   void Evict();
   std::size_t OpenBatches() const;
+  bool IsFull() const;
   bool HasOpenIn(const EpochRange& range) const;
   Status FindDeletions(EpochSet* pending);
   // These make batches of the chunks that are in no batch yet. One call handles only some of those
@@ -105,8 +107,11 @@ class GroupSink final : public Sink {
   Status Finish(const v1::TakeBatchesRequest& request, const v1::DoneBatch& done,
                 std::vector<std::string>* lost);
   Status ApplyRequest(Waiting* waiting);
+  void NoteFailures();
+  std::string DescribeFailures() const;
   bool Answer(const Waiting& waiting, bool is_over);
   void HandOut(const v1::TakeBatchesRequest& request, v1::TakeBatchesResponse* response);
+  void FillBatch(const BatchId& id, v1::Reading reading, v1::Batch* batch) const;
   void FillStatus(v1::GroupStatus* status) const;
 
   BucketStore* const store_;
@@ -122,6 +127,8 @@ class GroupSink final : public Sink {
   std::uint64_t end_ = 0;  // chunks that are added to seconds before this one are late
   LateFiles late_files_;
   BatchLeases leases_;
+  BatchRetries retries_;
+  std::string last_failure_;  // the error of the last consumer that gave a batch back
   std::vector<Waiting> waiting_;
   std::string trouble_;
 

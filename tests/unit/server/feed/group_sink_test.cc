@@ -74,6 +74,9 @@ class GroupSinkTest : public testing::Test {
       one->set_id(batch.id());
       one->set_result(result);
     }
+    return Call(request);
+  }
+  v1::TakeBatchesResponse Call(const v1::TakeBatchesRequest& request) {
     StatusOr<v1::TakeBatchesResponse> response;
     sink_->Take({request, [&](const StatusOr<v1::TakeBatchesResponse>& one) { response = one; }});
     EXPECT_EQ(feed_.Poll(), OkStatus());
@@ -169,6 +172,107 @@ TEST_F(GroupSinkTest, ALateEventWaitsForRoomAndKeepsItsHourOpen) {
   EXPECT_EQ(Take(0, v1::READING_EVENTS, all).status().open(), 0);
   EXPECT_EQ(sink_->NoteIfDone(kFirst / kHourSeconds), std::nullopt);
   EXPECT_THAT(ChunksOf(Take(1)), testing::ElementsAre(ToString(late)));
+}
+
+// Each window has one batch, and is known by its index.
+class FailingGroupTest : public GroupSinkTest {
+ protected:
+  using Windows = std::vector<std::uint64_t>;
+
+  void Begin(std::uint64_t windows, bool files = false) {
+    for (std::uint64_t i = 0; i < windows; ++i) Add(kFirst + i * 60, 1);
+    Start(files);
+  }
+  static std::uint64_t IndexOf(const v1::Batch& batch) {
+    return (batch.first_epoch() - kFirst) / 60;
+  }
+  // Takes up to `count` batches one by one, and returns them. Those before `first_good` fail.
+  Windows Consume(std::size_t count, std::uint64_t first_good) {
+    Windows windows;
+    while (windows.size() < count) {
+      const v1::TakeBatchesResponse taken = Take(1);
+      if (taken.batches().empty()) break;
+      windows.push_back(IndexOf(taken.batches(0)));
+      v1::TakeBatchesRequest request;
+      request.set_member("member");
+      request.set_reading(v1::READING_EVENTS);
+      if (windows.back() < first_good) {
+        request.add_returned(taken.batches(0).id());
+        request.set_trouble("unfit");
+      } else {
+        request.add_done()->set_id(taken.batches(0).id());
+      }
+      Call(request);
+    }
+    return windows;
+  }
+  std::string Problem() const { return sink_->BacklogOf(pending_).trouble; }
+};
+
+TEST_F(FailingGroupTest, AShortFailureKeepsTheOrderAndIsNoProblem) {
+  Begin(2);
+  EXPECT_EQ(Consume(2, 1), (Windows{0, 0}));
+  EXPECT_EQ(Problem(), "");
+  EXPECT_EQ(Consume(9, 0), (Windows{0, 1}));
+}
+
+TEST_F(FailingGroupTest, ABadBatchYieldsAndIsAProblemUntilItIsDone) {
+  Begin(5);
+  EXPECT_EQ(Consume(7, 1), (Windows{0, 0, 0, 1, 0, 2, 3}));
+  EXPECT_THAT(Problem(), testing::EndsWith("-900000-1 keeps failing; last error: unfit"));
+  EXPECT_EQ(Take(0).status().trouble(), Problem());
+  store_.now_seconds += 30;
+  EXPECT_EQ(Consume(4, 1), (Windows{0, 4, 0, 0}));
+  EXPECT_EQ(Consume(9, 0), (Windows{0}));
+  EXPECT_EQ(Problem(), "");
+}
+
+TEST_F(FailingGroupTest, AfterAnOutageOfItsProgramAGroupResumesWithTheOldest) {
+  Begin(5);
+  EXPECT_EQ(Consume(5, 5), (Windows{0, 0, 0, 1, 2}));
+  EXPECT_EQ(Consume(9, 0), (Windows{3, 0, 1, 2, 4}));
+}
+
+TEST_F(FailingGroupTest, PostponedBatchesTakeTurns) {
+  Begin(3);
+  EXPECT_EQ(Consume(9, 3), (Windows{0, 0, 0, 1, 2, 0, 1, 2, 0}));
+}
+
+TEST_F(FailingGroupTest, ABatchThatKillsItsConsumersYields) {
+  Begin(2);
+  for (const std::uint64_t window : Windows{0, 0, 0, 1}) {
+    EXPECT_EQ(IndexOf(Take(1).batches(0)), window);
+    store_.now_seconds += 31;
+  }
+}
+
+TEST_F(FailingGroupTest, TwoHundredBadBatchesHoldUpNoGoodOneAlsoAfterARestart) {
+  Begin(201);
+  EXPECT_EQ(Consume(203, 200).back(), 200U);
+  Add(kFirst + 201 * 60, 1);
+  pending_.Add(EpochsFrom(kFirst, store_.now_seconds));  // as for hours that are not done
+  Start(/*files=*/false);
+  EXPECT_EQ(Consume(1, 200), (Windows{201}));
+  EXPECT_THAT(Problem(), testing::HasSubstr("and 199 more keep failing"));
+  EXPECT_EQ(Consume(999, 0).size(), 200U);
+}
+
+TEST_F(FailingGroupTest, TooManyPostponedBatchesStopNewOnes) {
+  Begin(1100);
+  for (int i = 0; i < 25; ++i) {
+    Take(100);
+    store_.now_seconds += 31;
+    Take(0);
+  }
+  EXPECT_EQ(Take(0).status().open(), 1064);
+}
+
+TEST_F(FailingGroupTest, AnExportKeepsItsOrderAndIsAProblem) {
+  Begin(2, /*files=*/true);
+  EXPECT_EQ(Consume(5, 1), Windows(5, 0));
+  EXPECT_THAT(Problem(), testing::HasSubstr("keeps failing"));
+  Consume(9, 0);
+  EXPECT_EQ(Problem(), "");
 }
 
 }  // namespace
