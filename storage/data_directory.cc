@@ -103,9 +103,12 @@ Status Format(FileSystem* files, const DataDirectory& directory) {
 }  // namespace
 
 Status CheckStillThere(FileSystem* files, const DataDirectory& directory) {
-  if (files->Exists(directory.path + "/" + kIdentityName)) return OkStatus();
-  return Unavailable("its {} file is gone: the data directory was emptied or unmounted",
-                     kIdentityName);
+  constexpr char kCause[] = "the data directory was emptied or unmounted";
+  if (!files->Exists(directory.path + "/" + kIdentityName)) {
+    return Unavailable("its {} file is gone: {}", kIdentityName, kCause);
+  }
+  if (files->Exists(directory.segments())) return OkStatus();
+  return Unavailable("{} is gone: {}", directory.segments(), kCause);
 }
 
 StatusOr<std::optional<StoreIdentity>> ReadIdentity(FileSystem* files, const std::string& path) {

@@ -19,6 +19,15 @@ void Disk::Maintain() {
   if (const Status there = CheckStillThere(options_.files, directory_); !there.ok()) {
     NoteTrouble(there);
   }
+  for (const auto& [ttl_class, stream] : streams_) {
+    const auto active = stream->position();
+    if (!active || !Writable().ok()) continue;
+    if (options_.files->Exists(directory_.SegmentPath(active->segment))) continue;
+    NoteTrouble(Unavailable("the file of segment {} was deleted", active->segment));
+    // The reopening reports the loss only if the index knows the segment.
+    const std::shared_lock flushing(index_mutex_);
+    KeepIndex(index_->Flush());
+  }
   OpenAgainIfDue();
   const std::shared_lock lock(index_mutex_);
   if (closed_.ok()) {

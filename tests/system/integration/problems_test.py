@@ -161,6 +161,28 @@ class OneNodeTest(Problems, support.NodeTest):
         self.assertEqual(ready.status, 503)
         self.assertIn(b"was emptied or unmounted", ready.body)
 
+    def test_a_segment_that_is_deleted_under_its_node_takes_no_more_writes(self):
+        node = self.start()
+        with node.client() as client:
+            self.assertEqual(client.request("POST", "/v1/events", body=EVENT).status, 200)
+        for path in self.segments():
+            os.unlink(path)
+        self.await_problems(node, "data_lost")
+        key, value = self.store_chunk(node)
+        node.kill()
+        node = self.start()
+        self.assertEqual(self.get(node, f"/v1/chunks/{key}").body, value)
+        self.await_problems(node, "data_lost")
+
+    def test_a_node_without_its_directory_of_segments_takes_no_more_writes(self):
+        node = self.start()
+        self.store_chunk(node)
+        here, away = os.path.join(self.directory, "segments"), os.path.join(self.root, "away")
+        os.rename(here, away)
+        self.await_problems(node, "disk_failed", "writes_fail")
+        os.rename(away, here)
+        self.await_all_well(node)
+
     def test_a_node_that_ignores_its_join_says_so(self):
         self.stop(self.start())
         node = self.start(arguments=["--join", support.free_address()])
