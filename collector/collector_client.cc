@@ -43,7 +43,14 @@ Status RefusalOf(std::string_view text) {
 }  // namespace
 
 Status StatusOfAnswer(const HttpAnswer& answer) {
-  if (answer.status == 200 || answer.status == 201) return OkStatus();
+  // Two answers take a chunk out of the spool. Every release gives them these bodies.
+  const bool is_success = answer.status / 100 == 2;
+  if (is_success && answer.body.starts_with(R"({"kept":true)")) return OkStatus();
+  if (is_success || (answer.status == 400 && !answer.body.starts_with(R"({"error":")"))) {
+    return Unavailable(
+        "the response with HTTP status {} is not from a collector: check the address and any proxy",
+        answer.status);
+  }
   const std::string text = answer.body.substr(0, kShownBytes);
   switch (answer.status) {
     case 400:

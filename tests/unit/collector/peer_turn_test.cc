@@ -68,12 +68,22 @@ TEST_F(PeerTurnTest, WhenNoneAnswersTheOneThatRestedLongestIsTried) {
 }
 
 TEST(CollectorClientTest, WhatACollectorSaysOfAChunkIsWhatTheSenderHears) {
-  EXPECT_TRUE(StatusOfAnswer({.status = 201}).ok());
-  EXPECT_EQ(StatusOfAnswer({.status = 400}).code(), StatusCode::kInvalidArgument);
+  EXPECT_TRUE(StatusOfAnswer({.status = 201, .body = "{\"kept\":true}\n"}).ok());
+  EXPECT_EQ(StatusOfAnswer({.status = 400, .body = R"({"error":"crc"})"}).code(),
+            StatusCode::kInvalidArgument);
   EXPECT_EQ(StatusOfAnswer({.status = 403}).code(), StatusCode::kPermissionDenied);
   EXPECT_EQ(StatusOfAnswer({.status = 413}).code(), StatusCode::kUnavailable);
   EXPECT_EQ(StatusOfAnswer({.status = 429}).code(), StatusCode::kResourceExhausted);
   EXPECT_EQ(StatusOfAnswer({.status = 503}).code(), StatusCode::kUnavailable);
+}
+
+TEST(CollectorClientTest, AChunkIsSentAgainAfterAnAnswerOfAnotherServer) {
+  for (const int status : {200, 201, 202, 204, 400}) {
+    for (const char* body : {"", "<html>Back soon</html>", R"({"status":"ok"})"}) {
+      EXPECT_EQ(StatusOfAnswer({.status = status, .body = body}).code(), StatusCode::kUnavailable)
+          << status << body;
+    }
+  }
 }
 
 // Version 0.1.0 refuses for good what comes from an agent whose clock is ahead.
