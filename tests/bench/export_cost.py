@@ -32,6 +32,7 @@ class Sink(http.server.BaseHTTPRequestHandler):
         while left > 0:
             left -= len(self.rfile.read(min(left, 1 << 20)))
         self.send_response(200)
+        self.send_header("ETag", '"0"')
         self.send_header("Content-Length", "0")
         self.end_headers()
 

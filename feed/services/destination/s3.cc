@@ -50,6 +50,25 @@ bool ShowsVersioning(CURL* easy) {
   return HeaderOf(easy, "x-amz-delete-marker") == "true" || (!version.empty() && version != "null");
 }
 
+bool IsWebPage(CURL* easy) {
+  return HeaderOf(easy, "Content-Type").starts_with("text/html");
+}
+
+// Whether a successful response has a mark of S3. A proxy's static page has an ETag too, but it
+// answers a PUT with a body.
+bool ShowsS3(CURL* easy, std::string_view method, std::string_view body) {
+  if (IsWebPage(easy) && !body.empty()) return false;  // the page may itself be stored in S3
+  if (!HeaderOf(easy, "x-amz-request-id").empty()) return true;
+  if (method == "DELETE") return CodeOf(easy) == 204;
+  const bool has_tag = !HeaderOf(easy, "ETag").empty();
+  if (method == "PUT") return has_tag && body.empty();
+  return has_tag || CodeOf(easy) == 206;
+}
+
+Status NotFromS3(const std::string& what) {
+  return Unavailable("{}: the response is not from S3: check the endpoint and any proxy", what);
+}
+
 class S3 final : public Destination {
  public:
   S3(std::string bucket, std::string prefix, const std::string& endpoint)
@@ -64,7 +83,7 @@ class S3 final : public Destination {
   // Asks for a file that is not there: a wrong key or bucket has another answer. Who may write need
   // not be allowed to read.
   Status Check() override {
-    const Status status = SizeOf(".carillon").status();
+    const Status status = SizeOf(kAbsentName).status();
     return status.code() == StatusCode::kPermissionDenied ? OkStatus() : status;
   }
 
@@ -139,6 +158,7 @@ class S3 final : public Destination {
 
  private:
   static constexpr std::string_view kIfAbsent = "If-None-Match: *";
+  static constexpr char kAbsentName[] = ".carillon";
 
   struct Request {
     std::string method;
@@ -151,6 +171,7 @@ class S3 final : public Destination {
     Bytes body;
     std::uint64_t size = 0;
     std::optional<std::uint64_t> offset = {};  // of the body; nullopt: the range is past the end
+    bool needs_proof = false;                  // a proxy may have answered instead of S3
   };
 
   std::string Describe(const std::string& name) const {
@@ -178,6 +199,33 @@ class S3 final : public Destination {
   // nullopt: there is no such object.
   StatusOr<std::optional<Object>> Ask(const Request& request, const FileContent& content,
                                       const IsWanted& is_wanted) {
+    ASSIGN_OR_RETURN(std::optional<Object> object,
+                     SendWithCredentials(request, content, is_wanted));
+    if (object && object->needs_proof) RETURN_IF_ERROR(Prove(request, content, *object));
+    return object;
+  }
+
+  // Tells a plain S3 server from a proxy that answers everything with success: a write must show in
+  // a read, and an object that does not exist must not be found.
+  Status Prove(const Request& request, const FileContent& content, const Object& answer) {
+    const bool is_put = request.method == "PUT";
+    const Request read{.method = "GET",
+                       .name = request.method == "GET" ? kAbsentName : request.name,
+                       .max_bytes = content.bytes().size()};
+    const auto found = SendWithCredentials(read, FileContent(""), [] { return true; });
+    if (found.status().code() == StatusCode::kPermissionDenied) {
+      // A writer that may not read has to believe an empty response.
+      if (request.method == "GET" || answer.body.empty()) return OkStatus();
+      return NotFromS3(Describe(request.name));
+    }
+    RETURN_IF_ERROR(found.status());
+    const bool is_proven = is_put ? *found && (*found)->body == content.bytes() : !*found;
+    return is_proven ? OkStatus() : NotFromS3(Describe(request.name));
+  }
+
+  StatusOr<std::optional<Object>> SendWithCredentials(const Request& request,
+                                                      const FileContent& content,
+                                                      const IsWanted& is_wanted) {
     RETURN_IF_ERROR(WaitForTurn());
     const StatusOr<AwsSettings> settings = session_.Get();
     if (is_stopping_) return Aborted("stopped");
@@ -253,14 +301,28 @@ class S3 final : public Destination {
     }
     CurlResponse answer = client->Perform();
     if (sends > 1) return Unavailable("{}: the server closed the connection", Describe(name));
+    return ObjectOf(std::move(answer), easy, settings, request);
+  }
+
+  StatusOr<std::optional<Object>> ObjectOf(CurlResponse answer, CURL* easy,
+                                           const AwsSettings& settings, const Request& request) {
+    const std::string& method = request.method;
     const long code = answer.status;
-    const std::string what = Describe(name);
+    const std::string what = Describe(request.name);
     const bool is_cut = answer.is_cut() && code != 0;  // a long answer: its code counts
     if (answer.code != CURLE_OK && !is_cut) return FailureOf(what, answer.code);
     if (code / 100 == 2) {
       RETURN_IF_ERROR(Annotate(CheckBodyOfSuccess(request, answer.body), what));
       if (ShowsVersioning(easy)) (method == "PUT" ? has_put_version_ : keeps_versions_) = true;
-      return Object{.body = std::move(answer.body), .size = SizeIn(easy), .offset = OffsetIn(easy)};
+      const bool is_list =
+          !request.query.empty() && answer.body.find("<ListBucketResult") != std::string::npos;
+      const bool needs_proof = !is_list && !ShowsS3(easy, method, answer.body);
+      // No file of ours is a web page. The proxy may be back to normal before Prove asks.
+      if (needs_proof && method == "GET" && IsWebPage(easy)) return NotFromS3(what);
+      return Object{.body = std::move(answer.body),
+                    .size = SizeIn(easy),
+                    .offset = OffsetIn(easy),
+                    .needs_proof = needs_proof};
     }
     if (code == 416) return Object();  // an empty object has no first byte
     const std::string message = XmlText(answer.body, "Message");
@@ -271,6 +333,10 @@ class S3 final : public Destination {
     }
     const std::string reason = S3ErrorText(answer.body);
     const bool is_gone = method != "PUT" && code == 404;  // Amazon says 204 to DELETE, others 404
+    if (is_gone && method == "DELETE" && !answer.body.empty() &&
+        XmlText(answer.body, "Code").empty()) {
+      return NotFromS3(what);  // as from a proxy that has lost its route
+    }
     if (is_gone && reason.find("NoSuchBucket") == std::string::npos) return std::nullopt;
     const bool is_denied = reason.find("AccessDenied") != std::string::npos;
     if (method == "GET" && (is_denied || code == 405 || code == 501)) {

@@ -86,6 +86,8 @@ class S3Server:
         self.may_read = True
         self.returns_objects = True
         self.takes_checksums = True
+        self.own_headers = {"x-amz-request-id": "1"}  # of each response
+        self.page = lambda method, path: None  # or a proxy's answer: status, headers, body
         self.keys_per_page = None  # of a list; None: there are no lists
         self.later_pages = 0
         self.keys = {KEY_ID: (SECRET, None)}  # see signer
@@ -141,6 +143,8 @@ class S3Server:
 
             def answer(self, body, do):
                 server.requests += 1
+                if page := server.page(self.command, self.path):
+                    return self.respond(*page)
                 fault = server.faults()
                 if fault == "busy":
                     return self.say(503, "SlowDown", "Please reduce your request rate.")
@@ -172,9 +176,12 @@ class S3Server:
 
             def say(self, status, code="", message="", body=b"", headers=None):
                 error = f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
-                body = error if code else body
+                self.respond(status, {**server.own_headers, **(headers or {})},
+                             error if code else body)
+
+            def respond(self, status, headers, body):
                 self.send_response(status)
-                for name, value in (headers or {}).items():
+                for name, value in headers.items():
                     self.send_header(name, value)
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
