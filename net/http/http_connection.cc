@@ -313,6 +313,7 @@ void HttpConnection::Flush() {
     if (!Write()) return;
   } while (!queue_.empty() && queue_.front()->answered_ && !IsStreaming());
   if (torn_) return Close();
+  if (!head_sent_) socket_.SetResetOnClose(false);  // every body so far is written to its end
   if (IsStreaming() && !std::exchange(pulls_, true)) {
     loop_->Defer([self = shared_from_this()] { self->Pull(); });
   }
@@ -356,6 +357,8 @@ bool HttpConnection::TakePiece(HttpExchange* exchange, BodyStream::Piece piece) 
     return false;
   }
   if (!std::exchange(head_sent_, true)) {
+    // Without chunks, a normal close means that the body is complete. nginx asks so by default.
+    socket_.SetResetOnClose(!chunked);
     exchange->EndStreamHead();
     out_ += exchange->answer_;
   }
@@ -367,7 +370,6 @@ bool HttpConnection::TakePiece(HttpExchange* exchange, BodyStream::Piece piece) 
     // Without its last chunk the client sees that the body is not whole; without chunks, only a
     // reset tells it.
     torn_ = last_ = true;
-    if (!chunked) socket_.ResetOnClose();
   } else if (piece.kind == Kind::kEnd && chunked) {
     out_ += "0\r\n";
     for (const auto& [name, value] : piece.trailers) {

@@ -127,8 +127,9 @@ void PeerSocket::EndSending() {
   ::shutdown(descriptor_, SHUT_WR);
 }
 
-void PeerSocket::ResetOnClose() {
-  const linger at_once{.l_onoff = 1, .l_linger = 0};
+void PeerSocket::SetResetOnClose(bool resets) {
+  if (std::exchange(resets_, resets) == resets) return;
+  const linger at_once{.l_onoff = resets ? 1 : 0, .l_linger = 0};
   ::setsockopt(descriptor_, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
 }
 

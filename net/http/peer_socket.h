@@ -47,8 +47,9 @@ class PeerSocket {
 
   // Shuts down the sending side. Later bytes are received without decryption.
   void EndSending();
-  // Makes Close send a TCP reset, so that the client sees an error.
-  void ResetOnClose();
+  // Sets whether Close, or the death of this process, sends a TCP reset. The client then sees an
+  // error, and bytes that the kernel has not sent yet are dropped.
+  void SetResetOnClose(bool resets);
   void Close();
 
  private:
@@ -62,6 +63,7 @@ class PeerSocket {
   bool undecided_;  // it is not known yet whether the client uses TLS
   bool wants_write_ = false;
   bool ended_ = false;
+  bool resets_ = false;
 };
 
 }  // namespace carillon
