@@ -10,8 +10,10 @@
 #include <variant>
 
 #include "base/chunk/chunk_codec.h"
+#include "base/model/listings.h"
 #include "base/model/removed_chunk.h"
 #include "base/process/log.h"
+#include "base/text/units.h"
 #include "server/http/warning_header.h"
 
 namespace carillon {
@@ -133,6 +135,7 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       limited_(wishes.max_events != 0),
       lines_(std::move(wishes.lines)),
       passes_over_(wishes.passes_over_unreadable),
+      is_strict_(wishes.is_strict),
       on_removed_(std::move(wishes.on_removed)),
       warnings_(std::move(wishes.warnings)) {
   const auto* range = std::get_if<ReadRangeInput>(&input);
@@ -169,6 +172,7 @@ BodyStream::Piece EventStream::Next(std::function<void()> wake) {
     }
     ReturnCredit();
     Inbox::Taken taken = inbox_->Take(wake);
+    if (is_strict_ && inbox_->is_partial()) break;
     if (taken.end) {
       if (taken.end->ok()) break;
       return {.kind = Piece::Kind::kFailed, .bytes = {}, .status = *taken.end};
@@ -184,6 +188,9 @@ BodyStream::Piece EventStream::Next(std::function<void()> wake) {
 }
 
 BodyStream::Piece EventStream::End() const {
+  if (is_strict_ && inbox_->is_partial()) {
+    return {.kind = Piece::Kind::kFailed, .bytes = {}, .status = ListIsPartial()};
+  }
   Piece end{.kind = Piece::Kind::kEnd, .bytes = {}, .status = {}};
   if (inbox_->is_partial()) end.trailers.emplace_back("X-Carillon-Partial", "true");
   if (unreadable_ > 0) {
@@ -203,6 +210,12 @@ BodyStream::Piece EventStream::End() const {
   return end;
 }
 
+std::string EventStream::DescribeUnreadable() const {
+  if (unreadable_ == 0) return "";
+  return fmt::format("skipped {}, beginning with {}", Counted(unreadable_, "unreadable chunk"),
+                     first_unreadable_);
+}
+
 // What will not get better is passed over: the rest of a range is worth having. An empty piece.
 BodyStream::Piece EventStream::PassOver(const StreamItem& item, const Status& status) {
   const StatusCode code = status.code();
@@ -211,6 +224,7 @@ BodyStream::Piece EventStream::PassOver(const StreamItem& item, const Status& st
   const bool is_unreachable = allows_partial_ && (code == StatusCode::kUnavailable ||
                                                   code == StatusCode::kDeadlineExceeded);
   if (!passes_over_ || !(is_final || is_unreachable)) return FailedPiece(item, status);
+  if (is_strict_) return FailedPiece(item, DataLoss("{}", Message(status)));
   if (unreadable_++ == 0) {
     first_unreadable_ = item.key;
     LogWarning("http: the response skips the unreadable chunk {}: {}", item.key, Message(status));

@@ -47,6 +47,7 @@ class EventStream final : public BodyStream {
     std::uint64_t max_events = 0;  // it ends after so many; 0: no limit
     EventLines lines = {};
     bool passes_over_unreadable = false;
+    bool is_strict = false;  // the body fails instead of passing over a chunk, or being partial
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
     // If set, it hears of each chunk that was deleted since it was listed, within Next.
     std::function<void(const ChunkKey&)> on_removed = {};
@@ -64,6 +65,8 @@ class EventStream final : public BodyStream {
   Piece Next(std::function<void()> wake) override;
   // Of Wishes::max_events.
   std::uint64_t events_left() const { return events_left_; }
+  // A sentence on the chunks that were passed over so far; empty: none.
+  std::string DescribeUnreadable() const;
 
  private:
   class Inbox;
@@ -86,7 +89,8 @@ class EventStream final : public BodyStream {
   std::uint64_t events_left_;
   bool limited_;
   const EventLines lines_;
-  const bool passes_over_;       // what cannot be read
+  const bool passes_over_;  // what cannot be read
+  const bool is_strict_;
   bool allows_partial_ = false;  // a chunk on unreachable nodes is passed over too
   bool is_filtered_ = false;     // chunks are left out for their keys
   const std::function<void(const ChunkKey&)> on_removed_;

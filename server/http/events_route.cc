@@ -42,7 +42,7 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   ASSIGN_OR_RETURN(
       const QueryString parameters,
       QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type", "subtype", "limit",
-                                 "partial", "where", "with", "follow", "notices"}));
+                                 "partial", "where", "with", "follow", "notices", "strict"}));
   ASSIGN_OR_RETURN(RangeParameters range, ParseRange(parameters, now_seconds));
   EventsOrder order;
   const auto warnings = std::make_shared<std::vector<std::string>>();
@@ -55,6 +55,8 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   if (order.with_notices && !(order.follows && order.lines.with_key)) {
     return InvalidArgument("notices=1 needs follow=1 and with=key");
   }
+  ASSIGN_OR_RETURN(order.is_strict, parameters.Flag("strict"));
+  if (order.is_strict && range.allow_partial) return InvalidArgument("strict=1 excludes partial=1");
   order.range.bucket = std::move(range.bucket);
   order.range.range = range.range;
   order.range.filter = std::move(range.filter);
@@ -67,7 +69,7 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   // What is left of them after a condition, the node cannot know.
   if (order.lines.where == nullptr) order.range.max_events = order.max_events;
   if (!order.follows) return order;
-  for (const char* name : {"to", "partial"}) {
+  for (const char* name : {"to", "partial", "strict"}) {
     if (parameters.Find(name)) return InvalidArgument("{} has no meaning with follow", name);
   }
   if (!parameters.Find("from")) order.range.range.first = Epoch(now_seconds);
@@ -108,6 +110,7 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                     EventStream::Wishes{.max_events = order->max_events,
                                                         .lines = std::move(order->lines),
                                                         .passes_over_unreadable = true,
+                                                        .is_strict = order->is_strict,
                                                         .trace = request.visit.trace,
                                                         .warnings = std::move(order->warnings)},
                                     std::move(permit));

@@ -8,8 +8,8 @@
 #include "query/events/event_lines.h"
 #include "server/http/router.h"
 
-// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices: the events of
-// a range as NDJSON, or, with follow=1, new ones until the client goes.
+// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices&strict: the
+// events of a range as NDJSON, or, with follow=1, new ones until the client goes.
 namespace carillon {
 
 inline constexpr std::uint64_t kDefaultRangeSeconds = 300;
@@ -20,6 +20,7 @@ struct EventsOrder {
   EventLines lines = {};
   bool follows = false;  // without an end: from now on, unless told otherwise
   bool with_notices = false;
+  bool is_strict = false;  // as of EventStream::Wishes
   // Those of `lines.where`, which adds them while it is used.
   std::shared_ptr<const std::vector<std::string>> warnings = {};
 };

@@ -23,6 +23,10 @@ BodyStream::Piece PieceOfText(Bytes text) {
   return {.kind = Kind::kBytes, .bytes = SharedBytes(std::move(text)), .status = {}};
 }
 
+Bytes NoticeLine(const std::string& notice) {
+  return JsonWriter().BeginObject().Field("notice", notice).EndObject().Take() + "\n";
+}
+
 }  // namespace
 
 // What the stream waits for: an answer of the node, or the end of a pause. Outlives it.
@@ -141,7 +145,7 @@ Bytes FollowStream::TakeNotices() {
   Bytes lines;
   for (const std::string& notice : tail_.TakeNotices()) {
     if (request_.with_notices) {
-      lines += JsonWriter().BeginObject().Field("notice", notice).EndObject().Take() + "\n";
+      lines += NoticeLine(notice);
     } else {
       LogInfo("http: follow=1 of {}: {}", request_.range.bucket, notice);
     }
@@ -162,9 +166,11 @@ BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
       Piece piece = events_->Next(wake);
       if (piece.kind != Kind::kEnd) return piece;
       events_left_ = events_->events_left();
+      const std::string skipped = events_->DescribeUnreadable();
       events_.reset();
-      if (request_.range.max_events > 0 && events_left_ == 0) return Plain(Kind::kEnd);
+      if (request_.with_notices && !skipped.empty()) return PieceOfText(NoticeLine(skipped));
     }
+    if (request_.range.max_events > 0 && events_left_ == 0) return Plain(Kind::kEnd);
     if (!chunks_.empty()) {
       ReadChunks();
       continue;

@@ -338,6 +338,13 @@ def http_events(reading):
     return outcome
 
 
+@way("GET /v1/events")
+def http_events_without_trailers(reading):
+    url = f"http://{reading.node.http}/v1/events?from={reading.first}&to={reading.limit}&strict=1"
+    return of_command(subprocess.run(["curl", "-sSf", "--noproxy", "*", "--http1.0", url],
+                                     capture_output=True, check=False), numbers_in)
+
+
 @way("POST /v1/query")
 def http_query(reading):
     body = json.dumps({"sql": f"SELECT n FROM events {reading.where}"})
