@@ -216,7 +216,7 @@ void HttpHandler::Try(Exchange* exchange) {
   exchange->waits = false;
   const std::string key = exchange->dialect->KeyOf(*exchange);
   const std::string address = host_->options().proxies.ClientAddress(
-      exchange->connection->socket().address(), exchange->Header("X-Forwarded-For"));
+      exchange->connection->socket().address(), exchange->request.HeaderList("X-Forwarded-For"));
   const EventSource source{.key = key,
                            .origin = exchange->Header("Origin"),
                            .address = address,

@@ -30,6 +30,16 @@ std::string_view IncomingRequest::Header(std::string_view name) const {
   return {};
 }
 
+std::string IncomingRequest::HeaderList(std::string_view name) const {
+  std::string list;
+  ForEachHeader([&](std::string_view other, std::string_view value) {
+    if (value.empty() || !SameName(other, name)) return;
+    if (!list.empty()) list += ',';
+    list += value;
+  });
+  return list;
+}
+
 std::size_t IncomingRequest::Count(std::string_view name) const {
   const auto count = std::count_if(headers_.begin(), headers_.end(), [&](const HeaderSpan& header) {
     return SameName(View(header.name, header.name_size), name);

@@ -20,6 +20,8 @@ class IncomingRequest {
   std::string_view target() const { return View(method_size_, target_size_); }
   // The value of a header, whatever the case of its name; empty: not there.
   std::string_view Header(std::string_view name) const;
+  // The values of all headers of that name, joined by commas (RFC 9110, 5.3).
+  std::string HeaderList(std::string_view name) const;
   // How many headers have that name.
   std::size_t Count(std::string_view name) const;
   std::size_t headers() const { return headers_.size(); }
