@@ -24,7 +24,14 @@ bool IsHeaderList(std::string_view text) {
 
 void WriteAnswer(const EdgeAnswer& answer, const AnswerContext& context, HttpExchange* exchange) {
   exchange->BeginAnswer(answer.status, answer.content_type);
-  for (const auto& [name, value] : answer.headers) exchange->AddHeader(name, value);
+  std::string_view grpc_status;
+  for (const auto& [name, value] : answer.headers) {
+    if (name == kGrpcStatusHeader) {
+      grpc_status = value;
+    } else {
+      exchange->AddHeader(name, value);
+    }
+  }
   if (!context.origin.empty()) {
     exchange->AddHeader("Access-Control-Allow-Origin", context.origin);
     exchange->AddHeader("Access-Control-Allow-Credentials", "true");
@@ -39,6 +46,7 @@ void WriteAnswer(const EdgeAnswer& answer, const AnswerContext& context, HttpExc
   if (answer.status == 401 && context.may_ask) {
     exchange->AddHeader("WWW-Authenticate", "Basic realm=\"carillon\"");
   }
+  if (!grpc_status.empty()) return exchange->EndGrpcAnswer(answer.body, grpc_status);
   exchange->EndAnswer(answer.body);
 }
 

@@ -16,7 +16,6 @@ namespace {
 // Bytes are taken as they arrive, and count against the server's budget, so flow control need not
 // slow a distant client.
 constexpr std::int32_t kHttp2WindowBytes = 4 << 20;
-constexpr std::string_view kGrpcStatusHeader = "grpc-status";
 
 std::string_view TextOfFrame(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};

@@ -48,6 +48,7 @@ class HttpConnection final : public Connection,
   HttpExchange* Find(std::uint64_t number) const;
   const PeerSocket& socket() const { return socket_; }
   bool closed() const { return closed_; }
+  bool is_http2() const { return http2_ != nullptr; }
   bool draining() const { return host_->draining(); }
 
   void OnReady(bool readable, bool writable) override;

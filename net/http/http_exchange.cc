@@ -85,6 +85,21 @@ void HttpExchange::EndAnswer(SharedBytes body) {
   if (request.method() != "HEAD") body_ = std::move(body);
 }
 
+void HttpExchange::EndGrpcAnswer(std::string_view body, std::string_view grpc_status) {
+  const bool is_http2 = connection != nullptr && connection->is_http2();
+  if (is_http2 || body.empty() || !request.http11 ||
+      request.HeaderList("TE").find("trailers") == std::string::npos) {
+    AddHeader(kGrpcStatusHeader, grpc_status);  // Http2Session moves it behind a body
+    return EndAnswer(body);
+  }
+  answered_ = true;
+  AddHeader("Trailer", kGrpcStatusHeader);
+  EndStreamHead();
+  answer_ += fmt::format("{:x}\r\n{}\r\n0\r\n", body.size(), body);
+  AddHeader(kGrpcStatusHeader, grpc_status);
+  answer_ += "\r\n";
+}
+
 void HttpExchange::EndAnswer(std::unique_ptr<BodyStream> body, bool is_endless) {
   answered_ = needs_client = true;
   stream_ = std::move(body);

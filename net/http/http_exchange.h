@@ -15,6 +15,8 @@ namespace carillon {
 
 class HttpConnection;
 
+inline constexpr std::string_view kGrpcStatusHeader = "grpc-status";
+
 // A request and its response. Services add their own fields in a subclass. The object and its
 // memory are reused for the next request.
 //
@@ -35,6 +37,9 @@ class HttpExchange {
   void AddHeader(std::string_view name, std::string_view value);
   void EndAnswer(std::string_view body);
   void EndAnswer(SharedBytes body);
+  // Ends the response to a gRPC call. The status follows the body as a trailer. It is a header if
+  // the body is empty, or if an HTTP/1 client has not sent "TE: trailers".
+  void EndGrpcAnswer(std::string_view body, std::string_view grpc_status);
   // Responds with a streamed body. The status line and the headers are sent when the stream yields
   // its first bytes. If it fails before that, HttpService::Fail is called. `is_endless`: the stream
   // may run for hours, and is cut off when the server stops.
