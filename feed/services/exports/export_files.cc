@@ -278,6 +278,15 @@ Status ExportFiles::AdoptErasure(const WindowFiles& window, ExportedFile* file) 
   return OkStatus();
 }
 
+StatusOr<EpochSet> ExportFiles::CoveredBefore(const WindowFiles& window) {
+  if (options_.overwrite) return EpochSet();
+  const StatusOr<std::optional<Bytes>> text = Read(window.ManifestName());
+  if (IsUnreadable(text.status())) return EpochSet();
+  RETURN_IF_ERROR(text.status());
+  const StatusOr<ExportManifest> manifest = DecodeWholeManifest(text->value_or(""));
+  return manifest.ok() ? manifest->window.covered : EpochSet();
+}
+
 StatusOr<std::vector<std::string>> ExportFiles::PutManifest(
     const WindowFiles& window, std::vector<ExportedFile> files,
     const Destination::IsWanted& is_wanted) {

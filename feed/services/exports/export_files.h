@@ -71,6 +71,9 @@ class ExportFiles {
   // removed.
   Status PutFile(const WindowFiles& window, Version version, const FileContent* content,
                  const Destination::IsWanted& is_wanted);
+  // The seconds that the window's stored manifest covers. None if it cannot be read, or if its
+  // files are being overwritten.
+  StatusOr<EpochSet> CoveredBefore(const WindowFiles& window);
   // Writes the manifest, and returns the paths of those `files` that are missing in the
   // destination. The manifest lists them separately.
   StatusOr<std::vector<std::string>> PutManifest(const WindowFiles& window,

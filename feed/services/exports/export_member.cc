@@ -33,6 +33,14 @@ StatusOr<bool> ExportMember::AreRangesDone() {
   return group.ranges().empty();
 }
 
+StatusOr<EpochSet> ExportMember::OpenRanges() {
+  ASSIGN_OR_RETURN(const v1::Group group, catalog_->FindGroup(group_.name));
+  EpochSet open;
+  for (const v1::SecondRange& range : group.ranges())
+    open.Add(EpochsFrom(range.from(), range.to()));
+  return open;
+}
+
 StatusOr<Epoch> ExportMember::WrittenUntil() {
   ASSIGN_OR_RETURN(const BatchAnswer answer, client_->TakeBatches({.group = group_.name}));
   const GroupStatus& status = answer.status;

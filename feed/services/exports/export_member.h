@@ -3,6 +3,7 @@
 #include <functional>
 #include <string>
 
+#include "base/model/epoch_set.h"
 #include "client/group_member.h"
 #include "feed/groups/group.h"
 
@@ -37,6 +38,8 @@ class ExportMember {
   // Whether the event files and manifest files of all time ranges given to RequestRange are
   // written. NOT_FOUND: the export's consumer group was removed.
   StatusOr<bool> AreRangesDone();
+  // The seconds that any process has given to RequestRange, and whose files are not all written.
+  StatusOr<EpochSet> OpenRanges();
   // The second before which a continuous export has written the files of every time window.
   StatusOr<Epoch> WrittenUntil();
   // Whether the export has written a file before, according to the records of its consumer group.

@@ -124,7 +124,7 @@ void ExportService::Work() {
   std::uint64_t failures = 0;  // in a row
   while (!ending_) {
     const Instant began = options_.environment->Now();
-    const StatusOr<bool> made = exporter_.ExportOne();
+    const StatusOr<bool> made = exporter_.ExportOne(options_.range, *options_.environment);
     if (made.ok()) {
       failures = 0;
       if (*made) source_->batches().SetTrouble("");

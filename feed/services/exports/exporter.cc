@@ -110,11 +110,12 @@ Status Exporter::CheckOwner() {
   return files_.CheckOwner().status();
 }
 
-StatusOr<bool> Exporter::ExportOne() {
+StatusOr<bool> Exporter::ExportOne(const std::optional<EpochRange>& requested, const Clock& clock) {
   ASSIGN_OR_RETURN(const std::optional<TakenBatch> batch,
                    source_->batches().Next(std::chrono::milliseconds(500)));
   if (!batch) return false;
-  StatusOr<std::string> result = batch->digest.empty() ? MakeFile(*batch) : MakeManifest(*batch);
+  StatusOr<std::string> result =
+      batch->digest.empty() ? MakeFile(*batch) : MakeManifest(*batch, requested, clock);
   if (!result.ok()) {
     // What the destination has by now may be the other member's work.
     const bool is_lost = source_->batches().IsLost(*batch);
@@ -367,14 +368,40 @@ StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch) {
   return EncodeExportedFile(file);
 }
 
-StatusOr<std::string> Exporter::MakeManifest(const TakenBatch& batch) {
+// The group records chunks, not seconds. So the stored manifest remembers the earlier ranges.
+StatusOr<EpochSet> Exporter::FindCovered(const WindowFiles& names,
+                                         const std::optional<EpochRange>& requested,
+                                         const Clock& clock) {
+  const EpochRange& window = names.window;
+  const Epoch since(settings_.group.since);
+  const bool is_over = window.limit.value() <= WallSeconds(clock.WallNow());
+  const bool is_requested =
+      requested && requested->first <= window.first && window.limit <= requested->limit;
+  if (is_requested || (is_over && since <= window.first)) return EpochSet();
+  ASSIGN_OR_RETURN(EpochSet covered, source_->OpenRanges());
+  // A continuous export waits for the end of a window. Only a range has it written earlier.
+  if (is_over || !covered.Overlaps(window)) {
+    covered.Add({.first = std::min(since, window.limit), .limit = window.limit});
+  }
+  ASSIGN_OR_RETURN(const EpochSet earlier, files_.CoveredBefore(names));
+  covered.Add(earlier);
+  covered.Erase({.first = kEveryEpoch.first, .limit = window.first});
+  covered.Erase({.first = window.limit, .limit = kEveryEpoch.limit});
+  return covered;
+}
+
+StatusOr<std::string> Exporter::MakeManifest(const TakenBatch& batch,
+                                             const std::optional<EpochRange>& requested,
+                                             const Clock& clock) {
+  WindowFiles names = NamesOf(batch.window.first.value());
+  ASSIGN_OR_RETURN(names.covered, FindCovered(names, requested, clock));
   std::vector<ExportedFile> files;
   for (const auto& [id, result] : batch.results) {
     ASSIGN_OR_RETURN(ExportedFile file, DecodeExportedFile(result));
     files.push_back(std::move(file));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> missing,
-                   files_.PutManifest(NamesOf(batch.window.first.value()), std::move(files),
+                   files_.PutManifest(names, std::move(files),
                                       [&] { return !source_->batches().IsLost(batch); }));
   NoteMissing(missing);
   return batch.digest;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/time/clock.h"
 #include "feed/groups/group.h"
 #include "feed/services/destination/destination.h"
 #include "feed/services/exports/event_file.h"
@@ -69,8 +70,9 @@ class Exporter {
   // FAILED_PRECONDITION: the destination belongs to another export.
   Status CheckOwner();
   // Waits up to 500 ms for a batch from the export's consumer group, and writes the file of events
-  // or the manifest file that the batch asks for. False: no batch came.
-  StatusOr<bool> ExportOne();
+  // or the manifest file that the batch asks for. False: no batch came. `requested`: the range
+  // that this process has requested, if any.
+  StatusOr<bool> ExportOne(const std::optional<EpochRange>& requested, const Clock& clock);
 
   // The first seconds of the windows of `range` that have events now.
   StatusOr<std::set<std::uint64_t>> WindowsOf(const EpochRange& range);
@@ -114,7 +116,12 @@ class Exporter {
   StatusOr<Bytes> ReadAsParquet(const TakenBatch& batch, Examine examine, ExportedFile* file,
                                 CountsByColumn* counts);
   void CountColumns(const CountsByColumn& counts, const std::string& path);
-  StatusOr<std::string> MakeManifest(const TakenBatch& batch);
+  StatusOr<std::string> MakeManifest(const TakenBatch& batch,
+                                     const std::optional<EpochRange>& requested,
+                                     const Clock& clock);
+  // Returns WindowFiles::covered.
+  StatusOr<EpochSet> FindCovered(const WindowFiles& names,
+                                 const std::optional<EpochRange>& requested, const Clock& clock);
   void CheckKeyParts(const ChunkKey& key, ByteSpan events);
   void NoteMissing(const std::vector<std::string>& paths);
 

@@ -34,6 +34,31 @@ std::string IsoText(Epoch epoch) {
   return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(TimeOf(epoch)));
 }
 
+void AppendTimeRange(const EpochRange& range, JsonWriter* json) {
+  json->Field("from", IsoText(range.first)).Field("to", IsoText(range.limit));
+}
+
+void AppendCovered(const WindowFiles& window, JsonWriter* json) {
+  const std::vector<EpochRange> ranges = window.covered.ranges();
+  if (ranges.empty()) return AppendTimeRange(window.window, json);
+  AppendTimeRange({.first = ranges.front().first, .limit = ranges.back().limit}, json);
+  if (ranges.size() == 1) return;
+  json->Key("gaps").BeginArray();
+  for (std::size_t i = 1; i < ranges.size(); ++i) {
+    json->BeginObject();
+    AppendTimeRange({.first = ranges[i - 1].limit, .limit = ranges[i].first}, json);
+    json->EndObject();
+  }
+  json->EndArray();
+}
+
+StatusOr<EpochRange> DecodeTimeRange(JsonFields fields) {
+  const std::optional<std::int64_t> from = TimeOfText(fields.Text("from"));
+  const std::optional<std::int64_t> to = TimeOfText(fields.Text("to"));
+  if (!fields.ok() || !from || !to) return DataLoss("malformed manifest");
+  return EpochRange{.first = Epoch(*from / kSecondUs), .limit = Epoch(*to / kSecondUs)};
+}
+
 void AppendFile(const ExportedFile& file, JsonWriter* json) {
   json->BeginObject().Field("name", file.name).Field("events", file.events);
   json->Field("bytes", file.bytes).Field("raw_bytes", file.raw_bytes);
@@ -169,10 +194,12 @@ StatusOr<ExportManifest> DecodeWholeManifest(std::string_view text) {
                      .types = fields.Text("types"),
                      .source = std::string(fields.GetOr<std::string_view>("source", "")),
                      .with_key = fields.GetOr("with_key", false)};
-  const std::optional<std::int64_t> from = TimeOfText(fields.Text("from"));
-  const std::optional<std::int64_t> to = TimeOfText(fields.Text("to"));
-  if (!fields.ok() || !from || !to) return DataLoss("malformed manifest");
-  window.window = {Epoch(*from / kSecondUs), Epoch(*to / kSecondUs)};
+  ASSIGN_OR_RETURN(window.window, DecodeTimeRange(fields));
+  window.covered.Add(window.window);
+  for (const simdjson::dom::element one : fields.Elements("gaps")) {  // most have none
+    ASSIGN_OR_RETURN(const EpochRange gap, DecodeTimeRange(JsonFields(one)));
+    window.covered.Erase(gap);
+  }
   return ExportManifest{std::move(window), std::move(files)};
 }
 
@@ -188,7 +215,7 @@ std::string EncodeManifest(const WindowFiles& window, const std::vector<Exported
   json.BeginObject().Field("bucket", window.bucket).Field("types", window.types);
   if (!window.source.empty()) json.Field("source", window.source);
   if (window.with_key) json.Key("with_key").Bool(true);
-  json.Field("from", IsoText(window.window.first)).Field("to", IsoText(window.window.limit));
+  AppendCovered(window, &json);
   json.Field("events", events).Field("bytes", bytes).Key("files").BeginArray();
   for (const ExportedFile& file : files) {
     if ((file.events > 0 || !file.erased_from.empty()) && !file.is_missing) AppendFile(file, &json);

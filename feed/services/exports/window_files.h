@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/model/epoch_set.h"
 #include "base/status.h"
 
 // The names and the manifest of the files of one time window. Pure.
@@ -23,6 +24,7 @@ struct WindowFiles {
   bool with_key = false;  // the lines have the form of EventLines::with_key
   // Files are in "events/date=2026-12-24/hour=10/", and manifests in "_events/date=...".
   bool is_table = false;
+  EpochSet covered = {};  // the seconds of `window` that are exported; empty: all
 
   // The path of the window's file `number`:
   // "2026/12/24/10/events-20261224T101000Z-10m-3.ndjson.zst". With `types` it has
@@ -75,8 +77,8 @@ std::string EncodeExportedFile(const ExportedFile& file);
 // DATA_LOSS: not what EncodeExportedFile wrote.
 StatusOr<ExportedFile> DecodeExportedFile(std::string_view text);
 
-// Returns the manifest file of a time window as one line of JSON: the window, its totals, and its
-// files, except those that were removed. Files that are missing in the destination are in a
+// Returns the manifest file of a time window as one line of JSON: the covered seconds, the totals,
+// and the files, except those that were removed. Files that are missing in the destination are in a
 // separate list, and do not count in the totals.
 std::string EncodeManifest(const WindowFiles& window, const std::vector<ExportedFile>& files);
 // The files of a manifest, the missing ones last. DATA_LOSS: the manifest is malformed.

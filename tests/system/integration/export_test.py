@@ -1,5 +1,6 @@
 """carillon export: files in a folder and in S3 that hold what the store has."""
 
+import datetime
 import glob
 import json
 import os
@@ -104,6 +105,34 @@ class ExportTest(support.NodeTest):
         unchanged = {name for name, data in before.items() if files[name] == data}
         self.assertEqual(len(unchanged), 2)
         self.assertEqual(sum(one["events"] for one in self.manifests(folder)), len(kept))
+
+    def covered(self, folder):
+        """For each manifest: its events, its range, and its gaps, in seconds after `first`."""
+        def seconds(one):
+            return tuple(datetime.datetime.fromisoformat(one[edge]).timestamp() - self.first
+                         for edge in ("from", "to"))
+
+        return [(one["events"], seconds(one), *map(seconds, one.get("gaps", [])))
+                for one in self.manifests(folder)]
+
+    def test_a_manifest_states_the_ranges_that_were_exported(self):
+        folder = os.path.join(self.root, "files")
+        self.load(60)
+        for first, limit, wanted in [(10, 20, (10, (10, 20))),
+                                     (30, 40, (20, (10, 40), (20, 30))),
+                                     (40, 700, (40, (10, 600), (20, 30))),
+                                     (-5, 30, (60, (0, 600)))]:
+            self.node.output("export", folder, "--from", self.first + first,
+                             "--to", self.first + limit)
+            self.assertEqual(self.covered(folder), [wanted])
+
+    def test_the_first_manifest_of_a_service_states_its_start(self):
+        folder = os.path.join(self.root, "files")
+        self.load(70)
+        self.spawn(support.CLI, "--endpoint", self.node.grpc, "export", folder, "--every", "1m",
+                   "--from", self.first + 20, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.wait_until(lambda: len(self.manifests(folder)) == 2, "both windows are written")
+        self.assertEqual(self.covered(folder), [(40, (20, 60)), (10, (60, 120))])
 
     def test_a_service_does_not_wait_for_writers_that_have_gone(self):
         folder = os.path.join(self.root, "files")
