@@ -36,13 +36,12 @@ struct BackupPasses::BucketCopy {
 
 namespace {
 
-// When the newest catalog file of the bucket before `time` was written. nullopt: it is not known.
-std::optional<Epoch> LastWriteBefore(Repository* repository, const BucketLife& bucket,
-                                     std::uint64_t time) {
-  const auto hours = repository->ListHours(bucket);
-  if (!hours.ok()) return std::nullopt;
+// When the newest catalog file of the bucket before `time` was written. nullopt: there is none.
+StatusOr<std::optional<Epoch>> LastWriteBefore(Repository* repository, const BucketLife& bucket,
+                                               std::uint64_t time) {
+  ASSIGN_OR_RETURN(const auto hours, repository->ListHours(bucket));
   std::optional<Epoch> last;
-  for (const auto& [hour, set] : *hours) {
+  for (const auto& [hour, set] : hours) {
     for (const FileId& id : set.files) {
       if (id.time < time) last = std::max(last.value_or(Epoch()), Epoch(id.time));
     }
@@ -72,7 +71,8 @@ Status FindMissedDeletions(carillon::Catalog* catalog, Repository* repository,
   ASSIGN_OR_RETURN(const auto listed, catalog->GetBucketRemoval(bucket.name));
   std::uint64_t since = 0;  // an earlier process has examined the deletions before it
   if (!*examined && !listed.deletions().empty()) {
-    since = LastWriteBefore(repository, bucket, began).value_or(Epoch(began)).value();
+    ASSIGN_OR_RETURN(const auto last, LastWriteBefore(repository, bucket, began));
+    since = last.value_or(Epoch(began)).value();
   }
   std::set<std::string> finished;
   for (const v1::Deletion& deletion : listed.deletions()) {
@@ -90,6 +90,14 @@ Status FindMissedDeletions(carillon::Catalog* catalog, Repository* repository,
   }
   *examined = std::move(finished);
   return OkStatus();
+}
+
+void WarnIfUnchecked(const Status& check, std::string_view subject, const SavedBucket& bucket,
+                     BackupPassResult* result) {
+  if (check.ok()) return;
+  result->warnings.push_back(
+      fmt::format("cannot check whether this backup has missed {} of bucket {}: {}", subject,
+                  bucket.life.name, Message(check)));
 }
 
 }  // namespace
@@ -226,12 +234,18 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
   FindMissedSeconds(bucket, now, copy.get(), result);
   if (has_ended && status.ok()) copy->last_pass = Epoch(now);
   if (has_ended && status.ok() && !bucket.is_system()) {
-    // After an error, the next pass examines these deletions.
-    (void)FindMissedDeletions(catalog_, repository_, bucket.life, now, &copy->deletions,
-                              &result->missed);
+    const Status examined = FindMissedDeletions(catalog_, repository_, bucket.life, now,
+                                                &copy->deletions, &result->missed);
+    WarnIfUnchecked(examined, "deletions", bucket, result);
   }
 
   const CopyTotals& totals = copy->copier.totals();
+  if (totals.lost_progress > before.lost_progress) {
+    result->warnings.push_back(
+        fmt::format("this backup lacks progress that no node can read, such as {} in bucket {}; "
+                    "after a restore, its owner may repeat work",
+                    ToString(totals.last_lost_progress), bucket.life.name));
+  }
   result->chunks += totals.chunks - before.chunks;
   if (!bucket.is_system()) result->events += copy->target.events() - events_before;
   result->value_bytes += totals.value_bytes - before.value_bytes;
@@ -250,7 +264,11 @@ void BackupPasses::FindMissedSeconds(const SavedBucket& bucket, std::uint64_t be
   const std::uint64_t ttl = bucket.properties.ttl_seconds;
   if (ttl == 0 || bucket.is_system()) return;
   std::optional<Epoch> last = copy->last_pass ? copy->last_pass : last_pass_;
-  if (!last && copy->target.events() > 0) last = LastWriteBefore(repository_, bucket.life, began);
+  if (!last && copy->target.events() > 0) {
+    const auto written = LastWriteBefore(repository_, bucket.life, began);
+    WarnIfUnchecked(written.status(), "expired events", bucket, result);
+    if (written.ok()) last = *written;
+  }
   if (last) copy->missed.Observe(*last, ttl, began);
   if (const auto missed = copy->missed.TakeReport(began)) {
     result->missed.push_back(DescribeMissed("this backup", bucket.life.name, *missed));

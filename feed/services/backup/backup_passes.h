@@ -28,7 +28,8 @@ struct BackupPassResult {
   Status last_left_out;
   std::vector<ChunkKey> conflicts;  // the backup has these keys with other bytes
   std::vector<Damage> damage;
-  std::vector<std::string> missed;  // a sentence for each bucket whose events expired unsaved
+  std::vector<std::string> missed;    // a sentence for each bucket whose events expired unsaved
+  std::vector<std::string> warnings;  // of errors that leave no event unsaved
   // The first error. The pass continues with the other buckets, unless it is cancelled.
   Status failure;
 };

@@ -389,6 +389,24 @@ Status Copier::HandleRefusal(const ChunkKey& chunk, const Status& why, Commit* c
   return OkStatus();
 }
 
+// A newer version is copied, or comes here itself.
+Status Copier::NoteIfNewestVersion(const ChunkKey& unreadable) {
+  ASSIGN_OR_RETURN(const auto seconds,
+                   ListAll(source_, OnlySecond(unreadable.epoch), CopySide::Detail::kLines));
+  const auto is_newer = [&](const ChunkKey& key) {
+    return IsSameDocument(key, unreadable) && key.number > unreadable.number;
+  };
+  for (const SideSecond& second : seconds) {
+    if (std::ranges::any_of(second.chunks, is_newer, &ChunkInfo::key) ||
+        std::ranges::any_of(second.removed, is_newer)) {
+      return OkStatus();
+    }
+  }
+  ++totals_.lost_progress;
+  totals_.last_lost_progress = unreadable;
+  return OkStatus();
+}
+
 Status Copier::MoveValues(Batch* batch) {
   std::vector<ChunkInfo> chunks;
   std::vector<Commit*> commit_of;
@@ -402,14 +420,16 @@ Status Copier::MoveValues(Batch* batch) {
   if (chunks.empty()) return OkStatus();
 
   std::vector<std::size_t> started;
+  std::vector<ChunkKey> unreadable_progress;
   const Status read = source_->ReadValues(chunks, [&](std::size_t i, StatusOr<SharedBytes> value) {
     const ChunkKey& key = chunks[i].key;
     // A node that has missed the removal of progress lists it after the others have merged it away.
     // That concerns only a backup. A restore, whose target is a cluster, must report damage.
-    const bool is_merged = !options_.repeats_from &&
-                           value.status().code() == StatusCode::kDataLoss &&
-                           IsProgressKey(source_->bucket(), key);
-    if (is_merged || SaysExpired(value.status())) {  // a later list would not have shown it
+    const bool may_be_merged = !options_.repeats_from &&
+                               value.status().code() == StatusCode::kDataLoss &&
+                               IsProgressKey(source_->bucket(), key);
+    if (may_be_merged) unreadable_progress.push_back(key);
+    if (may_be_merged || SaysExpired(value.status())) {  // a later list would not have shown it
       WithholdChain(key, commit_of[i]);
       return OkStatus();
     }
@@ -429,6 +449,7 @@ Status Copier::MoveValues(Batch* batch) {
   });
   const std::vector<Status> puts = target_->FinishPuts();
   RETURN_IF_ERROR(read);
+  for (const ChunkKey& key : unreadable_progress) RETURN_IF_ERROR(NoteIfNewestVersion(key));
   for (std::size_t put = 0; put < puts.size(); ++put) {
     if (puts[put].ok()) continue;
     const std::size_t i = started[put];

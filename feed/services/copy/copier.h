@@ -51,6 +51,9 @@ struct CopyTotals {
   // later pass tries the chunk again.
   std::uint64_t left_out = 0;
   Status last_left_out;  // names the chunk and the reason
+  // How often a progress document was skipped because the source could not read its newest version.
+  std::uint64_t lost_progress = 0;
+  ChunkKey last_lost_progress;
 };
 
 // The result of Copier::Compare: the commits that the source has in `range` and the target lacks.
@@ -145,6 +148,7 @@ class Copier {
                         PendingCopy* plan);
   Status CopyDictionary(const ChunkKey& chunk, std::uint32_t id, Batch* batch);
   Status MoveValues(Batch* batch);
+  Status NoteIfNewestVersion(const ChunkKey& unreadable);
   Status CommitBatch(Batch* batch);
   Status HandleRefusal(const ChunkKey& chunk, const Status& why, Commit* commit, Batch* batch);
   void NoteConflict(const ChunkKey& chunk);

@@ -56,6 +56,19 @@ class ProofTest(backups.BackupTest):
         for page in PAGES:
             self.assertEqual(self.export_despite(page, "GET", "PUT"), len(self.lines))
 
+    def test_a_backup_reports_a_failed_check_for_missed_deletions(self):
+        self.back_up(self.node, self.destination)
+        self.delete(self.node)
+        earlier = set(self.server.objects)
+
+        def page(_, path):
+            is_saved = any("catalog" in name for name in set(self.server.objects) - earlier)
+            return (400, {}, b"") if is_saved and "states" in path else None
+
+        self.server.page = page
+        self.assertIn("cannot check whether this backup has missed deletions of bucket events",
+                      self.run_on(self.node, self.destination, "backup", "--once"))
+
     def test_a_server_without_the_headers_of_s3_works(self):
         self.server.own_headers = {}
         self.back_up(self.node, self.destination)

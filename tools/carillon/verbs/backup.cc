@@ -262,6 +262,9 @@ class BackupRun {
     BackupPassResult pass = passes_.RunPass();
     meter_.reset();
     for (const std::string& missed : pass.missed) PrintWarning(missed);
+    if (pass.warnings != std::exchange(last_warnings_, pass.warnings)) {
+      for (const std::string& warning : pass.warnings) PrintWarning(warning);
+    }
     if (pass.failure.code() != StatusCode::kCancelled) {
       reporter_.HandlePass(began, pass, TroubleOfPass(*session_, pass));
     }
@@ -274,6 +277,7 @@ class BackupRun {
   StopSignal stop_;
   BackupReporter reporter_;
   std::optional<ByteMeter> meter_;  // during a pass
+  std::vector<std::string> last_warnings_;
   BackupPasses passes_;
 };
 

@@ -161,12 +161,24 @@ TEST_F(CopierTest, AVersionOfProgressThatWasMergedAwayIsNoFailure) {
   ASSERT_EQ(copier.RunPass(&hours_), OkStatus());
   EXPECT_THAT(target_.Visible(), testing::ElementsAre(testing::Key(newest)));
   EXPECT_EQ(copier.totals().left_out, 0);
+  EXPECT_EQ(copier.totals().lost_progress, 0);
 
   MemorySide cluster("groups");
   Copier restore(&groups, &cluster, &clock_, {.repeats_from = Epoch()});
   HourSchedule hours;
   ASSERT_EQ(restore.RunPass(&hours), OkStatus());
   EXPECT_EQ(restore.totals().left_out, 1);
+}
+
+TEST_F(CopierTest, UnreadableProgressWithoutANewerVersionIsNamed) {
+  MemorySide groups("groups");
+  const ChunkKey newest = groups.Add(kNow, 2, "new", "window");
+  groups.unreadable = {groups.Add(kNow, 1, "old", "window"), newest};
+  groups.Add(kNow, 3, "another document", "checkpoint");
+  Copier copier(&groups, &target_, &clock_, {});
+  ASSERT_EQ(copier.RunPass(&hours_), OkStatus());
+  EXPECT_EQ(copier.totals().lost_progress, 1);
+  EXPECT_EQ(copier.totals().last_lost_progress, newest);
 }
 
 TEST_F(CopierTest, ADamagedChunkIsLeftOutAndNamed) {
