@@ -63,6 +63,11 @@ class RenderingTest(support.NodeTest):
         self.assertIn("localhost", objects["Certificate", "c-node"]["spec"]["dnsNames"])
         self.assertGreater(objects["StatefulSet", "c-node"]["spec"]["minReadySeconds"], 30)
 
+    def test_certificates_have_the_short_names_of_their_services(self):
+        objects = self.render("postgresql.enabled=true")
+        for certificate, service in [("c-node", "c"), ("c-postgresql", "c-postgresql")]:
+            self.assertIn(service, objects["Certificate", certificate]["spec"]["dnsNames"])
+
     def test_every_pod_has_the_node_selector(self):
         def selectors(*settings):
             objects = self.render("agent.enabled=true", "postgresql.enabled=true", "zones={1,2}",
