@@ -163,8 +163,9 @@ aggregates.")
   set(CPACK_DEBIAN_POSTGRESQL_PACKAGE_DEPENDS "adduser, carillon, postgresql-${servers}")
 endif()
 # libcurl only recommends ca-certificates, which S3 needs. Any tenant can ask for uap-core's rules.
-set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "adduser, ca-certificates")
-set(CPACK_DEBIAN_COLLECTOR_PACKAGE_DEPENDS "adduser, ca-certificates, uap-core")
+# The units reload by /bin/kill, which is in procps.
+set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "adduser, ca-certificates, procps")
+set(CPACK_DEBIAN_COLLECTOR_PACKAGE_DEPENDS "adduser, ca-certificates, procps, uap-core")
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libgrpc++-dev, libprotobuf-dev, libssl-dev, libzstd-dev, libsimdjson-dev,\
  libspdlog-dev, libfmt-dev, libabsl-dev, libxxhash-dev, libisal-dev, pkg-config,\
  protobuf-compiler-grpc")  # CMake's package gRPC wants its plugin
