@@ -1,5 +1,6 @@
 # Three nodes, a collector, and PostgreSQL on this machine: docker compose up --wait. Then:
 #   docker compose logs tenant      # has the key that events come with
+#   docker compose exec node1 carillon key create demo   # another key, when that log is gone
 #   curl -u KEY: 127.0.0.1:7490/v1/events -d '{"type":"WEB","user":7}'
 #   docker compose exec node1 carillon read --from -5m
 #   docker compose logs postgresql  # has the login for Grafana and other clients
