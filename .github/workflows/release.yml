@@ -16,10 +16,10 @@ jobs:
     container: debian:${{ matrix.debian }}
     timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: test "$GITHUB_REF_NAME" = "v$(tools/dev/version)"
       - run: tools/release
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: debian${{ matrix.debian }}-${{ runner.arch }}
           path: build/dist
@@ -31,14 +31,14 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: |
           registry=$(cmake/package/owner REGISTRY)
           image=${registry:+$registry/}carillon:$(tools/dev/version)
           docker build --tag "$image" .
           docker run --rm "$image" carillond --version
           docker save --output image.tar "$image"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: image-${{ runner.arch }}
           path: image.tar

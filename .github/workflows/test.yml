@@ -1,4 +1,4 @@
-# README's two commands, in a bare Debian 12.
+# README's two commands, in a bare Debian 12 and on Ubuntu 24.04.
 name: test
 on:
   push:
@@ -21,6 +21,14 @@ jobs:
       options: --init
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
+      - run: tools/quickstart --for 5
+      - run: tools/test
+  # As a user with sudo, without a container. This job has never run.
+  ubuntu:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
       - run: tools/quickstart --for 5
       - run: tools/test
