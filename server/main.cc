@@ -412,10 +412,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
   checks.Add(SeedSearchOf(config, core_options.address, core.get(), network.peers()));
   checks.Add({.name = "list of collectors", .step = [&collectors] { return collectors.Step(); }});
-  checks.Add(ReleaseOfFreeMemory([&] {
-    queries.DropUnusedResults();
-    core->indexes()->ShrinkQuietCache();
-  }));
+  checks.Add(ReleaseOfFreeMemory());
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();
   collectors.Save();

@@ -1,7 +1,6 @@
 #include "server/node_checks.h"
 
 #include <chrono>
-#include <memory>
 #include <utility>
 
 #include "base/process/log.h"
@@ -39,12 +38,10 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
   return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
 }
 
-TaskGroup::Task ReleaseOfFreeMemory(std::function<void()> shrink_caches) {
-  static constexpr Duration kKeepFor = std::chrono::seconds(10);
-  const auto step = [shrink = std::move(shrink_caches)] {
-    shrink();
+TaskGroup::Task ReleaseOfFreeMemory() {
+  static constexpr Duration kKeepFor = std::chrono::minutes(1);
+  const auto step = [] {
     ReleaseFreeMemory();
-    ReleaseHeapTops();
     return kKeepFor;
   };
   return {.name = "release of free memory", .first_pause = kKeepFor, .step = step};

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <functional>
-
 #include "feed/scheduler.h"
 #include "server/cluster_network.h"
 #include "server/members/cluster_log.h"
@@ -17,7 +15,7 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
                          MemberReports* members, ClusterLog* log);
 
 // Returns free memory to the system. The allocator keeps it (TuneProcess), so a node would stay as
-// large as in its busiest moment. `shrink_caches` runs first.
-TaskGroup::Task ReleaseOfFreeMemory(std::function<void()> shrink_caches);
+// large as in its busiest moment.
+TaskGroup::Task ReleaseOfFreeMemory();
 
 }  // namespace carillon

@@ -98,10 +98,6 @@ class KeyValueFactory {
   // descriptor, no space, a disk that failed.
   virtual StatusOr<std::unique_ptr<KeyValueStore>> Open(const std::string& directory) = 0;
   virtual Status Destroy(const std::string& directory) = 0;
-  // Empties the stores' cache if it holds so little that reading it all again is cheap. A call
-  // every few seconds keeps the cache of a quiet node small, and leaves that of a busy one alone.
-  // Threads: any.
-  virtual void ShrinkQuietCache() {}
 };
 
 }  // namespace carillon

@@ -8,11 +8,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
-#if __has_include(<rocksdb/advanced_cache.h>)
-#include <rocksdb/advanced_cache.h>  // defines Cache since RocksDB 8
-#endif
 
-#include <algorithm>
 #include <array>
 #include <atomic>
 #include <filesystem>
@@ -25,7 +21,6 @@ namespace {
 
 // Few shards: a filter, or the index of a table, is up to a MiB, and must fit in one many times.
 constexpr int kCacheShardBits = 2;
-constexpr std::size_t kQuietCacheBytes = std::size_t{16} << 20;  // 2,000 blocks
 constexpr std::uint64_t kOpenBytes = std::uint64_t{1} << 20;
 constexpr std::uint64_t kVerifyAtOpenBytes = std::uint64_t{256} << 20;
 constexpr std::size_t kMaxDigestSums = 16'384;  // in memory; 2 MB
@@ -105,8 +100,7 @@ using Handles = std::vector<rocksdb::ColumnFamilyHandle*>;
 
 class RocksdbStore final : public KeyValueStore {
  public:
-  RocksdbStore(rocksdb::DB* db, Handles handles, std::shared_ptr<rocksdb::Cache> cache)
-      : db_(db), handles_(std::move(handles)), cache_(std::move(cache)) {}
+  RocksdbStore(rocksdb::DB* db, Handles handles) : db_(db), handles_(std::move(handles)) {}
   ~RocksdbStore() override {
     for (rocksdb::ColumnFamilyHandle* handle : handles_) {
       (void)db_->DestroyColumnFamilyHandle(handle);  // frees memory only
@@ -153,8 +147,6 @@ class RocksdbStore final : public KeyValueStore {
   }
 
   Status Write(const KeyValueBatch& batch) override {
-    // Otherwise the sums of past hours would stay for days, each on a page of its own.
-    if (unflushed_bytes_ == 0) sums_.clear();
     const Status written = WriteWithSums(batch);
     if (!written.ok() || sums_.size() > kMaxDigestSums) sums_.clear();
     return written;
@@ -228,19 +220,14 @@ class RocksdbStore final : public KeyValueStore {
     options.wait = wait;
     options.allow_write_stall = true;
     unflushed_bytes_ = 0;
-    const Status flushed = FromRocksdb(db_->Flush(options, handles_));
-    // RocksDB evicts blocks only from a full cache, also those of the files that it has deleted. A
-    // quiet node's memory would grow for weeks. The blocks in use are read again.
-    if (cache_->GetUsage() < cache_->GetCapacity() / 2) cache_->EraseUnRefEntries();
-    return flushed;
+    return FromRocksdb(db_->Flush(options, handles_));
   }
 
   const std::unique_ptr<rocksdb::DB> db_;
   const Handles handles_;
-  const std::shared_ptr<rocksdb::Cache> cache_;  // of all stores
   const rocksdb::ReadOptions reads_;
   std::atomic<std::uint64_t> unflushed_bytes_ = 0;
-  std::unordered_map<Bytes, Digest> sums_;  // changed since the last flush; only Write uses them
+  std::unordered_map<Bytes, Digest> sums_;  // of recently changed digests; only Write uses them
 };
 
 class RocksdbFactory final : public KeyValueFactory {
@@ -268,10 +255,6 @@ class RocksdbFactory final : public KeyValueFactory {
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     family_options_.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
     family_options_.write_buffer_size = options.write_buffer_bytes / 2;
-    // By default a family takes a MiB at a time, of which a quiet node uses a small part. A block
-    // counts as used, so it must also be much smaller than the buffer.
-    family_options_.arena_block_size =
-        std::min<std::size_t>(128 << 10, family_options_.write_buffer_size / 8);
     // Expiry may ask for a flush while another runs: with two buffers that would stop all writes.
     family_options_.max_write_buffer_number = 3;
     // New keys are the rule: that one is new is found out without a search.
@@ -304,7 +287,7 @@ class RocksdbFactory final : public KeyValueFactory {
     if (MayPass(status)) return Annotate(FromRocksdb(status), directory);
     // Anything else that keeps an index from opening is damage: it can be rebuilt.
     if (!status.ok()) return DataLoss("index {}: {}", directory, status.ToString());
-    auto store = std::make_unique<RocksdbStore>(db, std::move(handles), cache_);
+    auto store = std::make_unique<RocksdbStore>(db, std::move(handles));
     RETURN_IF_ERROR(VerifySmall(db));
     return store;
   }
@@ -312,11 +295,6 @@ class RocksdbFactory final : public KeyValueFactory {
   Status Destroy(const std::string& directory) override {
     rocksdb::Options options(db_options_, family_options_);
     return FromRocksdb(rocksdb::DestroyDB(directory, options));
-  }
-
-  void ShrinkQuietCache() override {
-    const std::size_t limit = std::min(kQuietCacheBytes, cache_->GetCapacity() / 2);
-    if (cache_->GetUsage() < limit) cache_->EraseUnRefEntries();
   }
 
  private:

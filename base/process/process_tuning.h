@@ -7,8 +7,8 @@ namespace carillon {
 // What every program of this project asks of its libraries, once, at the beginning of main:
 //
 // * of the allocator, to keep freed memory: values of 100 KB come and go by the thousand, and
-//   giving each back to the system costs a fifth of a node's CPU (docs/MEASUREMENTS.md). Up to
-//   128 MiB a heap may stay with the process; as many heaps as there are cores.
+//   giving each back to the system costs a fifth of a node's CPU. Up to 128 MiB a heap may stay
+//   with the process; as many heaps as there are cores.
 // * of absl::Mutex, on which gRPC stands, not to look for lock cycles: Debian builds it to look at
 //   each Lock.
 void TuneProcess();
@@ -16,10 +16,6 @@ void TuneProcess();
 // Returns the free pages of all heaps to the system, except those at the top of a thread's heap.
 // Threads: any; others wait for the heap meanwhile. Cost: O(free blocks).
 void ReleaseFreeMemory();
-// Returns the free pages at the top of the threads' heaps. It may miss a heap that is in use at
-// that moment. Requires: TuneProcess. Threads: one caller at a time. Cost: a short thread for each
-// core.
-void ReleaseHeapTops();
 
 // Raises how many descriptors the process may have open as far as it may, and returns how many.
 std::uint64_t RaiseDescriptorLimit();

@@ -140,12 +140,6 @@ QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runt
           parts_, store,
           options.column_directories.empty() ? "" : options.column_directories.front())) {}
 
-void QueryService::DropUnusedResults() {
-  const Instant now = parts_.clock->Now();
-  computer_.cache()->DropUnused(now);
-  days_.DropUnused(now);
-}
-
 QueryService::~QueryService() {
   Stop();
 }

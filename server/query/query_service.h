@@ -163,8 +163,6 @@ class QueryService {
   // Starts building column files and the stored event counts that answer counting queries.
   // Requires: the node has started.
   void StartBackgroundWork();
-  // Calls PartialCache::DropUnused on the caches of results.
-  void DropUnusedResults();
 
   void Stop();
 

@@ -55,7 +55,6 @@ class ServerCore {
 
   NodeLoop* node() { return node_.get(); }
   const Store& store() const { return *store_; }
-  KeyValueFactory* indexes() const { return indexes_.get(); }
   Metrics* metrics() { return metrics_.get(); }
   AccessGate* gate() { return gate_.get(); }
   const RequestLog* requests() const { return requests_.get(); }  // as in the options

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <span>
 
 #include "base/invariant.h"
 #include "server/node/protocol/candidates.h"
@@ -85,18 +84,17 @@ std::vector<PartitionId> LentOf(const Scene& scene, const std::string& bucket) {
 
 void Operations::Remember(const Owner& owner, Instant now) {
   constexpr auto kLongestRequest = std::chrono::minutes(10);
+  while (!long_.empty() &&
+         (long_.size() == kRemembered || long_.front().ended < now - kLongestRequest)) {
+    long_.pop_front();
+  }
   long_.push_back(
       {.request = owner.request, .peer = owner.peer, .began = owner.began, .ended = now});
-  if (long_.size() - forgotten_ > kRemembered) ++forgotten_;
-  while (long_[forgotten_].ended < now - kLongestRequest) ++forgotten_;
-  if (forgotten_ <= long_.size() / 8) return;
-  long_.erase(long_.begin(), long_.begin() + static_cast<std::ptrdiff_t>(forgotten_));
-  forgotten_ = 0;
 }
 
 std::vector<LongWait> Operations::LongWaitsOf(RequestId first, RequestId last, Instant now) const {
   std::vector<LongWait> waits;
-  for (const LongWait& one : std::span(long_).subspan(forgotten_)) {
+  for (const LongWait& one : long_) {
     if (one.request >= first && one.request <= last) waits.push_back(one);
   }
   for (const auto& [operation, owner] : owners_) {

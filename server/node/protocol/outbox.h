@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -80,10 +81,7 @@ class Operations {
   std::uint64_t next_ = 1;
   std::uint64_t numbering_ = 0;
   std::unordered_map<std::uint64_t, Owner> owners_;  // no decision goes by its order
-  // The newest last. Not a deque: each of its small blocks would live for minutes, and keep a page
-  // of otherwise free memory resident.
-  std::vector<LongWait> long_;
-  std::size_t forgotten_ = 0;  // at the front of long_; they are erased in batches
+  std::deque<LongWait> long_;                        // the newest last
 };
 
 inline constexpr MemberIndex kNoMember = 0xffff;

@@ -76,7 +76,6 @@ class ChunkComputer {
   // The limiter of how many threads compute at once. Other CPU-bound work of queries uses it too,
   // and so shares the processors with this object's tasks in time slices.
   ComputeTurns* turns() { return &turns_; }
-  PartialCache* cache() { return &cache_; }
   std::size_t width() const { return width_; }  // the number of turns
 
  private:

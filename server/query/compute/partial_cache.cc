@@ -1,12 +1,9 @@
 #include "server/query/compute/partial_cache.h"
 
-#include <chrono>
-
 namespace carillon {
 namespace {
 
 constexpr std::size_t kEntryBytes = 256;  // beside the part
-constexpr auto kMaxUnused = std::chrono::minutes(20);
 
 }  // namespace
 
@@ -15,7 +12,6 @@ std::shared_ptr<const PartialCache::Part> PartialCache::Find(const Key& key) {
   const auto found = places_.find(key);
   if (found == places_.end()) return nullptr;
   entries_.splice(entries_.begin(), entries_, found->second);
-  found->second->unused_since.reset();
   return found->second->part;
 }
 
@@ -28,23 +24,11 @@ void PartialCache::Keep(const Key& key, Part part) {
   entries_.push_front({key, std::move(shared)});
   places_.emplace(key, entries_.begin());
   bytes_ += size;
-  while (bytes_ > max_bytes_) DropLast();
-}
-
-void PartialCache::DropUnused(Instant now) {
-  const std::lock_guard lock(mutex_);
-  for (auto used = entries_.begin(); used != entries_.end() && !used->unused_since; ++used) {
-    used->unused_since = now;
+  while (bytes_ > max_bytes_) {
+    bytes_ -= entries_.back().part->partial.size() + kEntryBytes;
+    places_.erase(entries_.back().key);
+    entries_.pop_back();
   }
-  while (!entries_.empty() && now - entries_.back().unused_since.value_or(now) >= kMaxUnused) {
-    DropLast();
-  }
-}
-
-void PartialCache::DropLast() {
-  bytes_ -= entries_.back().part->partial.size() + kEntryBytes;
-  places_.erase(entries_.back().key);
-  entries_.pop_back();
 }
 
 }  // namespace carillon

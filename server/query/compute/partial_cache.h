@@ -5,12 +5,10 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "base/time/clock.h"
 #include "server/query/compute/compute_messages.h"
 
 namespace carillon {
@@ -32,19 +30,13 @@ class PartialCache {
   std::shared_ptr<const Part> Find(const Key& key);
   // Caches the partial result `part`, unless it is larger than an eighth of the cache.
   void Keep(const Key& key, Part part);
-  // Drops the results that no query has used for 20 minutes. New events supersede most results, so
-  // they would otherwise fill the cache of a quiet node for days. Call it every few minutes.
-  void DropUnused(Instant now);
   std::size_t max_bytes() const { return max_bytes_; }
 
  private:
   struct Entry {
     Key key;
     std::shared_ptr<const Part> part;
-    std::optional<Instant> unused_since = {};  // set by the first DropUnused after its use
   };
-  void DropLast();
-
   const std::size_t max_bytes_;
   std::mutex mutex_;
   std::size_t bytes_ = 0;

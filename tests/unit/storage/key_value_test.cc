@@ -228,26 +228,17 @@ TEST_P(KeyValueTest, AgreesWithAMap) {
   }
 }
 
-TEST(RocksdbKeyValueTest, OnlyAQuietCacheShrinks) {
+TEST(RocksdbKeyValueTest, ABlockStaysCachedAfterAFlush) {
   const TemporaryDirectory temporary;
-  const auto factory = NewRocksdbFactory({.cache_bytes = 8 << 20});
-  const auto store = factory->Open(temporary.path() + "/index");
+  const auto store = NewRocksdbFactory({})->Open(temporary.path());
   ASSERT_TRUE(store.ok());
-  constexpr int kKeys = 1200;  // their values fill over half of the cache
   KeyValueBatch batch;
-  for (int n = 0; n < kKeys; ++n) batch.Put(Family::kChunks, std::to_string(n), Bytes(4000, 'x'));
+  batch.Put(Family::kChunks, "key", "value");
   ASSERT_TRUE((*store)->Write(batch).ok());
   ASSERT_TRUE((*store)->Flush().ok());
-  const auto stays_cached_after_reads = [&](int keys) {
-    for (int n = 0; n < keys; ++n) {
-      EXPECT_TRUE((*store)->Get(Family::kChunks, std::to_string(n)).ok());
-    }
-    EXPECT_TRUE((*store)->GetAtOnce(Family::kChunks, "0"));
-    factory->ShrinkQuietCache();
-    return (*store)->GetAtOnce(Family::kChunks, "0").has_value();
-  };
-  EXPECT_FALSE(stays_cached_after_reads(10));
-  EXPECT_TRUE(stays_cached_after_reads(kKeys));
+  ASSERT_TRUE((*store)->Get(Family::kChunks, "key").ok());
+  ASSERT_TRUE((*store)->Flush().ok());
+  EXPECT_EQ((*store)->GetAtOnce(Family::kChunks, "key"), "value");
 }
 
 std::map<std::filesystem::path, std::uintmax_t> FileSizes(const std::string& directory) {

@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <memory>
 
-#include <malloc.h>
 #include <unistd.h>
 
 #include "base/process/process_tuning.h"
@@ -52,14 +51,6 @@ std::string HostName() {
   std::array<char, 256> name{};
   if (::gethostname(name.data(), name.size() - 1) != 0) return "localhost";
   return name.data();
-}
-
-// Takes back a part of TuneProcess. This command runs on every machine and moves little data, but
-// each training of a dictionary would leave 4 MB in one of its heaps.
-void KeepLittleFreeMemory() {
-  constexpr int kKeptBytes = 256 << 10;
-  (void)::mallopt(M_MMAP_THRESHOLD, kKeptBytes);
-  (void)::mallopt(M_TRIM_THRESHOLD, kKeptBytes);
 }
 
 // Samples and stores, a second at a time.
@@ -154,7 +145,7 @@ Outcome LogUntilStopped(Session* session, HostLogger* logger, Instant end) {
   while (true) {
     if (clock.Now() - trimmed_at >= std::chrono::minutes(1)) {
       trimmed_at = clock.Now();
-      ReleaseFreeMemory();  // the free memory below the top of a heap
+      ReleaseFreeMemory();  // the training of a dictionary frees megabytes
     }
     const Epoch epoch = Now();
     const Status logged = logger->LogSecond(epoch, clock.Now());
@@ -175,7 +166,6 @@ Outcome LogUntilStopped(Session* session, HostLogger* logger, Instant end) {
 }
 
 Outcome RunHost(Session* session, const HostOptions& options) {
-  KeepLittleFreeMemory();
   Instant end = Instant::max();
   if (!options.run_for.empty()) {
     ASSIGN_OR_USAGE(const double seconds, ParseSecondsArgument("--for", options.run_for));
