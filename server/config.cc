@@ -89,8 +89,9 @@ const Key kKeys[] = {
      "# Connections of other nodes do not count.",
      Number{&ServerConfig::max_connections, 1, 15'000}},
     {"memory_mib",
-     "Memory that the node divides among queries, readers, and writers (MiB); 0: the limit of its\n"
-     "# cgroup, or else the memory of the machine.",
+     "Memory that the node divides among queries, readers, writers, and caches (MiB); 0: the "
+     "limit\n"
+     "# of its cgroup, or else the memory of the machine.",
      Number{&ServerConfig::memory_mib, 0, 16'777'216}},
     {"max_requests", "Maximum number of concurrent requests; further ones get RESOURCE_EXHAUSTED.",
      Number{&ServerConfig::max_requests, 1, 1'000'000}},
@@ -115,10 +116,14 @@ const Key kKeys[] = {
      Number{&ServerConfig::watermark_free_percent, 0, 90}},
     {"columns_percent", "How much of the disks the column files may take (percent); 0: none.",
      Number{&ServerConfig::columns_percent, 0, 50}},
-    {"index_cache_mib", "Memory for blocks, filters, and indexes of the index (MiB).",
-     Number{&ServerConfig::index_cache_mib, 8, 65'536}},
-    {"index_buffer_mib", "Memory for changes of the index that are not on disk yet (MiB).",
-     Number{&ServerConfig::index_buffer_mib, 4, 4096}},
+    {"index_cache_mib",
+     "Memory for blocks, filters, and indexes of the index (MiB), at least 8; 0: 1/8 of\n"
+     "# memory_mib, up to 128.",
+     Number{&ServerConfig::index_cache_mib, 0, 65'536}},
+    {"index_buffer_mib",
+     "Memory for changes of the index that are not on disk yet, per disk (MiB), at least 4;\n"
+     "# 0: the disks share 1/16 of memory_mib, up to 64 each.",
+     Number{&ServerConfig::index_buffer_mib, 0, 4096}},
     {"sync_mib_per_second",
      "Total rate at which this node copies missing data from other nodes (MiB/s); 0: no limit.",
      Number{&ServerConfig::sync_mib_per_second, 0, 100'000}},
@@ -160,6 +165,12 @@ Status Validate(const ServerConfig& config) {
   if (config.data.empty()) return InvalidArgument("no data directory: give --data DIR");
   if (!std::has_single_bit(config.partitions)) {
     return InvalidArgument("partitions = {}: want a power of two", config.partitions);
+  }
+  if (config.index_cache_mib != 0 && config.index_cache_mib < 8) {
+    return InvalidArgument("index_cache_mib = {}: want at least 8, or 0", config.index_cache_mib);
+  }
+  if (config.index_buffer_mib != 0 && config.index_buffer_mib < 4) {
+    return InvalidArgument("index_buffer_mib = {}: want at least 4, or 0", config.index_buffer_mib);
   }
   if (const std::size_t listed = JoinAddresses(config).size();
       config.expected_nodes != 0 && listed != config.expected_nodes) {

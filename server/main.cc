@@ -62,7 +62,11 @@ bool ListensHere(const ServerConfig& config) {
 }
 
 MemoryPlan MemoryPlanOf(const ServerConfig& config) {
-  return MemoryPlan::For(config.memory_mib == 0 ? UsableMemory() : config.memory_mib << 20);
+  MemoryPlan plan = MemoryPlan::For(
+      config.memory_mib == 0 ? UsableMemory() : config.memory_mib << 20, config.data.size());
+  if (config.index_cache_mib != 0) plan.index_cache = config.index_cache_mib << 20;
+  if (config.index_buffer_mib != 0) plan.index_buffer = config.index_buffer_mib << 20;
+  return plan;
 }
 
 ServerCoreOptions CoreOptions(const ServerConfig& config) {
@@ -86,12 +90,12 @@ ServerCoreOptions CoreOptions(const ServerConfig& config) {
   options.node.max_value_bytes = options.memory.puts;
   options.threads.read_threads = config.read_threads;
   options.threads.scrub_bytes_per_second = config.scrub_mib_per_second * kMiB;
-  options.index.cache_bytes = config.index_cache_mib * kMiB;
-  options.index.write_buffer_bytes = config.index_buffer_mib * kMiB;
+  options.index.cache_bytes = options.memory.index_cache;
+  options.index.write_buffer_bytes = options.memory.index_buffer;
   options.store.segment_bytes = config.segment_mib * kMiB;
   options.store.allocate_bytes = config.allocate_mib * kMiB;
   options.store.ballast_bytes = config.ballast_mib * kMiB;
-  options.store.index_bytes = (config.index_buffer_mib / 2 + 8) * kMiB;
+  options.store.index_bytes = (options.memory.index_buffer / kMiB / 2 + 8) * kMiB;
   options.store.clock_settle = std::chrono::seconds(config.clock_settle_seconds);
   options.store.min_free = static_cast<double>(config.min_free_percent) / 100;
   options.store.watermark_free = static_cast<double>(config.watermark_free_percent) / 100;
@@ -108,6 +112,8 @@ QueryOptions QueryOptionsOf(const ServerConfig& config, const ServerCoreOptions&
   limits.budget = budgets.queries;
   return {.limits = std::move(limits),
           .cache_bytes = core.memory.query_caches,
+          .count_cache_bytes = core.memory.count_cache,
+          .column_cache_bytes = core.memory.column_cache,
           .security = std::move(security),
           .column_directories = core.directories,
           .column_percent = config.columns_percent,

@@ -100,20 +100,22 @@ Bytes EncodeForCluster(const NodeContext& parts, sql::Encoding wanted, sql::Part
 QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runtime,
                            const NodeId& self, const QueryOptions& options)
     : options_(options),
-      columns_(std::make_unique<ColumnFiles>(MachineFileSystem(), options.column_directories)),
+      columns_(std::make_unique<ColumnFiles>(MachineFileSystem(), options.column_directories,
+                                             options.column_cache_bytes)),
       computer_(&runtime->store, store, options.column_percent == 0 ? nullptr : columns_.get(),
                 ThreadsOf(options), options.cache_bytes / 3 * 2),
       links_({.max_reply_bytes = kMaxReplyBytes, .security = options.security}),
       views_(std::make_unique<DefinitionCache>(&runtime->store, kViewsBucket)),
       tokens_(std::make_unique<HourTokenCache>(&runtime->store, &runtime->feed)),
       view_checker_(std::make_unique<ViewChecker>(&runtime->store, tokens_.get())),
-      counts_(std::make_unique<CountIndex>(&runtime->store, &runtime->feed, tokens_.get(),
-                                           [node, runtime](const std::string& bucket) {
-                                             const SharedState state = node->state();
-                                             return SecondsWithExpiredEntries(
-                                                 RecordedTtlPast(*state, bucket).changes,
-                                                 runtime->store.NowSeconds());
-                                           })),
+      counts_(std::make_unique<CountIndex>(
+          &runtime->store, &runtime->feed, tokens_.get(),
+          [node, runtime](const std::string& bucket) {
+            const SharedState state = node->state();
+            return SecondsWithExpiredEntries(RecordedTtlPast(*state, bucket).changes,
+                                             runtime->store.NowSeconds());
+          },
+          options.count_cache_bytes)),
       days_(options.cache_bytes / 3),
       recent_types_(std::make_unique<RecentTypes>()),
       parts_({.node = node,

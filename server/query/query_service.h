@@ -95,7 +95,9 @@ struct QueryOptions {
   // The limits of a query. The memory budget in them is shared by all queries of the node.
   sql::Limits limits = {.memory = std::size_t{256} << 20, .rows = 1'000'000};
   std::size_t cache_bytes = std::size_t{96} << 20;  // of cached results
-  FrameSecurity security = {};                      // towards other nodes
+  std::size_t count_cache_bytes = std::size_t{128} << 20;
+  std::size_t column_cache_bytes = std::size_t{64} << 20;
+  FrameSecurity security = {};  // towards other nodes
   // The directories of column files, and the percentage of the disks that they may use.
   std::vector<std::string> column_directories = {};  // none: there are no such files
   std::uint64_t column_percent = 0;

@@ -18,7 +18,7 @@ std::shared_ptr<Budget> SharedBudget(std::size_t limit, std::size_t small, const
 
 }  // namespace
 
-MemoryPlan MemoryPlan::For(std::uint64_t memory) {
+MemoryPlan MemoryPlan::For(std::uint64_t memory, std::size_t disks) {
   const auto share = [memory](std::uint64_t parts, std::uint64_t least_mib,
                               std::uint64_t most_mib) {
     return std::clamp(memory / parts, least_mib << 20, most_mib << 20);
@@ -29,6 +29,10 @@ MemoryPlan MemoryPlan::For(std::uint64_t memory) {
           .puts = share(8, 32, 512),
           .request_bodies = share(16, 16, 256),
           .query_caches = share(32, 8, 96),
+          .count_cache = share(32, 8, 128),
+          .column_cache = share(32, 8, 64),
+          .index_cache = share(8, 8, 128),
+          .index_buffer = share(16 * disks, 4, 64),
           .column_threads = std::clamp<std::uint64_t>(memory >> 30, 1, 16)};
 }
 

@@ -11,16 +11,20 @@ namespace carillon {
 class Metrics;
 
 // How a node divides its memory, in bytes (docs/operating/CLUSTER.md, "Memory"). The rest is for
-// the index, the connections, and the allocator.
+// the connections and the allocator.
 struct MemoryPlan {
-  // `memory`: what the process may use.
-  static MemoryPlan For(std::uint64_t memory);
+  // `memory`: what the process may use. Requires: `disks` > 0.
+  static MemoryPlan For(std::uint64_t memory, std::size_t disks = 1);
 
   std::size_t queries = 0;         // groups, rows, and results of all queries
   std::size_t responses = 0;       // that clients have not received yet
   std::size_t puts = 0;            // in progress
   std::size_t request_bodies = 0;  // of HTTP
   std::size_t query_caches = 0;    // partial results that are kept for later queries
+  std::size_t count_cache = 0;     // event counts of past hours
+  std::size_t column_cache = 0;    // directories of open column files
+  std::size_t index_cache = 0;     // shared by all disks
+  std::size_t index_buffer = 0;    // of each disk
   std::size_t column_threads = 1;  // as many as fit in the remaining memory
 };
 

@@ -59,8 +59,9 @@ Status WriteUsedFields(FileSystem* files, const std::string& folder, ByteSpan by
 
 }  // namespace
 
-ColumnFiles::ColumnFiles(FileSystem* files, std::vector<std::string> directories)
-    : files_(files), directories_(std::move(directories)) {
+ColumnFiles::ColumnFiles(FileSystem* files, std::vector<std::string> directories,
+                         std::size_t cache_bytes)
+    : files_(files), directories_(std::move(directories)), cache_bytes_(cache_bytes) {
   for (const std::string& directory : directories_) Know(FolderOf(directory));
 }
 
@@ -138,7 +139,7 @@ std::shared_ptr<const HourColumns> ColumnFiles::Find(const HourName& hour) {
   std::size_t memory = 0;
   for (auto entry = open_.begin(); entry != open_.end();) {
     memory += entry->columns->memory();
-    entry = memory > kOpenBytes && entry != open_.begin() ? open_.erase(entry) : std::next(entry);
+    entry = memory > cache_bytes_ && entry != open_.begin() ? open_.erase(entry) : std::next(entry);
   }
   return *std::move(opened);
 }

@@ -27,7 +27,8 @@ class ColumnFiles {
 
   // `files` outlives this object. `directories`: the node's data directories, including those on
   // failed disks; if empty, there are no column files. Removes unfinished files that a crash left.
-  ColumnFiles(FileSystem* files, std::vector<std::string> directories);
+  // `cache_bytes` limits the memory of open files; the hour that was used last always stays open.
+  ColumnFiles(FileSystem* files, std::vector<std::string> directories, std::size_t cache_bytes);
 
   // Null: the hour has no file, or one cannot be read now; if one is damaged, all are removed. The
   // returned files stay readable after their removal. Cost: the first time, reading the files'
@@ -94,7 +95,6 @@ class ColumnFiles {
   StatusOr<std::unique_ptr<Writer>> Write(const HourName& hour);
 
  private:
-  static constexpr std::size_t kOpenBytes = std::size_t{64} << 20;  // of directories in memory
   struct File {
     std::string path;
     std::uint64_t size = 0;
@@ -117,6 +117,7 @@ class ColumnFiles {
 
   FileSystem* const files_;
   const std::vector<std::string> directories_;
+  const std::size_t cache_bytes_;
   UsedFields used_fields_;
   mutable std::mutex mutex_;
   std::map<HourName, Files> known_;

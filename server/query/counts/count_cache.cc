@@ -150,7 +150,7 @@ void CountCache::Evict(Bucket* bucket) {
     bucket->minutes.erase(std::ranges::min_element(
         bucket->minutes, {}, [](const auto& minute) { return minute.second.made_at; }));
   }
-  while (bytes_ > kMaxBytes) {
+  while (bytes_ > max_bytes_) {
     const auto oldest = std::ranges::min_element(buckets_, {}, [](const auto& one) {
       return one.second.hours.empty() ? kMaxEpoch : one.second.hours.begin()->first;
     });
@@ -194,6 +194,7 @@ void CountCache::Restore(const std::string& bucket, Hours hours) {
     static_cast<Hour&>(entry->second) = std::move(hour);
     entry->second.is_compared = false;
   }
+  Evict(&known);  // the node may have had more memory
 }
 
 std::map<std::uint64_t, CountCache::Hours> CountCache::TakeChangedDays(const std::string& bucket) {

@@ -20,10 +20,10 @@ namespace carillon {
 // on the change feed names the outdated seconds, so a late event costs one listing of its minute.
 //
 // Threads: any, at once; no call waits. Memory: 3 bytes for each series and minute, up to
-// kMaxBytes; beyond that the oldest hours are evicted.
+// `max_bytes`; beyond that the oldest hours are evicted.
 class CountCache {
  public:
-  static constexpr std::size_t kMaxBytes = std::size_t{128} << 20;
+  static constexpr std::size_t kMaxBytes = std::size_t{128} << 20;  // of any node
 
   struct Hour {
     std::shared_ptr<const Bytes> block;
@@ -44,6 +44,8 @@ class CountCache {
     std::uint64_t epoch = 0;
     std::uint64_t ttl = 0;
   };
+
+  explicit CountCache(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
   void HandleNews(const Feed::News& news);
   // Starts recording which seconds of the bucket change. Call it before reading the hour digests
@@ -102,6 +104,7 @@ class CountCache {
   void Evict(Bucket* bucket);
   Entries::iterator EraseHour(Bucket* bucket, Entries::iterator hour);
 
+  const std::size_t max_bytes_;
   std::mutex mutex_;  // guards what follows
   std::map<std::string, Bucket> buckets_;
   std::size_t bytes_ = 0;         // of the hours

@@ -37,12 +37,13 @@ struct CountIndex::Call {
 };
 
 CountIndex::CountIndex(BucketStore* store, SharedFeed* feed, HourTokenCache* tokens,
-                       FindDoubtful find_doubtful)
+                       FindDoubtful find_doubtful, std::size_t cache_bytes)
     : store_(store),
       feed_(feed),
       tokens_(tokens),
       find_doubtful_(std::move(find_doubtful)),
-      salt_(static_cast<std::uint64_t>(store->clock().WallNow().time_since_epoch().count())) {
+      salt_(static_cast<std::uint64_t>(store->clock().WallNow().time_since_epoch().count())),
+      cache_(cache_bytes) {
   feed_->SetListener(this, [this](const Feed::News& news, std::uint64_t) {
     if (ChangeOf(news, "").has_gap) ++salt_;
     cache_.HandleNews(news);

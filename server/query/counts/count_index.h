@@ -27,7 +27,7 @@ class CountIndex {
 
   // `store`, `feed`, and `tokens` must outlive this object.
   CountIndex(BucketStore* store, SharedFeed* feed, HourTokenCache* tokens,
-             FindDoubtful find_doubtful = {});
+             FindDoubtful find_doubtful = {}, std::size_t cache_bytes = CountCache::kMaxBytes);
   ~CountIndex();
   CountIndex(const CountIndex&) = delete;
   CountIndex& operator=(const CountIndex&) = delete;

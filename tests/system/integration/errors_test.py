@@ -291,6 +291,8 @@ class DaemonTest(support.NodeTest):
         self.assertIn("expected HOST:PORT", check("listen = '7480'\n"))
         self.assertIn("name 'a b': only letters", check("name = 'a b'\n"))
         self.assertIn(":2: segment_mib: want a whole number, or", check("segment_mib = '64'\n"))
+        self.assertIn("want at least 8, or 0", check("index_cache_mib = 7\n"))
+        self.assertIn("want at least 4, or 0", check("index_buffer_mib = 3\n"))
 
     def test_the_example_of_a_configuration_is_good_and_has_every_key(self):
         example = os.path.join(support.REPOSITORY, "cluster-config", "carillond.toml")

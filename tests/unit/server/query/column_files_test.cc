@@ -26,7 +26,7 @@ class ColumnFilesTest : public ::testing::Test {
   }
 
   ColumnFiles Open(std::vector<std::string> directories = {"/a"}) {
-    return {&disk_, std::move(directories)};
+    return {&disk_, std::move(directories), 64 << 20};
   }
 
   // A file of one chunk, with `text` as the bytes of its times.
@@ -136,6 +136,16 @@ TEST_F(ColumnFilesTest, BelongToTheHourThatTheyName) {
   ASSERT_TRUE(disk_.Rename(kPath, "/a/columns/other-7.columns").ok());
   ColumnFiles after = Open();
   EXPECT_EQ(after.Find({.bucket = "other", .hour = 7}), nullptr);
+}
+
+TEST_F(ColumnFilesTest, AreClosedWhenTheCacheIsFull) {
+  ColumnFiles files(&disk_, {"/a"}, 1);
+  ASSERT_TRUE(Write(&files, Hour(7)).ok());
+  ASSERT_TRUE(Write(&files, Hour(8)).ok());
+  const std::weak_ptr<const HourColumns> first = files.Find(Hour(7));
+  EXPECT_FALSE(first.expired());
+  EXPECT_NE(files.Find(Hour(8)), nullptr);
+  EXPECT_TRUE(first.expired());
 }
 
 TEST_F(ColumnFilesTest, StayWhenNoDescriptorIsFree) {
