@@ -116,8 +116,8 @@ StatusOr<bool> Index::HasPartition(PartitionId partition) const {
   const Bytes prefix = PartitionPrefix(partition);
   for (const Family family : kPartitionedFamilies) {
     const auto cursor = entries_->NewCursor(family);
-    cursor->Seek(prefix);
-    if (cursor->Valid() && cursor->key().starts_with(prefix)) return true;
+    cursor->SeekWithin(prefix, PrefixLimit(prefix));
+    if (cursor->Valid()) return true;
     RETURN_IF_ERROR(cursor->status());
   }
   return false;
@@ -315,8 +315,8 @@ StatusOr<std::vector<OpenRemoval>> Index::OpenRemovals(std::size_t most) const {
   std::vector<OpenRemoval> open;
   const auto cursor = entries_->NewCursor(Family::kMeta);
   const Bytes prefix(1, kRemovalKind);
-  for (cursor->Seek(prefix);
-       cursor->Valid() && cursor->key().starts_with(prefix) && open.size() < most; cursor->Next()) {
+  for (cursor->SeekWithin(prefix, PrefixLimit(prefix)); cursor->Valid() && open.size() < most;
+       cursor->Next()) {
     ASSIGN_OR_RETURN(OpenRemoval removal, DecodeRemoval(cursor->key()));
     open.push_back(std::move(removal));
   }

@@ -51,8 +51,7 @@ class PartitionSplit {
     const auto cursor = entries_->NewCursor(family);
     Bytes first;  // moved in this batch, to be deleted in one go
     Bytes last;
-    for (cursor->Seek(prefix); cursor->Valid() && cursor->key().starts_with(prefix);
-         cursor->Next()) {
+    for (cursor->SeekWithin(prefix, PrefixLimit(prefix)); cursor->Valid(); cursor->Next()) {
       if (first.empty()) first = cursor->key();
       last = cursor->key();
       RETURN_IF_ERROR(MoveEntry(family, from, cursor->key(), cursor->value()));
