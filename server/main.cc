@@ -234,15 +234,21 @@ Status CheckRunsOnce(const ClusterState& state, const NodeId& self, const std::s
       member->name, member->address);
 }
 
-// Connections, files of segments and of the index, and some for all else.
-void CheckDescriptors(const ServerConfig& config, const StoreOptions& store) {
-  constexpr std::uint64_t kIndexFiles = 256;  // of a disk; a large index has more
+// Connections, files of segments and of the index, and some for all else. The indexes may also use
+// half of the spare descriptors, so that a large one need not reopen its tables.
+void PlanDescriptors(const ServerConfig& config, ServerCoreOptions* core) {
   constexpr std::uint64_t kOthers = 128;
+  constexpr std::uint64_t kMaxSpareFiles = 16'384;  // of a disk
+  const std::uint64_t disks = config.data.size();
+  const auto index_files = static_cast<std::uint64_t>(core->index.max_open_files);
   const std::uint64_t needed = 2 * config.max_connections + Acceptor::kMaxUndecided +
-                               config.data.size() * (store.max_open_segments + kIndexFiles) +
-                               kOthers;
+                               disks * (core->store.max_open_segments + index_files) + kOthers;
   const std::uint64_t allowed = RaiseDescriptorLimit();
-  if (allowed >= needed) return;
+  if (allowed >= needed) {
+    const std::uint64_t spare = std::min((allowed - needed) / 2 / disks, kMaxSpareFiles);
+    core->index.max_open_files += static_cast<int>(spare);
+    return;
+  }
   LogWarning(
       "the limit on open files is {}, but the node may need {}: raise the limit (ulimit -n, "
       "LimitNOFILE), or lower max_connections",
@@ -370,7 +376,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   ClusterNetwork network(acceptor->address(), GossipKeyOf(config), door);
   ServerCoreOptions core_options = MemberOptions(config, *acceptor, &network, seeds, signals, door);
   core_options.metrics = metrics;
-  CheckDescriptors(config, core_options.store);
+  PlanDescriptors(config, &core_options);
   // These outlive the node: it may hold a request of theirs to its end.
   std::unique_ptr<FrameCalls> calls;
   std::unique_ptr<PeerServer> peers;

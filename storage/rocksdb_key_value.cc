@@ -19,7 +19,7 @@
 namespace carillon {
 namespace {
 
-// Few shards: a filter, or the index of a table, is up to a MiB, and must fit in one many times.
+// Few shards: the filter of an earlier release's table has megabytes, and must fit in one.
 constexpr int kCacheShardBits = 2;
 constexpr std::uint64_t kOpenBytes = std::uint64_t{1} << 20;
 constexpr std::uint64_t kVerifyAtOpenBytes = std::uint64_t{256} << 20;
@@ -239,6 +239,8 @@ class RocksdbFactory final : public KeyValueFactory {
     db_options_.atomic_flush = true;
     db_options_.paranoid_checks = true;
     db_options_.max_background_jobs = 2;
+    db_options_.max_open_files = options.max_open_files;
+    db_options_.table_cache_numshardbits = kCacheShardBits;
     db_options_.db_write_buffer_size = options.write_buffer_bytes;
     db_options_.keep_log_file_num = 2;
     db_options_.max_log_file_size = 1 << 20;
@@ -253,6 +255,10 @@ class RocksdbFactory final : public KeyValueFactory {
     table.cache_index_and_filter_blocks_with_high_priority = true;
     table.pin_l0_filter_and_index_blocks_in_cache = true;
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+    // Writes look up keys at the end of every partition, and so in nearly every table. With whole
+    // filters, the cache would have to hold those of all stored keys.
+    table.partition_filters = true;
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     family_options_.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
     family_options_.write_buffer_size = options.write_buffer_bytes / 2;
     // Expiry may ask for a flush while another runs: with two buffers that would stop all writes.
@@ -261,6 +267,11 @@ class RocksdbFactory final : public KeyValueFactory {
     family_options_.memtable_whole_key_filtering = true;
     family_options_.memtable_prefix_bloom_size_ratio = 0.02;
     family_options_.compression = rocksdb::kLZ4Compression;
+    // A flush has keys of all partitions, so every fourth one rewrites the whole first level.
+    // level_compaction_dynamic_level_bytes keeps its default (docs/design/0002-storage.md).
+    family_options_.max_bytes_for_level_base = 4 << 20;
+    family_options_.target_file_size_base = 1 << 20;
+    family_options_.target_file_size_multiplier = 4;  // for each level, so that files stay few
   }
 
   StatusOr<std::unique_ptr<KeyValueStore>> Open(const std::string& directory) override {
@@ -305,6 +316,7 @@ class RocksdbFactory final : public KeyValueFactory {
     for (const rocksdb::LiveFileMetaData& file : files) bytes += file.size;
     if (bytes > kVerifyAtOpenBytes) return OkStatus();
     const rocksdb::Status status = db->VerifyChecksum();
+    if (status.IsPathNotFound()) return DataLoss("index: {}", status.ToString());
     return FromRocksdb(status);
   }
 

@@ -10,6 +10,7 @@ namespace carillon {
 struct RocksdbOptions {
   std::uint64_t cache_bytes = std::uint64_t{128} << 20;  // blocks, filters, indexes: one cache
   std::uint64_t write_buffer_bytes = std::uint64_t{64} << 20;  // of all families together
+  int max_open_files = 256;  // of each store; other tables are opened when they are read
 };
 
 // Stores in RocksDB: no write-ahead log (segments are it), atomic flush of all families. All stores

@@ -8,6 +8,9 @@ target_link_libraries(peer_bench PRIVATE carillon_options server_peer benchmark:
 add_executable(claim_bench EXCLUDE_FROM_ALL claim_bench.cc)
 target_link_libraries(claim_bench PRIVATE carillon_options client)
 add_subdirectory(peers)
+# What the index of one node costs with hours of chunks stored.
+add_executable(index_bench EXCLUDE_FROM_ALL index_bench.cc)
+target_link_libraries(index_bench PRIVATE carillon_options storage)
 # The least that a put with three synced copies can cost.
 add_executable(bare_put EXCLUDE_FROM_ALL bare_put.cc)
 target_link_libraries(bare_put PRIVATE carillon_options base)
