@@ -14,7 +14,7 @@ import threading
 import receivers
 from harness import cluster, collector, process, riak, support
 
-# The smallest buffers, so that they are full early and do not look like a leak.
+# The smallest buffers, so that they leave a leak no room to hide.
 NODE_CONFIG = cluster.CONFIG + "index_buffer_mib = 4\nindex_cache_mib = 8\n"
 VIEW = "SELECT date_bin('1 min', time) AS t, count(*) AS c, sum(n::int) AS s FROM events GROUP BY t"
 ALERT = ("SELECT round, count(*) FROM events WHERE time > '-3h' GROUP BY round "

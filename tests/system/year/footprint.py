@@ -19,6 +19,8 @@ DISK, FILES, KEYS, HEAP, DESCRIPTORS, CPU = FIGURES = (
     "disk KiB", "files", "index keys", "heap KiB", "descriptors", "idle CPU ms")
 CONTROL = "control"
 MIN_CPU_MS = 10  # less is the noise of a few wakeups
+# Caches fill slowly and the allocator keeps free memory, so a heap has a bound instead of a ratio.
+MAX_HEAP_MIB = 64
 
 
 def heap_kib(pid):
@@ -89,21 +91,21 @@ def measure_cpu(deployment, control, idle):
     return {(name, CPU): cpu_ms(pid) - before[name] for name, pid in pids.items()}
 
 
-def combine(footprints, hours):
-    """Makes one footprint of at least `hours` footprints that were taken an hour apart.
+def combine(footprints):
+    """Makes one footprint of several that were taken an hour apart.
 
     A figure gets its least value, because a passing connection or a busy machine can only raise it.
-    FILES gets its mean over the first `hours`. Each hour adds segments, so its least value would be
+    HEAP gets its greatest, and FILES its mean. Each hour adds segments, so the least FILES would be
     the first, which depends on how many counts are built, and on when the index last compacted."""
     def value(key):
         values = [one[key] for one in footprints if key in one]
-        return statistics.mean(values[:hours]) if key[1] == FILES else min(values)
+        return {FILES: statistics.mean, HEAP: max}.get(key[1], min)(values)
 
     return {key: value(key) for key in footprints[-1]}
 
 
 def growth(early, late, factor):
-    """Describes each figure that has grown by more than `factor`."""
+    """Describes each figure but HEAP that has grown by more than `factor`."""
     def baseline(name, figure):
         if figure != CPU:
             return early[name, figure]
@@ -111,7 +113,18 @@ def growth(early, late, factor):
         return max(early[name, figure], MIN_CPU_MS) * slowdown
 
     return [f"{name}: {figure} grew from {early[name, figure]:.0f} to {value:.0f}"
-            for (name, figure), value in late.items() if value > factor * baseline(name, figure)]
+            for (name, figure), value in late.items()
+            if figure != HEAP and value > factor * baseline(name, figure)]
+
+
+def large_heaps(deployment, figures, node_mib=MAX_HEAP_MIB):
+    """Describes each heap that exceeds its bound."""
+    def bound(name):
+        return MAX_HEAP_MIB if name in deployment.processes else node_mib
+
+    return [f"{name}: its heap of {kib / 1024:.0f} MiB exceeds {bound(name)} MiB"
+            for (name, figure), kib in figures.items()
+            if figure == HEAP and kib > 1024 * bound(name)]
 
 
 def table(early, late):

@@ -20,7 +20,6 @@ MINUTE, HOUR, DAY = 60, 3600, 86400
 EARLY_DAY, LAST_DAY = 40, 400
 MAX_GROWTH = 1.2
 MERGED_AFTER = 2 * DAY + 3 * HOUR
-SAMPLES = 6  # an hour apart; the index is compacted every fourth hour
 EVENTS = [0] * 10  # the ages of the events that each way in gets at a time
 LATE_EVENTS = range(DAY, DAY + 15)
 # A restart would hide a leak of `load`, and make `tail` begin anew.
@@ -40,6 +39,7 @@ class YearTest(life.LifeTest):
 
     days = sorted({*range(0, LAST_DAY + 1, 10), 5, EARLY_DAY - 5, LAST_DAY - 5})
     idle_seconds = 3
+    samples = 12  # an hour apart; the index is compacted every fourth hour
 
     def fault_of(self, day):
         if day == 5:
@@ -140,19 +140,19 @@ class YearTest(life.LifeTest):
         return {**footprint.measure_cpu(self.deployment, control, self.idle),
                 **footprint.measure(self.deployment)}
 
-    def measure(self, is_wanted=lambda _: True):
-        """Takes further samples while the result is not wanted: expiry runs in the background."""
+    def measure(self):
+        """Both days get the same samples, at the same hours."""
         # Until it is merged, the day's progress shows how many real seconds the visit has taken.
         self.time.advance(MERGED_AFTER)
         with self.start(f"{self.root}/control-{self.round}", self.config) as control:
             samples = []
-            while len(samples) < 3 * SAMPLES:
+            for _ in range(self.samples):
                 self.write_to_replica()
                 samples.append(self.sample(control))
-                if len(samples) >= SAMPLES and is_wanted(footprint.combine(samples, SAMPLES)):
-                    break
         self.await_delivered(["agent"])  # after a long jump, its last metrics would be dead letters
-        return footprint.combine(samples, SAMPLES)
+        figures = footprint.combine(samples)
+        self.faults += footprint.large_heaps(self.deployment, figures)
+        return figures
 
     def count_files(self):
         """The stored counts of `events` on all nodes: a file for each day that has events."""
@@ -171,7 +171,7 @@ class YearTest(life.LifeTest):
             if day == EARLY_DAY:
                 early = self.measure()
                 early_counts = self.wait_until(self.count_files, "the counts are saved")
-        late = self.measure(lambda late: not footprint.growth(early, late, MAX_GROWTH))
+        late = self.measure()
         print(f"Days {EARLY_DAY} and {LAST_DAY}:\n{footprint.table(early, late)}", flush=True)
         self.faults += footprint.growth(early, late, MAX_GROWTH)
         # A leak of these few files could stay below MAX_GROWTH.
@@ -182,19 +182,18 @@ class YearTest(life.LifeTest):
 
 
 class ShortYearTest(YearTest):
-    """It compares neither CPU times, which need an idle machine, nor heaps: on its day 40, the
-    writers have not yet trained their dictionaries."""
+    """It does not compare CPU times, which need an idle machine."""
 
     days = (0, 20, 35, 40, 395, 400)
     idle_seconds = 1
+    samples = 8
 
     def fault_of(self, day):
         return {20: self.lose_the_cluster}.get(day)
 
     def sample(self, control):
         self.idle()
-        return {key: value for key, value in footprint.measure(self.deployment).items()
-                if key[1] != footprint.HEAP}
+        return footprint.measure(self.deployment)
 
 
 class CommandsTest(support.NodeTest):
