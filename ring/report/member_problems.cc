@@ -13,7 +13,7 @@ namespace {
 constexpr char kDiskFull[] = "disk_full";
 constexpr char kDiskFailed[] = "disk_failed";
 constexpr char kShowLog[] = "journalctl -u carillond, on its machine";
-constexpr char kMakeRoom[] = "add space or a node, or delete events";
+constexpr char kMakeRoom[] = "add space to that disk, add a node, or delete events";
 
 double FreeShareOf(const DirectorySpace& directory) {
   if (directory.bytes == 0) return 1;
