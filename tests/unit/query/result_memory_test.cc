@@ -5,6 +5,7 @@
 #include "query/compute.h"
 #include "query/functions/functions.h"
 #include "query/result/render.h"
+#include "tests/effort.h"
 #include "tests/unit/query/answer.h"
 
 namespace carillon::sql {
@@ -60,7 +61,7 @@ TEST(QueryMemoryTest, NoStringFunctionBuildsMuchMoreThanItsRoom) {
     const std::size_t varied = std::min<std::size_t>(function.most, 4);
     std::size_t combinations = 1;
     for (std::size_t i = 0; i < varied; ++i) combinations *= choices.size();
-    for (std::size_t combination = 0; combination < combinations; ++combination) {
+    for (std::size_t combination = 0; combination < combinations; combination += SweepStride()) {
       for (std::size_t i = 0, rest = combination; i < varied; ++i, rest /= choices.size()) {
         arguments[i] = choices[rest % choices.size()];
       }
