@@ -98,6 +98,12 @@ std::vector<std::uint32_t> Scope::TablesWithFields() const {
 }
 
 // A finished result is not searched, and counts as having every field.
+StatusOr<bool> Scope::IsInNewest(std::uint32_t table, const FieldPath& name) const {
+  const Table& of = tables_[table];
+  if (of.bucket.empty()) return true;
+  return stages_->fields()->IsInNewest({of.bucket, of.types}, name);
+}
+
 StatusOr<Presence> Scope::PresenceIn(std::uint32_t table, const FieldPath& name) const {
   const Table& of = tables_[table];
   if (of.bucket.empty()) return Presence::kPresent;
@@ -111,9 +117,11 @@ StatusOr<Presence> Scope::PresenceIn(std::uint32_t table, const FieldPath& name)
   return presence;
 }
 
+// Of the tables that are buckets.
 StatusOr<Presence> Scope::PresenceInAny(const FieldPath& name) const {
   Presence in_any = Presence::kAbsent;
   for (const std::uint32_t table : TablesWithFields()) {
+    if (tables_[table].bucket.empty()) continue;
     ASSIGN_OR_RETURN(const Presence presence, PresenceIn(table, name));
     if (presence == Presence::kPresent) return presence;
     in_any = std::max(in_any, presence);
@@ -121,41 +129,71 @@ StatusOr<Presence> Scope::PresenceInAny(const FieldPath& name) const {
   return in_any;
 }
 
-StatusOr<Scope::Owner> Scope::OwnerOf(const FieldPath& name) const {
+// Compares this scope with one around it. Returns a default Owner if that one has no claim.
+StatusOr<Scope::Owner> Scope::OwnerBeside(const Scope& outer, const FieldPath& name) const {
   using enum Owner::Side;
+  const std::vector<std::uint32_t> with_column = outer.TablesWithColumn(name);
+  std::vector<std::uint32_t> others = outer.TablesWithFields();
+  std::erase_if(others, [&](std::uint32_t i) {
+    return !outer.tables_[i].bucket.empty() && ReadsAllEventsOf(outer.tables_[i]);
+  });
+  if (with_column.empty() && others.empty()) return Owner();
+  if (TablesWithFields().empty()) return Owner{.side = kOuter};
+  ASSIGN_OR_RETURN(const Presence inside, PresenceInAny(name));
+  if (inside == Presence::kPresent) return Owner();
+  const bool has_result = std::ranges::any_of(
+      tables_, [](const Table& table) { return table.has_fields() && table.bucket.empty(); });
+  const Owner::Side side = has_result ? kInner : kLikelyOuter;
+  const bool is_absent = inside == Presence::kAbsent && !has_result;
+  if (!with_column.empty()) {
+    const Table& table = outer.tables_[with_column[0]];
+    // A column with a type, such as that of a series, does not come from a field of events.
+    const Output* const column = table.Find(name.parts[0]);
+    const bool is_of_field = column != nullptr && column->value.kind == Kind::kNull;
+    return Owner{.side = side,
+                 .outer_table = table.name,
+                 .is_doubtful = has_result || (is_of_field && !is_absent)};
+  }
+  for (const std::uint32_t i : others) {
+    // A field that is rare in both tables stays inside, unless it is known to be absent there.
+    ASSIGN_OR_RETURN(bool is_outside, outer.IsInNewest(i, name));
+    if (is_absent) {
+      ASSIGN_OR_RETURN(const Presence outside, outer.PresenceIn(i, name));
+      is_outside = outside == Presence::kPresent;
+    }
+    if (!is_outside) continue;
+    // In 0.5.0, a type has all fields of its bucket, so such a query must not be refused.
+    const Table& table = outer.tables_[i];
+    const bool shares_bucket =
+        !table.bucket.empty() && std::ranges::count(tables_, table.bucket, &Table::bucket) > 0;
+    return Owner{.side = side,
+                 .outer_table = table.name,
+                 .is_doubtful = !is_absent,
+                 .may_stay_inside = !is_absent || shares_bucket};
+  }
+  return Owner();
+}
+
+StatusOr<Scope::Owner> Scope::OwnerOf(const FieldPath& name) const {
   if (outer_ == nullptr) return Owner();
   FieldPath rest = name;
   if (TakeQualifier(&rest) || !TablesWithColumn(name).empty()) return Owner();
   for (const Scope* outer = outer_; outer != nullptr; outer = outer->outer_) {
-    if (outer->TakeQualifier(&rest)) return Owner{.side = kOuter};
-    const bool has_column = !outer->TablesWithColumn(name).empty();
-    std::vector<std::uint32_t> others = outer->TablesWithFields();
-    std::erase_if(others, [&](std::uint32_t i) {
-      return !outer->tables_[i].bucket.empty() && ReadsAllEventsOf(outer->tables_[i]);
-    });
-    if (!has_column && others.empty()) continue;
-    if (TablesWithFields().empty()) return Owner{.side = kOuter};
-    ASSIGN_OR_RETURN(const Presence inside, PresenceInAny(name));
-    if (inside == Presence::kPresent) break;
-    if (has_column) return Owner{.side = kOuterColumn, .inside = inside};
-    for (const std::uint32_t i : others) {
-      ASSIGN_OR_RETURN(const Presence outside, outer->PresenceIn(i, name));
-      if (outside != Presence::kPresent) continue;
-      return Owner{.side = kOuterField, .inside = inside, .outer_table = outer->tables_[i].name};
-    }
+    if (outer->TakeQualifier(&rest)) return Owner{.side = Owner::Side::kOuter};
+    ASSIGN_OR_RETURN(Owner owner, OwnerBeside(*outer, name));
+    if (owner.side != Owner::Side::kInner || owner.is_doubtful) return owner;
   }
   return Owner();
 }
 
 Status Scope::CheckOuterName(const FieldPath& name) const {
   ASSIGN_OR_RETURN(const Owner owner, OwnerOf(name));
-  if (owner.side != Owner::Side::kOuterField || owner.inside == Presence::kAbsent)
-    return OkStatus();
+  if (!owner.is_doubtful) return OkStatus();
   const std::string text = DottedTextOf(name);
-  stages_->Warn(
-      fmt::format("{0} is taken from the outer query, but unread events of the subquery's table "
-                  "may have the field: write {1}.{0} or {2}",
-                  text, owner.outer_table, QualifiedNames(text, TablesWithFields())));
+  stages_->Warn(fmt::format(
+      "{0} is taken from the outer query, but unread events of the subquery's table may have the "
+      "field: write {1}.{0} or {2}",
+      text, owner.outer_table, QualifiedNames(text, TablesWithFields())));
   return OkStatus();
 }
 
@@ -164,13 +202,14 @@ Status Scope::CheckOuterName(const FieldPath& name) const {
 Status Scope::CheckOwnName(const FieldPath& name) const {
   using enum Owner::Side;
   ASSIGN_OR_RETURN(const Owner owner, OwnerOf(name));
-  if (owner.side == kInner) return OkStatus();
+  if (owner.side == kInner && (!owner.is_doubtful || expects_own_names_)) return OkStatus();
   const std::string text = DottedTextOf(name);
-  if (owner.side == kOuterField || (owner.side == kOuterColumn && expects_own_names_)) {
+  if (owner.side == kInner ||
+      (owner.side == kLikelyOuter && (owner.may_stay_inside || expects_own_names_))) {
     stages_->Warn(fmt::format(
-        "{} is read as a field of the subquery, but was found only in the outer query: write {} "
-        "if that is meant",
-        text, QualifiedNames(text, TablesWithFields())));
+        "{0} is read as a field of the subquery, whose events may lack it: write {1} for that "
+        "field, or {2}.{0} for the outer query's",
+        text, QualifiedNames(text, TablesWithFields()), owner.outer_table));
     return OkStatus();
   }
   Status refusal = InvalidArgument(
@@ -190,12 +229,7 @@ StatusOr<std::uint32_t> Scope::TableWithField(const FieldPath& name) const {
   std::vector<std::uint32_t> present;
   std::vector<std::uint32_t> possible;
   for (const std::uint32_t i : all) {
-    const Table& table = tables_[i];
-    bool is_in_newest = table.bucket.empty();
-    if (!is_in_newest) {
-      ASSIGN_OR_RETURN(is_in_newest,
-                       stages_->fields()->IsInNewest({table.bucket, table.types}, name));
-    }
+    ASSIGN_OR_RETURN(const bool is_in_newest, IsInNewest(i, name));
     ASSIGN_OR_RETURN(const Presence presence, PresenceIn(i, name));
     if (is_in_newest) newest.push_back(i);
     if (presence == Presence::kPresent) present.push_back(i);

@@ -57,14 +57,13 @@ class Scope {
   struct Owner {
     enum class Side : std::uint8_t {
       kInner,
-      kOuter,  // by the SQL alone
-      // In the next two, the events of the subquery lack the field, and might have it at any time.
-      kOuterColumn,  // an outer subquery or function has such a column
-      kOuterField,   // the events of an outer table have it
+      kOuter,        // by the SQL alone
+      kLikelyOuter,  // an outer table has the name, and the events of the subquery lack it
     };
     Side side = Side::kInner;
-    Presence inside = Presence::kPresent;
-    std::string outer_table = {};  // for kOuterField
+    std::string outer_table = {};  // one that has the name; may be set for kInner too
+    bool is_doubtful = false;      // unread events could give the name to the other side
+    bool may_stay_inside = false;  // where the subquery cannot use the outer row
   };
 
   // `outer` is the scope of the enclosing query if this SELECT is a subquery. Both pointers may be
@@ -73,8 +72,8 @@ class Scope {
       : stages_(stages), outer_(outer), range_of_(std::move(range_of)) {}
 
   void CopyTablesOf(const Scope& other);
-  // Set where the form of a subquery shows that its bare names are its own. TableOf then takes a
-  // kOuterColumn for a field that the subquery's events lack, as it always takes a kOuterField.
+  // Set where the form of a subquery shows that its bare names are its own. TableOf then refuses no
+  // name that is kLikelyOuter.
   void set_expects_own_names(bool expects) { expects_own_names_ = expects; }
 
   std::vector<Table>& tables() { return tables_; }
@@ -103,6 +102,8 @@ class Scope {
   std::optional<std::uint32_t> TakeQualifier(FieldPath* name) const;
   std::vector<std::uint32_t> TablesWithColumn(const FieldPath& name) const;
   std::vector<std::uint32_t> TablesWithFields() const;
+  StatusOr<bool> IsInNewest(std::uint32_t table, const FieldPath& name) const;
+  StatusOr<Owner> OwnerBeside(const Scope& outer, const FieldPath& name) const;
   StatusOr<Presence> PresenceIn(std::uint32_t table, const FieldPath& name) const;
   StatusOr<Presence> PresenceInAny(const FieldPath& name) const;
   StatusOr<std::uint32_t> TableWithField(const FieldPath& name) const;

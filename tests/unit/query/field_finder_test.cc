@@ -113,6 +113,23 @@ TEST_F(FieldFinderTest, AnOuterColumnThatIsNoLinkIsRefused) {
   EXPECT_THAT(Ask("SELECT (SELECT count(*) FROM visit WHERE coupon = n OR page = '/') "
                   "FROM generate_series(1, 2) n"),
               HasSubstr("n is a column of the outer query"));
+  EXPECT_THAT(CountSignups("EXISTS (SELECT FROM visit WHERE home = '/')"),
+              HasSubstr("home is a column of the outer query"));
+}
+
+TEST_F(FieldFinderTest, AFieldThatIsRareInBothTablesStaysInside) {
+  is_large_ = true;
+  Add("signup", 400, "{}", FieldFinder::kSampleEvents);
+  EXPECT_EQ(CountSignups("EXISTS (SELECT FROM visit WHERE epoch >= 250 AND page = referrer)"), "0");
+}
+
+TEST_F(FieldFinderTest, AGuessBesideASubqueryInFromIsMarked) {
+  is_large_ = true;
+  EXPECT_THAT(CountSignups("EXISTS (SELECT FROM (TABLE visit LIMIT 5) v WHERE page = home)"),
+              HasSubstr("write v.home for that field, or s.home"));
+  EXPECT_THAT(Ask("SELECT count(*) FROM (SELECT referrer FROM signup) s WHERE EXISTS "
+                  "(SELECT FROM visit WHERE epoch >= 250 AND page = referrer)"),
+              HasSubstr("referrer is taken from the outer query"));
 }
 
 TEST_F(FieldFinderTest, AJoinFindsTheFieldsOfOlderEvents) {
