@@ -276,9 +276,18 @@ AlertEvaluation FailedEvaluation(const Status& why) {
 
 sql::NameRules NameRulesOf(const Alert& alert) {
   if (alert.anomalies) return {.prefers_buckets = true};
-  if (alert.types)
-    return {.known_types = *alert.types, .known_buckets = alert.buckets, .prefers_buckets = true};
-  return {.known_buckets = alert.buckets, .takes_unknown_as_type = true, .may_see_types = false};
+  if (!alert.types) {
+    return {.known_buckets = alert.buckets, .takes_unknown_as_type = true, .may_see_types = false};
+  }
+  // A type must not take the place of a view that was removed.
+  const auto on_type = [types = *alert.types](const std::string& name) {
+    return std::ranges::count(types, name) > 0 ? OkStatus()
+                                               : NotFound("no bucket or view '{}'", name);
+  };
+  return {.known_types = *alert.types,
+          .known_buckets = alert.buckets,
+          .prefers_buckets = true,
+          .on_type = on_type};
 }
 
 }  // namespace carillon

@@ -189,8 +189,8 @@ StatusOr<sql::NameRules> NameRulesOfNew(const CatalogCall& call, const Alert& al
 
 // Evaluates the alert once with the caller's rights, and sets the buckets and types that it reads.
 // `is_new`: the caller must also be allowed to define an alert on them.
-StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new, sql::NameRules rules,
-                                   Alert* alert) {
+StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new,
+                                   const sql::NameRules& rules, Alert* alert) {
   if (!call.run_query) return Unimplemented("SQL is not available on this node");
   std::mutex mutex;
   std::set<std::string> buckets;
@@ -204,8 +204,9 @@ StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new, sql::Na
     buckets.insert(bucket);
     return OkStatus();
   };
-  caller.name_rules = std::move(rules);
-  caller.name_rules.on_type = [&](const std::string& name) {
+  caller.name_rules = rules;
+  caller.name_rules.on_type = [&](const std::string& name) -> Status {
+    if (rules.on_type) RETURN_IF_ERROR(rules.on_type(name));
     // A node of version 0.5 cannot run an alert on an event type.
     if (alert->anomalies || call.host->state()->level < kLevel6) return NoBucketForAlert(name);
     const std::lock_guard lock(mutex);

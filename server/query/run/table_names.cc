@@ -89,14 +89,16 @@ StatusOr<std::optional<sql::TypeTable>> TableNames::Resolve(const sql::TableName
   }
   if (Contains(rules.known_buckets, name)) return std::nullopt;
   const std::optional<BucketProperties> bucket = parts_->store->FindBucket(name);
-  if (!bucket && !from.is_view) {
+  // To an old alert, a bucket that it did not read at its creation is unknown too.
+  if ((!bucket || rules.takes_unknown_as_type) && !from.is_view) {
     if (!CheckMayReadEvents().ok()) return std::nullopt;
     ASSIGN_OR_RETURN(auto types, LookUp(name));
+    if (types && from.is_qualified) {  // releases ignore the qualifier
+      Warn(fmt::format("no bucket or view '{}': the event type of that name is read", name));
+    }
     if (types || !rules.takes_unknown_as_type) return types;
-    Warn(
-        fmt::format("no bucket, view, or stored event has the name {}: it is read as an event "
-                    "type without events",
-                    name));
+    Warn(fmt::format(
+        "{0} is read as an event type without events: write FROM events WHERE type = '{0}'", name));
     return std::optional(without_events);
   }
   if (from.is_qualified || rules.prefers_buckets) return std::nullopt;
@@ -106,10 +108,10 @@ StatusOr<std::optional<sql::TypeTable>> TableNames::Resolve(const sql::TableName
   }
   ASSIGN_OR_RETURN(auto types, LookUp(name));
   if (types && CheckMayReadEvents().ok()) return types;
-  Warn(fmt::format(
-      "{0} is a system bucket, and is read only while no event has that type: write FROM "
-      "bucket.{1} for the bucket, or FROM events WHERE type = '{0}' for the type",
-      name, NameInSql(name)));
+  Warn(
+      fmt::format("{0} is a system bucket, whose name an event type can take: write FROM "
+                  "bucket.{1} for the bucket, or FROM events WHERE type = '{0}' for the type",
+                  name, NameInSql(name)));
   return std::nullopt;
 }
 

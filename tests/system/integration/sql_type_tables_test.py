@@ -111,6 +111,16 @@ class TypeTablesTest(support.NodeTest):
         (warning,) = self.ask("SELECT * FROM purchase WHERE t > '-1d'")["warnings"]
         self.assertIn("the view purchase hides an event type", warning)
 
+    def test_a_type_does_not_replace_a_removed_view_in_silence(self):
+        self.node.output("view", "create", "signup", "SELECT date_trunc('minute', time) AS time, "
+                         "count(*) AS n FROM events GROUP BY 1")
+        count = f"SELECT count(*) FROM bucket.signup WHERE {RECENT}"
+        self.node.output("alert", "create", "rows", count.replace("bucket.", ""))
+        self.node.output("view", "remove", "signup", "--yes")
+        self.assertIn(b"no bucket or view 'signup'", self.node.cli("alert", "test", "rows").stderr)
+        self.assertEqual(self.ask(count)["warnings"],
+                         ["no bucket or view 'signup': the event type of that name is read"])
+
     def test_an_alert_outlives_the_events_of_its_type(self):
         create = ("alert", "create", "quiet", "--every", "2s", "--delay", "0",
                   f"SELECT count(*) AS n FROM signup WHERE {RECENT} HAVING count(*) = 0")
@@ -137,6 +147,7 @@ class TypeTablesTest(support.NodeTest):
         self.live_at(releases.made("9ef094c5") + 86400)
         self.node = self.start(releases.unpack("9ef094c5", "merged", self.root) + "/node")
         self.node.output("bucket", "set", "events", "--ttl", "1h", "--yes")
+        self.node.output("bucket", "create", "app")
         done = self.assert_done(self.node.cli("alert", "test", "errors"))
         self.assertIn(b"read as an event type without events", done.stdout + done.stderr)
 
