@@ -156,20 +156,22 @@ StatusOr<Scope::Owner> Scope::OwnerBeside(const Scope& outer, const FieldPath& n
   }
   for (const std::uint32_t i : others) {
     // A field that is rare in both tables stays inside, unless it is known to be absent there.
-    ASSIGN_OR_RETURN(bool is_outside, outer.IsInNewest(i, name));
+    ASSIGN_OR_RETURN(const bool is_common, outer.IsInNewest(i, name));
+    bool is_outside = is_common;
     if (is_absent) {
       ASSIGN_OR_RETURN(const Presence outside, outer.PresenceIn(i, name));
       is_outside = outside == Presence::kPresent;
     }
     if (!is_outside) continue;
-    // In 0.5.0, a type has all fields of its bucket, so such a query must not be refused.
+    // What a release answered is not refused: none saw a rare field of the outer table, and in
+    // 0.5.0 a type has all fields of its bucket.
     const Table& table = outer.tables_[i];
     const bool shares_bucket =
         !table.bucket.empty() && std::ranges::count(tables_, table.bucket, &Table::bucket) > 0;
     return Owner{.side = side,
                  .outer_table = table.name,
                  .is_doubtful = !is_absent,
-                 .may_stay_inside = !is_absent || shares_bucket};
+                 .may_stay_inside = !is_absent || !is_common || shares_bucket};
   }
   return Owner();
 }

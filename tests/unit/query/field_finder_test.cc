@@ -121,6 +121,9 @@ TEST_F(FieldFinderTest, AFieldThatIsRareInBothTablesStaysInside) {
   is_large_ = true;
   Add("signup", 400, "{}", FieldFinder::kSampleEvents);
   EXPECT_EQ(CountSignups("EXISTS (SELECT FROM visit WHERE epoch >= 250 AND page = referrer)"), "0");
+  is_large_ = false;
+  EXPECT_THAT(CountSignups("EXISTS (SELECT FROM visit WHERE home = '/')"),
+              StartsWith("0\nhome is"));
 }
 
 TEST_F(FieldFinderTest, AGuessBesideASubqueryInFromIsMarked) {
