@@ -219,6 +219,8 @@ class S3 final : public Destination {
       return NotFromS3(Describe(request.name));
     }
     RETURN_IF_ERROR(found.status());
+    // So does the writer to a plain server that only takes uploads.
+    if (is_put && !*found && answer.body.empty() && !sends_request_ids_) return OkStatus();
     const bool is_proven = is_put ? *found && (*found)->body == content.bytes() : !*found;
     return is_proven ? OkStatus() : NotFromS3(Describe(request.name));
   }
@@ -311,6 +313,7 @@ class S3 final : public Destination {
     const std::string what = Describe(request.name);
     const bool is_cut = answer.is_cut() && code != 0;  // a long answer: its code counts
     if (answer.code != CURLE_OK && !is_cut) return FailureOf(what, answer.code);
+    if (!HeaderOf(easy, "x-amz-request-id").empty()) sends_request_ids_ = true;
     if (code / 100 == 2) {
       RETURN_IF_ERROR(Annotate(CheckBodyOfSuccess(request, answer.body), what));
       if (ShowsVersioning(easy)) (method == "PUT" ? has_put_version_ : keeps_versions_) = true;
@@ -447,6 +450,7 @@ class S3 final : public Destination {
   const std::string place_;
   std::atomic<bool> is_stopping_{false};
   std::atomic<bool> lacks_conditions_{false};  // the server refuses kIfAbsent
+  std::atomic<bool> sends_request_ids_ = false;
   std::atomic<bool> keeps_versions_{false};
   std::atomic<bool> has_put_version_{false};
   std::atomic<bool> has_read_back_{false};

@@ -86,6 +86,7 @@ class CredentialsTest(support.NodeTest):
     def test_a_server_that_only_takes_uploads_gets_the_events(self):
         self.write(".aws/credentials", "[default]\n" + USER_KEYS)
         self.s3.returns_objects = False
+        self.s3.own_headers = {}
         done = self.assert_done(self.export(self.start_with_an_event(), "a"))
         self.assertIn(b"missing files are not noticed", done.stderr)
         self.assertEqual(sum(name.endswith(".zst") for name in self.s3.objects), 1)
