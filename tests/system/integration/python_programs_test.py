@@ -312,6 +312,36 @@ class ProgramsTest(ProgramTest):
         for child in children:
             self.expect(child, range(len(endings)))
 
+    def test_a_supervisors_sigterm_spares_the_events_of_a_worker_that_is_stopping(self):
+        """systemd and Ctrl-C signal all processes, and uvicorn's parent then sends SIGTERM too."""
+        self.node.kill()
+        text = with_timeout(999) + CTRL_C + textwrap.dedent("""
+            import multiprocessing
+            def work(n):
+                signal.signal(signal.SIGTERM, print)
+                log(n)
+                print(os.getpid(), flush=True)
+                signal.signal(signal.SIGTERM, signal.SIG_DFL)
+                try:
+                    ENDING
+                except KeyboardInterrupt:
+                    pass
+            multiprocessing.Process(target=work, args=[int(sys.argv[1])]).start()
+            """)
+        endings = ["signal.raise_signal(signal.SIGTERM)", "os.kill(os.getpid(), signal.SIGTERM)",
+                   "signal.raise_signal(signal.SIGINT)"]
+        children = [self.start_program("", "-c", text.replace("ENDING", ending), str(n))
+                    for n, ending in enumerate(endings)]
+        for child in children:
+            worker = int(child.stdout.readline())
+            self.assertIn("the exit waits", child.stdout.readline())
+            os.kill(worker, signal.SIGTERM)
+        self.node = self.start()
+        for child in children:
+            child.wait(120)
+        for child in children:
+            self.expect(child, range(len(endings)))
+
     def test_a_server_starts_during_an_outage_and_ctrl_c_ends_the_wait_of_its_exit(self):
         self.node.kill()
         child = self.start_program(DJANGO + "logging.basicConfig(force=True); print('started')",
