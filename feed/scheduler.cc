@@ -4,6 +4,7 @@
 #include <list>
 #include <optional>
 
+#include "base/process/compute_turns.h"
 #include "base/process/log.h"
 
 namespace carillon {
@@ -11,10 +12,12 @@ namespace carillon {
 // The threads of one lane. While the queue has a next step, at least one idle thread waits for it.
 class Scheduler::Workers {
  public:
-  Workers(SchedulerEnvironment* environment, TaskLane lane, const LaneQueue::Width& width, int nice)
+  Workers(SchedulerEnvironment* environment, TaskLane lane, const LaneQueue::Width& width,
+          WorkKind kind, const char* name)
       : environment_(environment),
         lane_(lane),
-        nice_(nice),
+        kind_(kind),
+        name_(name),
         changed_(environment->NewCondition()),
         queue_(width) {}
 
@@ -69,12 +72,14 @@ class Scheduler::Workers {
     if (idle_ > 0) return changed_->NotifyOne();
     ++idle_;
     const auto self = threads_.emplace(threads_.end());
-    *self = environment_->Start([this, self] { Work(self); });
+    *self = environment_->Start([this, self] {
+      environment_->Classify(kind_, name_);
+      Work(self);
+    });
   }
 
   // Each thread that ends joins the one that ended before it.
   void Work(std::list<Thread>::iterator self) {
-    if (nice_ != 0) environment_->LowerPriority(nice_);
     Lock lock(mutex_);
     while (const std::optional<LaneQueue::Id> id = AwaitStep(&lock)) {
       --idle_;
@@ -133,7 +138,8 @@ class Scheduler::Workers {
 
   SchedulerEnvironment* const environment_;
   const TaskLane lane_;
-  const int nice_;
+  const WorkKind kind_;
+  const char* const name_;
   std::mutex mutex_;  // guards what follows
   const std::unique_ptr<SchedulerEnvironment::Condition> changed_;
   LaneQueue queue_;
@@ -145,18 +151,19 @@ class Scheduler::Workers {
 };
 
 Scheduler::Scheduler(SchedulerEnvironment* environment) : environment_(environment) {
-  const auto add = [this](TaskLane lane, const LaneQueue::Width& width, int nice = 0) {
-    lanes_[lane] = std::make_unique<Workers>(environment_, lane, width, nice);
+  const auto add = [this](TaskLane lane, const LaneQueue::Width& width, WorkKind kind,
+                          const char* name) {
+    lanes_[lane] = std::make_unique<Workers>(environment_, lane, width, kind, name);
   };
-  add(TaskLane::kUpkeep, {.min = 16, .max = 16});
+  add(TaskLane::kUpkeep, {.min = 16, .max = 16}, WorkKind::kUpkeep, "upkeep");
   // More than the queries that a node runs at once, for which some calls wait.
-  add(TaskLane::kCalls, {.min = 40, .max = 40});
-  add(TaskLane::kFollowers, {.min = 2, .max = 64});
-  add(TaskLane::kJobs, {.min = 64, .max = 64});
-  add(TaskLane::kJobSlices, {.min = 64, .max = 64});
-  add(TaskLane::kCounts, {.min = 1, .max = 1}, /*nice=*/10);
-  add(TaskLane::kColumns, {.min = 16, .max = 16});
-  add(TaskLane::kBlocks, {.min = 16, .max = 16}, /*nice=*/19);
+  add(TaskLane::kCalls, {.min = 40, .max = 40}, WorkKind::kUpkeep, "catalog");
+  add(TaskLane::kFollowers, {.min = 2, .max = 64}, WorkKind::kFollowers, "follower");
+  add(TaskLane::kJobs, {.min = 64, .max = 64}, WorkKind::kJobs, "job");
+  add(TaskLane::kJobSlices, {.min = 64, .max = 64}, WorkKind::kJobs, "job-slice");
+  add(TaskLane::kCounts, {.min = 1, .max = 1}, WorkKind::kColumns, "counts");
+  add(TaskLane::kColumns, {.min = 16, .max = 16}, WorkKind::kUrgentColumns, "urgent-columns");
+  add(TaskLane::kBlocks, {.min = 16, .max = 16}, WorkKind::kColumns, "columns");
 }
 
 Scheduler::~Scheduler() = default;
@@ -219,10 +226,14 @@ void TaskGroup::Release(const TaskId& task) {
 void RunInParallel(Scheduler* scheduler, TaskLane lane, std::size_t count,
                    const std::function<void(std::size_t)>& task) {
   if (count == 0) return;
-  if (count == 1) return task(0);
+  const auto call = [&task](std::size_t index) {
+    const ComputeTurns::Turn turn(IsBulkThread() ? ComputeTurns::OfProcess() : nullptr);
+    task(index);
+  };
+  if (count == 1) return call(0);
   std::atomic<std::size_t> next{0};
   const auto work = [&] {
-    for (std::size_t i = next++; i < count; i = next++) task(i);
+    for (std::size_t i = next++; i < count; i = next++) call(i);
     return kTaskDone;
   };
   TaskGroup parts(scheduler);

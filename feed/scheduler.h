@@ -15,7 +15,7 @@
 
 namespace carillon {
 
-// A lane is a thread pool of the Scheduler for one class of background work. Lanes share no thread
+// A lane is a thread pool of the Scheduler for one kind of background work. Lanes share no thread
 // and no lock, so a full or slow lane delays no other. A running task may wait for the cluster and
 // for other lanes, but not for a task of its own lane.
 enum class TaskLane {
@@ -24,9 +24,9 @@ enum class TaskLane {
   kFollowers,  // turns of views, hooks, consumer groups, and alerts
   kJobs,       // steps of deletions and bucket removals
   kJobSlices,  // the parallel parts of those steps
-  kCounts,     // one thread of low priority
-  kColumns,    // the upkeep of column files; normal priority, which is above that of queries
-  kBlocks,     // its slow steps and their parallel parts, at the lowest priority
+  kCounts,     // one thread that counts past hours
+  kColumns,    // the upkeep of column files
+  kBlocks,     // its slow steps and their parallel parts
 };
 
 // Runs the background tasks of a node's services, such as followers and jobs, on several thread
@@ -57,8 +57,8 @@ inline constexpr Duration kTaskDone = Duration::min();
 // that the tasks use, so that it is destroyed first.
 //
 // Threads: any, at once. No task runs on the caller's stack. Add, Run, and Wake may start a thread,
-// which inherits the caller's priority. So a thread of low priority must call them only for a
-// thread pool (TaskLane) of that priority.
+// which inherits the caller's priority. So a bulk thread must call them only for a lane of bulk
+// work: kJobs and those after it.
 class TaskGroup {
  public:
   struct Task {
@@ -107,6 +107,8 @@ class TaskGroup {
 // Calls `task` for 0 to `count` - 1, in parallel on the thread pool `lane`, and returns when all
 // calls have ended. The calling thread makes calls too, so they advance even while the pool is
 // full. `scheduler` may be null if `count` is at most 1.
+//
+// A bulk thread holds a turn during a call, so `task` should yield and pause (ComputeTurns).
 void RunInParallel(Scheduler* scheduler, TaskLane lane, std::size_t count,
                    const std::function<void(std::size_t)>& task);
 

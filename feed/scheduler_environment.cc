@@ -3,7 +3,7 @@
 #include <condition_variable>
 #include <utility>
 
-#include "base/process/thread_priority.h"
+#include "base/process/work.h"
 
 namespace carillon {
 namespace {
@@ -33,7 +33,7 @@ class SystemThreads final : public SchedulerEnvironment {
     return system_->Start(std::move(work));
   }
   std::unique_ptr<Condition> NewCondition() override { return std::make_unique<SystemCondition>(); }
-  void LowerPriority(int nice) override { LowerThreadPriority(nice); }
+  void Classify(WorkKind kind, const char* name) override { ClassifyThread(kind, name); }
 
  private:
   Environment* const system_ = SystemEnvironment();

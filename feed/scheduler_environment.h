@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "base/process/environment.h"
+#include "base/process/work.h"
 
 namespace carillon {
 
@@ -23,8 +24,8 @@ class SchedulerEnvironment : public Environment {
   };
 
   virtual std::unique_ptr<Condition> NewCondition() = 0;
-  // Applies to the calling thread, and to the threads that it starts afterwards.
-  virtual void LowerPriority(int nice) = 0;
+  // As ClassifyThread.
+  virtual void Classify(WorkKind kind, const char* name) = 0;
 };
 
 // The real clock, randomness, and threads. The object lives as long as the process.

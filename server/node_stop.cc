@@ -2,6 +2,8 @@
 
 #include <thread>
 
+#include "base/process/work.h"
+
 namespace carillon {
 
 NodeStop::NodeStop(ServerCore* core)
@@ -24,8 +26,14 @@ void NodeStop::Drain(Duration notice, HttpServer* http, GrpcServer* grpc, Durati
   std::this_thread::sleep_for(notice);
   const Instant closed = SystemClock().Now();
   if (http != nullptr)
-    closing_ports_.push_back(std::async(std::launch::async, [=] { http->Stop(); }));
-  closing_ports_.push_back(std::async(std::launch::async, [=] { grpc->Stop(grace); }));
+    closing_ports_.push_back(std::async(std::launch::async, [=] {
+      ClassifyThread(WorkKind::kUpkeep, "http-stop");
+      http->Stop();
+    }));
+  closing_ports_.push_back(std::async(std::launch::async, [=] {
+    ClassifyThread(WorkKind::kUpkeep, "grpc-stop");
+    grpc->Stop(grace);
+  }));
   while (SystemClock().Now() < closed + grace) {
     std::this_thread::sleep_for(kLookEvery);
     if (core_->requests()->Look(1).requests.empty()) return;

@@ -6,6 +6,7 @@
 
 #include "base/invariant.h"
 #include "base/process/flush_scope.h"
+#include "base/process/work.h"
 
 namespace carillon {
 namespace {
@@ -27,7 +28,10 @@ std::size_t BytesOf(const WriteRequest& request) {
 class GroupCommit::Worker {
  public:
   Worker(Store* store, std::size_t disk, const Limits& limits)
-      : store_(store), disk_(disk), limits_(limits), thread_([this] { Loop(); }) {}
+      : store_(store),
+        disk_(disk),
+        limits_(limits),
+        thread_(StartThread(WorkKind::kWrites, "disk-write", [this] { Loop(); })) {}
 
   void Submit(WriteRequest request, Done done) {
     const std::size_t bytes = BytesOf(request);

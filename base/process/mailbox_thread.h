@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/process/work.h"
 #include "base/time/clock.h"
 
 namespace carillon {
@@ -78,6 +79,10 @@ class MailboxThread {
 
   // Starts the thread, which runs `loop`. `loop` must return when Wait returns nullopt.
   void Start(std::function<void()> loop) { thread_ = std::thread(std::move(loop)); }
+  // The same for a thread of a node, as StartThread.
+  void Start(WorkKind kind, const char* name, std::function<void()> loop) {
+    thread_ = StartThread(kind, name, std::move(loop));
+  }
 
   // These three forward to the Mailbox.
   bool Post(Message&& message) { return mailbox_->Post(std::move(message)); }

@@ -8,6 +8,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "base/process/work.h"
 #include "net/frames/frame_link.h"
 
 namespace carillon {
@@ -19,7 +20,9 @@ struct FrameLinks::Loop {
 };
 
 FrameLinks::FrameLinks(const Options& options)
-    : options_(options), loop_(std::make_unique<Loop>()), thread_([this] { loop_->io.run(); }) {}
+    : options_(options),
+      loop_(std::make_unique<Loop>()),
+      thread_(StartThread(WorkKind::kRequests, "frame-links", [this] { loop_->io.run(); })) {}
 
 FrameLinks::~FrameLinks() {
   Stop();

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/process/work.h"
 
 namespace carillon {
 namespace {
@@ -68,7 +69,7 @@ bool SocketLoop::MayLog() {
 }
 
 void SocketLoop::Start() {
-  thread_ = std::thread([this] { Run(); });
+  thread_ = StartThread(WorkKind::kRequests, "http", [this] { Run(); });
 }
 
 // Waits for sockets until then, but not while there is work that was deferred.

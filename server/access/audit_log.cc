@@ -41,7 +41,7 @@ std::string LineOf(const AuditEntry& entry, WallTime now, std::uint64_t left_out
 }  // namespace
 
 AuditLog::AuditLog(const std::filesystem::path& directory) : path_(directory / "audit.log") {
-  thread_.Start([this] { Loop(); });
+  thread_.Start(WorkKind::kUpkeep, "audit-log", [this] { Loop(); });
 }
 
 AuditLog::~AuditLog() {

@@ -18,6 +18,7 @@
 
 #include "base/process/log.h"
 #include "base/process/process_tuning.h"
+#include "base/process/work.h"
 #include "net/frames/frame.h"
 #include "net/http/listener.h"
 #include "net/http/socket_address.h"
@@ -138,7 +139,7 @@ Acceptor::~Acceptor() {
 
 void Acceptor::Start(Takers takers) {
   takers_ = std::move(takers);
-  thread_ = std::thread([this] { Loop(); });
+  thread_ = StartThread(WorkKind::kRequests, "acceptor", [this] { Loop(); });
 }
 
 void Acceptor::Stop() {

@@ -213,8 +213,8 @@ void FrameCalls::GetChunk(const SharedBytes& message, const Shown& shown, Done d
   GetChunksInput input{.request = id, .bucket = request->bucket(), .keys = {}, .credit = 1};
   input.keys.push_back(std::move(*request->mutable_key()));
   if (request->has_value_crc32c()) input.listed_crcs.push_back(request->value_crc32c());
-  node_->Open(id, std::move(input), std::make_shared<ChunkReceiver<Pending>>(pending, responses_),
-              visit->trace);
+  node_->GetOne(std::move(input), std::make_shared<ChunkReceiver<Pending>>(pending, responses_),
+                visit->trace);
 }
 
 void FrameCalls::PutChunks(const SharedBytes& message, const Shown& shown, Done done) {

@@ -78,7 +78,7 @@ class AcceptingServer final : public GrpcServer {
       const bool taken = giver_.Post({.listener = listener, .fd = connection, .tls = encrypted});
       if (!taken) (void)::close(connection);
     };
-    giver_.Start([this] { GiveConnections(); });
+    giver_.Start(WorkKind::kRequests, "grpc-accept", [this] { GiveConnections(); });
     if (peers_ != nullptr) {
       takers.frames = std::bind_front(&PeerServer::Take, peers_);
     }

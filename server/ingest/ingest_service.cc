@@ -17,6 +17,7 @@
 #include "base/process/log.h"
 #include "base/process/log_pace.h"
 #include "base/process/resource_limits.h"
+#include "base/process/work.h"
 #include "base/random.h"
 #include "ring/changes/bucket_change.h"
 #include "server/ingest/chunk_writes.h"
@@ -117,6 +118,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   using Step = std::function<Status(Job*)>;
   void Then(Step step) {
     boost::asio::post(workers_->pool, [self = shared_from_this(), step = std::move(step)] {
+      ClassifyThread(WorkKind::kWrites, "ingest");
       if (const Status status = step(self.get()); !status.ok()) self->Finish(status);
     });
   }

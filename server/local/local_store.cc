@@ -6,15 +6,19 @@
 #include <mutex>
 #include <utility>
 
+#include "base/process/resource_limits.h"
 #include "ring/state/bucket_ttl.h"
 #include "server/local/local_inputs.h"
 #include "server/shell/node_loop.h"
+#include "server/shell/read_kinds.h"
 
 namespace carillon {
 namespace {
 
 template <typename Value, typename Request>
-StatusOr<Value> AskAndWait(NodeLoop* node, Request input) {
+StatusOr<Value> AskAndWait(NodeLoop* node, Request input, ComputeTurns* limit = nullptr) {
+  const ComputeTurns::Pause pause;
+  const ComputeTurns::Turn turn(limit);
   std::promise<Answer> promise;
   const RequestId request = node->NewRequest();
   input.request = request;
@@ -39,7 +43,14 @@ class ValueInbox final : public StreamReceiver {
     wake_.notify_one();
   }
   StatusOr<SharedBytes> Next() {
+    ComputeTurns::Yield();
+    std::optional<ComputeTurns::Pause> pause;  // ends after the lock
     std::unique_lock lock(mutex_);
+    if (items_.empty()) {
+      lock.unlock();
+      pause.emplace();
+      lock.lock();
+    }
     wake_.wait(lock, [this] { return !items_.empty() || end_.has_value(); });
     if (items_.empty()) return *end_;
     StreamItem item = std::move(items_.front());
@@ -81,6 +92,9 @@ class LocalValues final : public ValueStream {
 
 }  // namespace
 
+LocalStore::LocalStore(NodeLoop* node, const Clock* clock)
+    : node_(node), clock_(clock), list_turns_(UsableCores(), &SystemClock()) {}
+
 ChunkOwners LocalStore::Owners() const {
   std::optional<ChunkOwners> owners;
   node_->Look([&](const Node& node) { owners = OwnersSeenBy(node, clock_->Now()); });
@@ -111,7 +125,10 @@ BucketStore::IsOwner LocalStore::Ownership() const {
 
 StatusOr<SecondsAnswer> LocalStore::ListPage(const std::string& bucket, const EpochRange& range,
                                              const ListFilter& filter) {
-  return AskAndWait<SecondsAnswer>(node_, ListInputOf(bucket, range, filter));
+  const bool is_limited =
+      KindOfThread() == WorkKind::kQueries && IsBulk(KindOfList(bucket, range, NowSeconds()));
+  return AskAndWait<SecondsAnswer>(node_, ListInputOf(bucket, range, filter),
+                                   is_limited ? &list_turns_ : nullptr);
 }
 
 StatusOr<HoursAnswer> LocalStore::ListHours(const std::string& bucket, const EpochRange& range) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "base/process/compute_turns.h"
 #include "feed/bucket_store.h"
 #include "server/local/chunk_owners.h"
 
@@ -9,10 +10,11 @@ class NodeLoop;
 
 // Gives code inside a node access to the cluster's buckets. It makes the same requests as a client,
 // but passes them to the node directly. When the node stops, every call fails with UNAVAILABLE.
+// A caller is without its turn (ComputeTurns) while it waits.
 class LocalStore final : public BucketStore {
  public:
   // `node` and `clock` outlive it.
-  LocalStore(NodeLoop* node, const Clock* clock) : node_(node), clock_(clock) {}
+  LocalStore(NodeLoop* node, const Clock* clock);
 
   // A snapshot of the ring and of the nodes that this node believes to be up. Cost: O(nodes).
   ChunkOwners Owners() const;
@@ -38,6 +40,7 @@ class LocalStore final : public BucketStore {
  private:
   NodeLoop* const node_;
   const Clock* const clock_;
+  ComputeTurns list_turns_;  // limits the long lists of queries
 };
 
 }  // namespace carillon

@@ -12,14 +12,13 @@
 
 namespace carillon {
 
-// Caches a value that is slow to compute. A background thread computes it on demand, and spends at
-// most a twentieth of the time on that, however often the value is requested. Threads: any.
+// Caches a value that is slow to compute. A background thread computes it on demand, and then rests
+// (SurveyTimer), however often the value is requested. Threads: any.
 template <typename T>
 class CachedValue {
  public:
   using Value = std::shared_ptr<const T>;
   using Done = std::function<void(const Value&)>;
-  static constexpr int kRestsPerRun = 20;
 
   // If `make` fails, it returns null, and the previous value stays.
   CachedValue(std::function<Value()> make, Duration keep_for)
@@ -54,7 +53,7 @@ template <typename T>
 void CachedValue<T>::Refresh() {
   if (stopping_ || is_wanted_ || SystemClock().Now() < fresh_until_) return;
   is_wanted_ = true;
-  if (!thread_.is_running()) thread_.Start([this] { Loop(); });
+  if (!thread_.is_running()) thread_.Start(WorkKind::kRepair, "survey", [this] { Loop(); });
   thread_.Post({});
 }
 
@@ -84,12 +83,12 @@ template <typename T>
 void CachedValue<T>::Loop() {
   while (const auto wishes = thread_.Wait()) {
     if (wishes->empty()) continue;
-    const Instant began = SystemClock().Now();
+    const SurveyTimer timer;
     Value made = make_();
     const Instant now = SystemClock().Now();
     std::unique_lock lock(mutex_);
     if (made != nullptr) value_ = std::move(made);
-    fresh_until_ = now + std::max(keep_for_, (now - began) * kRestsPerRun);
+    fresh_until_ = now + timer.Rest(keep_for_);
     is_wanted_ = false;
     const auto waiting = std::exchange(waiting_, {});
     const Value value = value_;

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/process/log.h"
+#include "base/process/work.h"
 #include "net/frames/call.h"
 #include "net/frames/frame_connection.h"
 #include "server/node/protocol/peer_codec.h"
@@ -94,7 +95,7 @@ class Worker {
         calls_(calls),
         metrics_(metrics),
         work_(boost::asio::make_work_guard(io_)),
-        thread_([this] { io_.run(); }) {}
+        thread_(StartThread(WorkKind::kRequests, "frame-server", [this] { io_.run(); })) {}
   ~Worker() { Stop(); }
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;

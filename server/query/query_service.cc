@@ -164,7 +164,7 @@ CancelFlag QueryService::Ask(QueryRequest request, Progress progress, Done done)
                       .done = std::move(done)});
   // Threads start on demand, because most nodes get few queries.
   if (running_ + waiting_.size() > threads_.size() && threads_.size() < options_.max_queries) {
-    threads_.emplace_back([this] { Loop(); });
+    threads_.push_back(StartThread(WorkKind::kQueries, "query", [this] { Loop(); }));
   }
   wake_.notify_one();
   return cancelled;

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/process/work.h"
 
 namespace carillon {
 namespace {
@@ -86,7 +87,8 @@ StatusOr<std::unique_ptr<GossipSocket>> GossipSocket::Open(const std::string& ad
   target.size = sizeof target.address;
   CHECK(getsockname(socket_fd, reinterpret_cast<sockaddr*>(&target.address), &target.size) == 0);
   opened->address_ = ToText(target);
-  opened->thread_ = std::thread(&GossipSocket::Run, opened.get());
+  opened->thread_ =
+      StartThread(WorkKind::kUpkeep, "gossip", [self = opened.get()] { self->Run(); });
   return opened;
 }
 

@@ -5,10 +5,11 @@
 #include <utility>
 
 #include "base/process/log.h"
-#include "base/process/thread_priority.h"
+#include "base/process/work.h"
 #include "server/node/node.h"
 #include "server/node/read/own_chunk.h"
 #include "server/shell/claim_writes.h"
+#include "server/shell/read_kinds.h"
 
 namespace carillon {
 namespace {
@@ -42,11 +43,14 @@ NodeLoop::NodeLoop(std::unique_ptr<Node> node, StoreThreads* store, NodeClock* c
       node_(std::move(node)),
       self_(node_->self()),
       state_(node_->shared_state()),
-      timer_([this] { TimerLoop(); }) {}
+      timer_(StartThread(WorkKind::kUpkeep, "core-timer", [this] { TimerLoop(); })) {
+  deputy_.Start(WorkKind::kRequests, "core-deputy", [this] { DeputyLoop(); });
+}
 
 NodeLoop::~NodeLoop() {
   Stop(Duration::zero());
   StopTimer();
+  deputy_.Stop();
 }
 
 void NodeLoop::Start() {
@@ -131,6 +135,28 @@ void NodeLoop::Open(RequestId request, Input input, std::shared_ptr<StreamReceiv
         .trace = std::move(trace)});
 }
 
+void NodeLoop::GetOne(GetChunksInput get, std::shared_ptr<StreamReceiver> receiver,
+                      TraceRef trace) {
+  const StatusOr<ChunkKey> key = ParseChunkKey(get.keys.front());
+  const WorkKind kind = key.ok() ? KindOfGet(get.bucket, key->epoch, WallSeconds(clock_->WallNow()))
+                                 : WorkKind::kReads;
+  auto open = [this, get = std::move(get), receiver = std::move(receiver),
+               trace = std::move(trace)]() mutable {
+    const RequestId request = get.request;
+    Open(request, std::move(get), std::move(receiver), std::move(trace));
+  };
+  if (!IsBulk(kind)) return open();
+  store_->Read(std::move(open), kind);
+}
+
+WorkKind NodeLoop::KindOf(const ReadChunk& effect) const {
+  return KindOfGet(effect.bucket, effect.chunk.key.epoch, WallSeconds(clock_->WallNow()));
+}
+
+WorkKind NodeLoop::KindOf(const ScanSeconds& effect) const {
+  return KindOfList(effect.bucket, effect.range, WallSeconds(clock_->WallNow()));
+}
+
 // nullopt: the node has to decide.
 std::optional<StreamItem> NodeLoop::ReadDirectly(const GetChunksInput& get) const {
   if (get.keys.size() != 1 || get.listed_crcs.size() > 1 || get.credit == 0 || stopping_) {
@@ -176,9 +202,10 @@ void NodeLoop::Post(Posted posted) {
   std::unique_lock lock(queue_mutex_);
   queue_.push_back(std::move(posted));
   if (running_) return;  // whoever runs the node takes it
-  if (HasLowThreadPriority()) {
+  if (IsBulkThread()) {
     lock.unlock();
-    return Delegate([this] { Run(); });
+    deputy_.Post([this] { Run(); });
+    return;
   }
   if (!FlushScope::Defer(run_later_)) Run(&lock);
 }
@@ -276,28 +303,23 @@ void NodeLoop::ArmTimer(std::optional<Instant> deadline) {
   if (sooner) timer_wake_.notify_one();
 }
 
-void NodeLoop::Delegate(std::function<void()> work) const {
-  {
-    const std::lock_guard lock(timer_mutex_);
-    delegated_.push_back(std::move(work));
+void NodeLoop::DeputyLoop() {
+  while (const auto delegated = deputy_.Wait()) {
+    for (const std::function<void()>& work : *delegated) work();
   }
-  timer_wake_.notify_one();
 }
 
 void NodeLoop::TimerLoop() {
   std::unique_lock lock(timer_mutex_);
   while (!timer_stop_) {
     const Duration left = tick_at_ ? *tick_at_ - clock_->Now() : std::chrono::hours(1);
-    const bool is_due = left <= Duration::zero();
-    if (!is_due && delegated_.empty()) {
+    if (left > Duration::zero()) {
       timer_wake_.wait_for(lock, left);
       continue;
     }
-    if (is_due) tick_at_.reset();
-    const std::vector<std::function<void()>> delegated = std::exchange(delegated_, {});
+    tick_at_.reset();
     lock.unlock();
-    if (is_due) PostCompletion(TickInput{});
-    for (const std::function<void()>& work : delegated) work();
+    PostCompletion(TickInput{});
     lock.lock();
   }
 }
@@ -481,10 +503,10 @@ std::vector<Transfer> NodeLoop::transfers() const {
 }
 
 void NodeLoop::Look(const std::function<void(const Node&)>& look) const {
-  if (HasLowThreadPriority()) {
+  if (IsBulkThread()) {
     const auto task = std::make_shared<std::packaged_task<void()>>([&] { Look(look); });
     const std::future<void> done = task->get_future();
-    Delegate([task] { (*task)(); });
+    deputy_.Post([task] { (*task)(); });
     return done.wait();
   }
   const std::lock_guard lock(node_mutex_);

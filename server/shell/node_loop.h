@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/process/flush_scope.h"
+#include "base/process/mailbox_thread.h"
 #include "base/time/clock.h"
 #include "server/access/request_trace.h"
 #include "server/node/protocol/effects.h"
@@ -50,8 +51,8 @@ using SaveRingState =
 // A thread within a FlushScope runs the node when its scope ends. So the writes of one request, the
 // frames of one read, or the outcomes of one sync stay one batch up to the next disk or socket.
 //
-// A thread of low priority (base/process/thread_priority.h) could lose the CPU while all others
-// wait for the node. So the timer's thread runs the node for it, and also its calls of Look.
+// A bulk thread (base/process/work.h) could lose the CPU while all others wait for the node. So a
+// live thread, the deputy, runs the node for it, and also its calls of Look.
 //
 // Work that costs by the byte is done outside that turn. After each batch of inputs the thread lets
 // go of the node, and only then writes the frames that the batch has queued and reads the chunks
@@ -107,6 +108,9 @@ class NodeLoop final : public PeerSink {
   // as there is credit; OnEnd is called exactly once, unless the stream is cancelled.
   void Open(RequestId request, Input input, std::shared_ptr<StreamReceiver> receiver,
             TraceRef trace = {});
+  // As Open, for a get of one chunk that has its credit and is never cancelled. A chunk of history
+  // is read and handed to `receiver` by a bulk thread.
+  void GetOne(GetChunksInput get, std::shared_ptr<StreamReceiver> receiver, TraceRef trace);
   void AddCredit(RequestId request, std::uint32_t items);
   // Of a stream: its receiver hears nothing more once this returns and a call under way has ended.
   void Cancel(RequestId request);
@@ -153,7 +157,7 @@ class NodeLoop final : public PeerSink {
   std::optional<StreamItem> ReadDirectly(const GetChunksInput& get) const;
   void StatTogether();
   void ArmTimer(std::optional<Instant> deadline);
-  void Delegate(std::function<void()> work) const;  // to the timer's thread
+  void DeputyLoop();
   void TimerLoop();
   void StopTimer();
   void Forget(RequestId stream);
@@ -179,7 +183,16 @@ class NodeLoop final : public PeerSink {
   void Write(OperationId operation, WriteRequest request);
   template <typename Effect>
   void Read(Effect effect) {  // on a read thread
-    store_->Read([this, effect = std::move(effect)] { PostCompletion(effects_.Do(effect)); });
+    const WorkKind kind = KindOf(effect);
+    store_->Read([this, effect = std::move(effect)] { PostCompletion(effects_.Do(effect)); }, kind);
+  }
+  WorkKind KindOf(const ReadChunk& effect) const;
+  WorkKind KindOf(const ScanSeconds& effect) const;
+  WorkKind KindOf(const ListHourDigests& /*effect*/) const { return WorkKind::kLists; }
+  WorkKind KindOf(const RenumberStore& /*effect*/) const { return WorkKind::kUpkeep; }
+  template <typename Effect>
+  WorkKind KindOf(const Effect& /*effect*/) const {
+    return WorkKind::kRepair;
   }
 
   StoreThreads* store_;
@@ -216,9 +229,9 @@ class NodeLoop final : public PeerSink {
   std::unordered_map<std::uint64_t, Reader> receivers_;
   std::unordered_map<std::uint64_t, std::function<void(PeerReply)>> peer_askers_;
 
-  mutable std::mutex timer_mutex_;
-  mutable std::condition_variable timer_wake_;
-  mutable std::vector<std::function<void()>> delegated_;
+  mutable MailboxThread<std::function<void()>> deputy_;
+  std::mutex timer_mutex_;
+  std::condition_variable timer_wake_;
   std::optional<Instant> tick_at_;
   bool timer_stop_ = false;
   std::thread timer_;

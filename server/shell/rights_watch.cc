@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/process/log.h"
+#include "base/process/work.h"
 
 namespace carillon {
 namespace {
@@ -65,7 +66,8 @@ RightsWatch::~RightsWatch() {
 
 void RightsWatch::Start() {
   CatchUp();
-  thread_ = std::thread(&RightsWatch::Loop, this, Renew(SystemClock().Now()));
+  thread_ = StartThread(WorkKind::kUpkeep, "rights",
+                        std::bind_front(&RightsWatch::Loop, this, Renew(SystemClock().Now())));
 }
 
 // Voters that refuse the connection are down, and not worth waiting for. Silent ones may be busy.

@@ -10,13 +10,13 @@ namespace carillon {
 
 StoreThreads::StoreThreads(Store* store, const Options& options)
     : store_(store), options_(options), commit_(store) {
-  for (std::size_t i = 0; i < options_.read_threads; ++i) {
-    threads_.emplace_back([this] { ReadLoop(); });
-  }
+  StartReaders(&live_reads_, WorkKind::kReads, "live-read");
+  StartReaders(&bulk_reads_, WorkKind::kHistory, "bulk-read");
   for (std::size_t disk = 0; disk < store_->disks(); ++disk) {
-    threads_.emplace_back([this, disk] { ExpiryLoop(disk); });
+    threads_.push_back(
+        StartThread(WorkKind::kUpkeep, "expiry", [this, disk] { ExpiryLoop(disk); }));
     if (options_.scrub_bytes_per_second == 0) continue;
-    threads_.emplace_back([this, disk] { ScrubLoop(disk); });
+    threads_.push_back(StartThread(WorkKind::kScrub, "scrub", [this, disk] { ScrubLoop(disk); }));
   }
 }
 
@@ -32,31 +32,38 @@ bool StoreThreads::Exclusive(std::size_t disk, std::function<void()> work) {
   return commit_.Run(disk, std::move(work));
 }
 
-void StoreThreads::Read(std::function<void()> work) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!stopping_) {
-      work_.push_back(std::move(work));
-      work = nullptr;
-    }
+void StoreThreads::Read(std::function<void()> work, WorkKind kind) {
+  ReadQueue& queue = IsBulk(kind) ? bulk_reads_ : live_reads_;
+  std::unique_lock lock(queue.mutex);
+  if (queue.is_closed) {
+    lock.unlock();
+    return work();
   }
-  if (work) {
-    work();
-  } else {
-    wake_.notify_one();
+  queue.work.Push(kind, std::move(work));
+  lock.unlock();
+  queue.wake.notify_one();
+}
+
+void StoreThreads::StartReaders(ReadQueue* queue, WorkKind kind, const char* name) {
+  for (std::size_t i = 0; i < options_.read_threads; ++i) {
+    threads_.push_back(StartThread(kind, name, [this, queue, name] { ReadLoop(queue, name); }));
   }
 }
 
-void StoreThreads::ReadLoop() {
-  std::unique_lock lock(mutex_);
+void StoreThreads::ReadLoop(ReadQueue* queue, const char* name) {
+  std::unique_lock lock(queue->mutex);
   while (true) {
-    wake_.wait(lock, [this] { return !work_.empty() || stopping_; });
-    if (work_.empty()) return;
-    const std::function<void()> work = std::move(work_.front());
-    work_.pop_front();
+    queue->wake.wait(lock, [queue] { return !queue->work.empty() || queue->is_closed; });
+    if (queue->work.empty()) return;
+    auto [kind, work] = queue->work.Pop();
     lock.unlock();
+    ClassifyThread(kind, name);
+    const Instant began = SystemClock().Now();
     work();
+    work = nullptr;  // frees its captures without the lock
+    const Duration took = SystemClock().Now() - began;
     lock.lock();
+    queue->work.Charge(kind, took);
   }
 }
 
@@ -66,10 +73,9 @@ bool StoreThreads::Rest(Duration time) {
 }
 
 // Once some sizes are outdated, all partitions are tallied without a pause, so that the next plan
-// finds them. That takes a twentieth of the time at most.
+// finds them.
 void StoreThreads::ExpiryLoop(std::size_t disk) {
   constexpr int kStepsOfTally = 64;
-  constexpr int kRestsPerTally = 20;
   constexpr Duration kLeastRest = std::chrono::seconds(10);
   const auto expire = [&] {
     while (store_->Expire(disk) && Rest(Duration::zero())) {
@@ -78,14 +84,13 @@ void StoreThreads::ExpiryLoop(std::size_t disk) {
   };
   Instant tally_at;
   while (Rest(std::chrono::seconds(1)) && expire()) {
-    const Instant began = SystemClock().Now();
-    if (began < tally_at) continue;
+    if (SystemClock().Now() < tally_at) continue;
+    const SurveyTimer timer;
     const bool is_outdated = store_->TallyHours(disk);
     for (int step = 1; is_outdated && step < kStepsOfTally && expire(); ++step) {
       (void)store_->TallyHours(disk);
     }
-    const Instant ended = SystemClock().Now();
-    tally_at = ended + std::max<Duration>(kLeastRest, (ended - began) * kRestsPerTally);
+    tally_at = SystemClock().Now() + timer.Rest(kLeastRest);
   }
 }
 
@@ -108,7 +113,11 @@ void StoreThreads::Stop() {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  wake_.notify_all();
+  for (ReadQueue* queue : {&live_reads_, &bulk_reads_}) {
+    const std::lock_guard lock(queue->mutex);
+    queue->is_closed = true;
+    queue->wake.notify_all();
+  }
   wake_upkeep_.notify_all();
   const std::lock_guard joining(join_mutex_);
   for (std::thread& thread : threads_) {

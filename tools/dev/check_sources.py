@@ -3,6 +3,7 @@
 import re
 import subprocess
 import sys
+from pathlib import Path
 
 # A folder may include itself, its subfolders that have no line here, and these
 # (docs/internals/ARCHITECTURE.md, "Layers").
@@ -75,6 +76,7 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "feed/tail.", "feed/change_cursor", "feed/services/graphite/graphite_sender", "feed/services/graphite/series",
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/views/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
+        "base/process/fair_queue", "server/shell/read_kinds", "server/access/slow_writes",
         "feed/lane_queue", "feed/bucket_watch", "storage/merge_plan",
         "server/query/run/silence_watch", "server/query/run/time_slices",
         "server/query/counts/block_ranges",
@@ -108,6 +110,10 @@ SCHEDULED = ("feed/", "server/catalog/", "server/feed/", "server/copy_monitor",
 NOT_SCHEDULED = ("feed/scheduler_environment.cc", "feed/services/destination/")
 OWN_SCHEDULE = (r"\bstd::(j?thread|async)\b|\bMailboxThread\b|\bsleep_(for|until)\b"
                 r"|\bSystem(Clock|Environment)\(\)|_clock::now\b")
+# The threads of a node. The Environment and the MailboxThread of base/ also serve other programs.
+IN_NODE = ("server/", "storage/", "net/", "feed/scheduler.cc")
+STARTS_THREAD = (r"\bstd::(?:j?thread(?: \w+)?[({]|async\()|\bForEachInParallel\(|[.>]Start\(\["
+                 r"|\bpthread_create\(|\basio::post\([^,]*pool\b")
 NOT_FOR_CLANG = (r"\bviews::|\branges::(subrange|equal_range|remove|remove_if|unique|rotate|search"
                  r"|partition|stable_partition)\b")
 # Code acts on the facts of an error (base/reason.h). Only one function reads the message instead.
@@ -172,6 +178,24 @@ def check_scheduled(path: str, lines: list[str]) -> None:
     for number, line in enumerate(lines, 1):
         if re.search(OWN_SCHEDULE, line.split("//")[0]):
             complain(path, number, f"use a TaskGroup or an Environment: {line.strip()}")
+
+
+def check_threads(path: str, lines: list[str]) -> None:
+    """Each thread of a node has a kind of work and a name, and only its kind sets its priority."""
+    if not path.startswith(IN_NODE):
+        return
+    header = Path(path).with_suffix(".h")
+    declared = "\n".join(lines) + (header.read_text(encoding="utf-8") if header.exists() else "")
+    starts = [rf"\b{name}(?:[({{]|\.emplace(?:_back)?\()"
+              for name in re.findall(r"\bstd::j?thread>? (\w+);", declared)]
+    pattern = re.compile("|".join([STARTS_THREAD, *starts]))
+    for number, line in enumerate(lines, 1):
+        code = line.split("//")[0]
+        if re.search(r"\b(?:setpriority|sched_setscheduler|nice)\(", code):
+            complain(path, number, "only base/process/work.cc sets priorities")
+        if pattern.search(code) and not re.search(r"StartThread\(|Classify(?:Thread)?\(",
+                                                  "".join(lines[number - 1:number + 3])):
+            complain(path, number, "a thread without a kind and a name: see base/process/work.h")
 
 
 def check_ttls(path: str, lines: list[str]) -> None:
@@ -268,6 +292,7 @@ def main():
         check_layers(path, lines)
         check_pure(path, lines)
         check_scheduled(path, lines)
+        check_threads(path, lines)
         check_ttls(path, lines)
         check_sizes(path, lines)
         check_habits(path, lines)

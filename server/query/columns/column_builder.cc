@@ -10,6 +10,7 @@
 #include "base/checksum.h"
 #include "base/hash.h"
 #include "base/model/expiry.h"
+#include "base/process/compute_turns.h"
 #include "query/columns/column_maker.h"
 #include "ring/changes/bucket_change.h"
 
@@ -399,6 +400,7 @@ StatusOr<sql::BlockInMemory> ColumnBuilder::WithFields(const Survey& survey,
 // `is_here`: this node has the chunk's value intact.
 StatusOr<Bytes> ColumnBuilder::ReadEvents(const std::string& bucket, const ChunkInfo& chunk,
                                           bool* is_here) {
+  ComputeTurns::Yield();
   const StatusOr<StoredChunk> stored =
       store_->ReadChunk({.partition = {}, .bucket = bucket, .key = chunk.key});
   *is_here = stored.ok() && stored->value_crc == chunk.value_crc;

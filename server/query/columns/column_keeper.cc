@@ -1,7 +1,5 @@
 #include "server/query/columns/column_keeper.h"
 
-#include <time.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -19,15 +17,6 @@ constexpr auto kLookEvery = std::chrono::seconds(3);
 constexpr auto kLookAtBusyEvery = std::chrono::milliseconds(500);
 constexpr auto kTidyEvery = std::chrono::minutes(1);  // on a node that nothing is written to
 constexpr auto kViewsEvery = std::chrono::minutes(1);
-constexpr int kRestsPerLook = 50;  // the rest is so many times as long as reading the hours
-
-// On a busy machine this thread waits much longer than it works.
-Duration CpuTimeOfThread() {
-  timespec used{};
-  (void)::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);  // this clock always exists
-  return std::chrono::duration_cast<Duration>(std::chrono::seconds(used.tv_sec) +
-                                              std::chrono::nanoseconds(used.tv_nsec));
-}
 
 }  // namespace
 
@@ -110,10 +99,9 @@ void ColumnKeeper::ReadHours() {
       stats.appended_bytes != written_ || version != version_ || Now() >= hours_valid_until_;
   if (knows_hours_ && (!is_due || began < rests_until_)) return;
   idle_until_ = 0;
-  const Duration used_before = CpuTimeOfThread();
+  const SurveyTimer timer;
   const StatusOr<ColumnUpkeep::Hours> hours = ListHours();
-  const Duration used = CpuTimeOfThread() - used_before;
-  rests_until_ = parts_.clock->Now() + std::max<Duration>(kLookEvery, used * kRestsPerLook);
+  rests_until_ = parts_.clock->Now() + timer.Rest(kLookEvery);
   if (!hours.ok()) return;  // the disk fails
   written_ = stats.appended_bytes;
   if (std::exchange(version_, version) != version) upkeep_.HandleRingChange();
@@ -266,7 +254,7 @@ void ColumnKeeper::StartSlowLook(const ColumnUpkeep::Step& step) {
     ended_slow_look_ = std::move(ended);
     const TaskGroup::TaskId task = task_;
     lock.unlock();
-    tasks_.Wake(task);  // its lane has a thread for the task's timer, so this starts none
+    tasks_.Wake(task);
   });
 }
 

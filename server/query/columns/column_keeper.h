@@ -13,9 +13,9 @@
 namespace carillon {
 
 // Makes column files from the chunks whose primary this node is. ColumnUpkeep decides which work is
-// due. One background task, with a higher priority than queries, does the urgent work: it removes
+// due. One background task, with a larger share than queries, does the urgent work: it removes
 // files, clears them of deleted events, and adds the new chunks of buckets that are being queried.
-// It passes all other updates, one at a time, to a thread of the lowest priority.
+// It passes all other updates, one at a time, to a thread with a small share.
 class ColumnKeeper {
  public:
   struct Options {

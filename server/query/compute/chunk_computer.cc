@@ -9,7 +9,7 @@
 #include "base/coding.h"
 #include "base/model/epoch_set.h"
 #include "base/process/log.h"
-#include "base/process/thread_priority.h"
+#include "base/process/work.h"
 #include "base/time/event_time.h"
 #include "query/columns/column_scan.h"
 #include "query/columns/member_reads.h"
@@ -69,7 +69,7 @@ class ChunkComputer::Job {
     mine.partial = std::make_unique<sql::Partial>(&source_, task_.limits);
     Status status;
     if (next_ < pieces_.size()) {
-      const ComputeTurns::Turn turn(&computer_->turns_);
+      const ComputeTurns::Turn turn(computer_->turns());
       for (std::size_t i = next_++; i < pieces_.size() && status.ok(); i = next_++) {
         status = Compute(pieces_[i], &mine);
       }
@@ -419,12 +419,7 @@ class ChunkComputer::Job {
 
 ChunkComputer::ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns,
                              std::size_t threads, std::size_t cache_bytes)
-    : store_(store),
-      columns_(columns),
-      width_(threads),
-      turns_(threads, &SystemClock()),
-      opener_(buckets),
-      cache_(cache_bytes) {}
+    : store_(store), columns_(columns), width_(threads), opener_(buckets), cache_(cache_bytes) {}
 
 ChunkComputer::~ChunkComputer() {
   Stop();
@@ -441,7 +436,7 @@ void ChunkComputer::Start(ComputeTask task, Done done) {
       job->SetThreads(helpers);
       jobs_.insert(jobs_.end(), helpers, job);
       while (threads_.size() < std::min(busy + helpers, kWideTasks * width_ + kNarrowTasks)) {
-        threads_.emplace_back([this] { Loop(); });
+        threads_.push_back(StartThread(WorkKind::kQueries, "query-compute", [this] { Loop(); }));
       }
       for (std::size_t i = 0; i < helpers; ++i) wake_.notify_one();
       return;
@@ -451,7 +446,6 @@ void ChunkComputer::Start(ComputeTask task, Done done) {
 }
 
 void ChunkComputer::Loop() {
-  LowerThreadPriority(kNice);
   std::unique_lock lock(mutex_);
   while (true) {
     wake_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });

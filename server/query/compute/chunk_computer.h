@@ -11,10 +11,10 @@
 #include <thread>
 #include <vector>
 
+#include "base/process/compute_turns.h"
 #include "feed/bucket_store.h"
 #include "query/compute.h"
 #include "server/query/compute/compute_messages.h"
-#include "server/query/compute/compute_turns.h"
 #include "server/query/compute/partial_cache.h"
 #include "server/shell/node_loop.h"
 #include "storage/store.h"
@@ -46,8 +46,7 @@ struct Computed {
 };
 
 // Computes partial results over the chunks that this node has on its disks. Each task gets a thread
-// at once, and all take turns (ComputeTurns). They have a slightly lower priority than the threads
-// that write and read. Threads: any, at once.
+// at once, and all take turns (ComputeTurns). Threads: any, at once.
 //
 // It cuts a task into *pieces*: blocks of column files, or short spans of time (compute_pieces.h).
 // The result of a piece is cached under the query and exactly the chunks that were read, so a
@@ -56,12 +55,9 @@ struct Computed {
 class ChunkComputer {
  public:
   using Done = std::function<void(StatusOr<Computed>)>;
-  // The nice value of threads that compute queries: half the weight of other threads. With much
-  // less, queries starve on a busy machine.
-  static constexpr int kNice = 3;
 
-  // The pointers' targets outlive it; `columns` may be null. `threads`: how many threads compute at
-  // once. `cache_bytes`: the size of the cache of partial results.
+  // The pointers' targets outlive it; `columns` may be null. `threads`: the most threads of one
+  // task. `cache_bytes`: the size of the cache of partial results.
   ChunkComputer(BucketStore* buckets, const Store* store, ColumnFiles* columns, std::size_t threads,
                 std::size_t cache_bytes);
   ~ChunkComputer();  // Stop
@@ -73,10 +69,10 @@ class ChunkComputer {
   // Ends running tasks soon, and refuses later ones.
   void Stop();
 
-  // The limiter of how many threads compute at once. Other CPU-bound work of queries uses it too,
+  // The limiter of how many threads compute at once. Other CPU-bound bulk work uses it too,
   // and so shares the processors with this object's tasks in time slices.
-  ComputeTurns* turns() { return &turns_; }
-  std::size_t width() const { return width_; }  // the number of turns
+  ComputeTurns* turns() const { return ComputeTurns::OfProcess(); }
+  std::size_t width() const { return width_; }  // the most threads of one task
 
  private:
   class Job;
@@ -88,8 +84,7 @@ class ChunkComputer {
 
   const Store* const store_;
   ColumnFiles* const columns_;
-  const std::size_t width_;  // threads that compute at once
-  ComputeTurns turns_;
+  const std::size_t width_;
   ChunkOpener opener_;
   PartialCache cache_;
   std::atomic<bool> stopping_{false};

@@ -22,9 +22,6 @@
 namespace carillon {
 namespace {
 
-// The threads that serve do most of a list's work, so a low priority here does not spare them.
-constexpr int kRestPerWork = 9;
-constexpr auto kLongestRest = std::chrono::seconds(5);
 constexpr auto kCountEvery = std::chrono::seconds(20);
 constexpr auto kCountIdleEvery = std::chrono::minutes(5);  // if the node stores nothing new
 constexpr auto kSizesWithin = std::chrono::seconds(5);
@@ -233,12 +230,8 @@ bool CountKeeper::IsDue() {
 
 // One poll of the feed, and one step for each bucket.
 CountIndex::Progress CountKeeper::KeepAll() {
-  Instant resumed = parts_.clock->Now();
-  const CountIndex::Check check = [&] {
-    const Duration worked = parts_.clock->Now() - resumed;
-    const bool goes_on = tasks_.Pause(std::min<Duration>(worked * kRestPerWork, kLongestRest));
-    resumed = parts_.clock->Now();
-    return goes_on ? OkStatus() : Cancelled("the node is shutting down");
+  const CountIndex::Check check = [this] {
+    return tasks_.stopping() ? Cancelled("the node is shutting down") : OkStatus();
   };
   const SharedState state = parts_.node->state();
   for (const auto& [name, properties] : state->buckets) buckets_.insert(name);

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/process/parallel.h"
-#include "base/process/thread_priority.h"
+#include "base/process/work.h"
 #include "base/time/event_time.h"
 #include "query/functions/work_budget.h"
 #include "query/plan/query_edits.h"
@@ -121,7 +121,7 @@ class StagedRun {
     return WithoutTurn([&] {
       return ForEachInParallel(SystemEnvironment(), parts_.computer->width(), count,
                                [&](std::size_t index, std::size_t /*thread*/) {
-                                 LowerThreadPriority(ChunkComputer::kNice);
+                                 ClassifyThread(WorkKind::kQueries, "query-stage");
                                  const ComputeTurns::Turn turn(parts_.computer->turns());
                                  return sql::WithPoll(parts_.limits.poll,
                                                       [&] { return work(index); });

@@ -25,7 +25,7 @@ class SimEnvironment final : public SchedulerEnvironment {
   void Sleep(Duration time) override;
   std::unique_ptr<Thread> Start(std::function<void()> work) override;
   std::unique_ptr<Condition> NewCondition() override;
-  void LowerPriority(int /*nice*/) override {}
+  void Classify(WorkKind /*kind*/, const char* /*name*/) override {}
 
  private:
   ClusterShared* const shared_;

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/process/thread_priority.h"
+#include "base/process/work.h"
 
 namespace carillon {
 namespace {
@@ -43,7 +43,7 @@ TEST_F(SchedulerTest, ALaneRunsWhileAllOthersAreFull) {
       for (int i = 0; i < 70 && lane != open; ++i) hanging.Run(lane, [&] { hanging.Pause(1h); });
     }
     tasks_.Run(open, [this, open] {
-      EXPECT_EQ(HasLowThreadPriority(), open == TaskLane::kCounts || open == TaskLane::kBlocks);
+      EXPECT_EQ(IsBulkThread(), open >= TaskLane::kJobs);
       Count();
     });
     ASSERT_TRUE(AwaitCount(++count));

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/process/flush_scope.h"
-#include "base/process/thread_priority.h"
+#include "base/process/work.h"
 #include "tests/unit/server/shell/node_loop_fixture.h"
 
 namespace carillon {
@@ -27,11 +27,11 @@ TEST_F(NodeLoopTest, AThreadOfLowPriorityNeitherRunsNorLocksTheNode) {
   std::promise<bool> answered_at_low_priority;
   bool looked_at_low_priority = true;
   std::thread([&] {
-    LowerThreadPriority(1);
+    ClassifyThread(WorkKind::kQueries, "test");
     const CreateBucketInput refused = BucketOf("no name");  // is answered in its first step
     loop_.Ask(refused.request, refused,
-              [&](const Answer&) { answered_at_low_priority.set_value(HasLowThreadPriority()); });
-    loop_.Look([&](const Node&) { looked_at_low_priority = HasLowThreadPriority(); });
+              [&](const Answer&) { answered_at_low_priority.set_value(IsBulkThread()); });
+    loop_.Look([&](const Node&) { looked_at_low_priority = IsBulkThread(); });
     PutAndCommit(3);
   }).join();
   EXPECT_FALSE(answered_at_low_priority.get_future().get());

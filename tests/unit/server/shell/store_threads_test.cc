@@ -63,6 +63,22 @@ TEST_F(StoreThreadsTest, AReadThatWaitsHoldsUpNeitherReadsNorWrites) {
   threads_.Stop();  // nobody waits for `release` any more
 }
 
+TEST_F(StoreThreadsTest, AFullQueueOfOneClassDoesNotDelayTheOther) {
+  for (const bool is_bulk : {false, true}) {
+    std::latch passed(1);
+    StoreThreads threads(machine_.store.get(), {.read_threads = 2});
+    for (int i = 0; i < 10; ++i) {
+      threads.Read([&] { passed.wait(); }, is_bulk ? WorkKind::kReads : WorkKind::kHistory);
+    }
+    const auto pass = [&] {
+      EXPECT_EQ(IsBulkThread(), is_bulk);
+      passed.count_down();
+    };
+    threads.Read(pass, is_bulk ? WorkKind::kRepair : WorkKind::kReads);
+    passed.wait();
+  }
+}
+
 TEST_F(StoreThreadsTest, AsManyReadsRunAtOnceAsThereAreThreads) {
   std::latch both(2);
   for (int i = 0; i < 2; ++i) threads_.Read([&] { both.arrive_and_wait(); });

@@ -1,4 +1,4 @@
-#include "server/query/compute/compute_turns.h"
+#include "base/process/compute_turns.h"
 
 #include <gtest/gtest.h>
 
@@ -45,7 +45,7 @@ TEST(ComputeTurnsTest, NeverLetsMoreComputeThanItHasTurns) {
   for (std::jthread& thread : threads) {
     thread = std::jthread([&] {
       const ComputeTurns::Turn turn(&turns);
-      for (int i = 0; i < 100; ++i) {
+      for (int i = 0; i < 16; ++i) {  // together shorter than kLongestTurn
         EXPECT_LE(++computing, 2);
         ++clock.slices;
         --computing;
@@ -53,6 +53,44 @@ TEST(ComputeTurnsTest, NeverLetsMoreComputeThanItHasTurns) {
       }
     });
   }
+}
+
+TEST(ComputeTurnsTest, AnotherKindDoesNotWaitForAllQueries) {
+  SliceClock clock;
+  ComputeTurns turns(1, &clock);
+  std::vector<WorkKind> order;  // guarded by the one turn
+  {
+    std::vector<std::jthread> threads;
+    const ComputeTurns::Turn turn(&turns);
+    for (std::size_t i = 1; i <= 5; ++i) {
+      threads.emplace_back([&, i] {
+        ClassifyThread(i < 5 ? WorkKind::kQueries : WorkKind::kJobs, "test");
+        const ComputeTurns::Turn own(&turns);
+        order.push_back(KindOfThread());
+        ++clock.slices;
+      });
+      while (turns.waiting() < i) std::this_thread::yield();
+    }
+  }
+  EXPECT_EQ(order.at(1), WorkKind::kJobs);
+}
+
+TEST(ComputeTurnsTest, APauseFreesTheTurn) {
+  SliceClock clock;
+  ComputeTurns turns(1, &clock);
+  const ComputeTurns::Turn turn(&turns);
+  const ComputeTurns::Pause pause;
+  std::thread([&] { const ComputeTurns::Turn other(&turns); }).join();
+}
+
+TEST(ComputeTurnsTest, AThreadThatHangsLosesItsTurn) {
+  SliceClock clock;
+  ComputeTurns turns(1, &clock);
+  const ComputeTurns::Turn turn(&turns);
+  clock.slices = static_cast<int>(ComputeTurns::kLongestTurn / ComputeTurns::kSlice);
+  std::thread([&] { const ComputeTurns::Turn other(&turns); }).join();
+  ComputeTurns::Yield();
+  EXPECT_EQ(turns.waiting(), 0u);
 }
 
 }  // namespace
