@@ -167,10 +167,8 @@ class Disk {
   void KeepIndex(const Status& status);
   void PersistQuarantine();
   void PersistScrubPosition(IndexUpdate* update);
-  std::uint64_t ScrubBudget(std::uint64_t bytes, const std::vector<SegmentEntry>& segments,
-                            const ScrubPosition& at);
-  Status ScrubFrom(ScrubPosition* at, std::uint64_t bytes,
-                   const std::vector<SegmentEntry>& segments);
+  std::uint64_t ScrubBudget(std::uint64_t bytes, const ScrubPosition& at);
+  Status ScrubFrom(ScrubPosition* at, std::uint64_t bytes);
   bool IsDead(const ScanItem& item, SegmentId segment) const;
   void NoteDamage(QuarantineEntry entry) const;
   void NoteWhole(const RecordLocation& location) const;

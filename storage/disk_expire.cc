@@ -98,7 +98,11 @@ bool Disk::PlanExpiry(bool knows_time) {
   if (!CheckVersion(expiry_.version).ok()) return false;
   const auto space = options_.files->Space(directory_.path);
   if (!space.ok()) return false;
-  for (const SegmentDrop& drop : PlanRetention(segments_.Entries(), NowSeconds(), *space, rules)) {
+  const std::uint64_t now = NowSeconds();
+  if (fileless_.empty() && !IsRetentionDue(segments_.FirstToExpire(), now, *space, rules)) {
+    return true;
+  }
+  for (const SegmentDrop& drop : PlanRetention(segments_.Entries(), now, *space, rules)) {
     const std::optional<SegmentEntry> entry = segments_.Find(drop.id);
     if (!entry) continue;
     INVARIANT(entry->sealed);

@@ -125,15 +125,12 @@ void Disk::PersistScrubPosition(IndexUpdate* update) {
   scrub_saved_ = scrub_at_;
 }
 
-std::uint64_t Disk::ScrubBudget(std::uint64_t bytes, const std::vector<SegmentEntry>& segments,
-                                const ScrubPosition& at) {
+std::uint64_t Disk::ScrubBudget(std::uint64_t bytes, const ScrubPosition& at) {
   const std::uint64_t appended = appended_bytes_;
   const std::uint64_t written = appended - std::exchange(scrub_appended_, appended);
-  std::uint64_t left = 0;
-  for (const SegmentEntry& entry : segments) {
-    if (entry.sealed && entry.id >= at.segment) left += entry.bytes;
-  }
-  if (left / Store::kMaxScrubCalls <= bytes) return bytes;
+  if (segments_.totals().sealed_bytes / Store::kMaxScrubCalls <= bytes) return bytes;
+  const std::uint64_t too_many = (bytes + 1) * Store::kMaxScrubCalls;
+  if (segments_.SealedBytesFrom(at.segment, too_many) < too_many) return bytes;
   return bytes + std::min(written, kMaxScrubCatchUpBytes);
 }
 
@@ -141,37 +138,34 @@ Status Disk::Scrub(std::uint64_t bytes) {
   std::unique_lock lock(scrub_mutex_);
   ScrubPosition at = scrub_at_;
   lock.unlock();
-  const std::vector<SegmentEntry> segments = segments_.Entries();
-  const Status status = ScrubFrom(&at, ScrubBudget(bytes, segments, at), segments);
+  const Status status = ScrubFrom(&at, ScrubBudget(bytes, at));
   lock.lock();
   scrub_at_ = at;
   return status;
 }
 
-Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes,
-                       const std::vector<SegmentEntry>& segments) {
+Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
   std::uint64_t read = 0;
-  for (const SegmentEntry& entry : segments) {
-    if (!entry.sealed || entry.id < at->segment) continue;
-    const auto opened = segments_.Open(entry.id);
+  for (auto id = segments_.NextSealed(at->segment); id;
+       id = segments_.NextSealed(SegmentId(id->value() + 1))) {
+    const auto opened = segments_.Open(*id);
     if (!opened.ok()) continue;  // it has been told
     const auto& reader = *opened;
-    const std::uint64_t from =
-        std::max(kSegmentHeaderBytes, entry.id == at->segment ? at->offset : 0);
+    const std::uint64_t from = std::max(kSegmentHeaderBytes, *id == at->segment ? at->offset : 0);
     SegmentScanner scanner(&reader->file(), reader->header(), from, /*read_values=*/true);
     while (true) {
       const auto next = scanner.Next();
       if (!next.ok()) {
-        *at = {SegmentId(entry.id.value() + 1), 0};  // else no later segment is ever read
-        return Annotate(next.status(), fmt::format("segment {}", entry.id));
+        *at = {SegmentId(id->value() + 1), 0};  // else no later segment is ever read
+        return Annotate(next.status(), fmt::format("segment {}", *id));
       }
       const ScanItem& item = *next;
       if (item.kind == ScanItem::Kind::kEnd) break;
       read += item.limit - item.offset;
       const bool bad = item.kind == ScanItem::Kind::kDamage || !item.value_status.ok();
-      if (bad && !IsDead(item, entry.id) && segments_.IsHere(entry.id)) {
+      if (bad && !IsDead(item, *id) && segments_.IsHere(*id)) {
         const bool torn = item.kind == ScanItem::Kind::kDamage;
-        NoteDamage({.segment = entry.id,
+        NoteDamage({.segment = *id,
                     .offset = item.offset,
                     .limit = item.limit,
                     .sequence = item.header.sequence,
@@ -179,11 +173,11 @@ Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes,
                     .record_key = item.key,
                     .reason = torn ? item.reason : std::string(Message(item.value_status))});
       }
-      if (!bad) NoteWhole({.segment = entry.id, .offset = item.offset});
-      *at = {entry.id, item.limit};
+      if (!bad) NoteWhole({.segment = *id, .offset = item.offset});
+      *at = {*id, item.limit};
       if (read >= bytes) return OkStatus();
     }
-    *at = {SegmentId(entry.id.value() + 1), 0};
+    *at = {SegmentId(id->value() + 1), 0};
   }
   *at = {};  // a round is done
   return OkStatus();

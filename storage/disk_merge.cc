@@ -123,8 +123,9 @@ bool Disk::PlanMerging(bool knows_time) {
   }
   if (!knows_time || !expiry_.waiting.empty()) return false;
   if (MeasureOldProgress()) return true;
+  std::erase_if(merging_.old_progress, [&](const auto& one) { return !segments_.Find(one.first); });
   const MergePlan plan = PlanMerge(
-      segments_.Entries(),
+      merging_.old_progress.empty() ? segments_.EntriesOf(kProgressClass) : segments_.Entries(),
       {.now_seconds = now, .merge_time = MergeTime(), .old_progress = merging_.old_progress});
   seals_class_0_ = plan.seals_class_0;
   // The removal of a segment would also remove the record of a loss in it.

@@ -6,6 +6,20 @@
 #include "storage/merge_plan.h"
 
 namespace carillon {
+namespace {
+
+bool IsPastGrace(const SegmentSummary& summary, std::uint64_t now_seconds,
+                 const RetentionRules& rules) {
+  return summary.records == 0 ||
+         (rules.knows_time &&
+          HasExpired(summary, now_seconds - std::min(now_seconds, rules.expiry_grace_seconds)));
+}
+
+std::uint64_t WatermarkBytes(const DiskSpace& space, const RetentionRules& rules) {
+  return static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules.watermark_free);
+}
+
+}  // namespace
 
 bool HasExpired(const SegmentSummary& summary, std::uint64_t now_seconds) {
   return summary.records == 0 || (!summary.forever && summary.max_expire_at < now_seconds);
@@ -35,11 +49,7 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
     if (!segment.sealed) continue;
     // Without its drops an index made anew would bring back what they killed in older segments.
     if (segment.has_drops && segment.id != oldest.at(segment.ttl_class)) continue;
-    const SegmentSummary& summary = segment.summary;
-    const bool expired =
-        summary.records == 0 ||
-        (rules.knows_time &&
-         HasExpired(summary, now_seconds - std::min(now_seconds, rules.expiry_grace_seconds)));
+    const bool expired = IsPastGrace(segment.summary, now_seconds, rules);
     if (expired && !rules.unsaved.contains(segment.id)) {
       drops.push_back({segment.id, DropReason::kExpired});
       freed += segment.bytes;
@@ -48,8 +58,7 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
       if (expired) retried.insert(segment.id);
     }
   }
-  const auto wanted =
-      static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules.watermark_free);
+  const std::uint64_t wanted = WatermarkBytes(space, rules);
   if (space.free_bytes + freed >= wanted) kept.clear();
   std::sort(kept.begin(), kept.end(), [](const SegmentEntry* a, const SegmentEntry* b) {
     return std::pair(a->summary.last_epoch, a->id) < std::pair(b->summary.last_epoch, b->id);
@@ -62,6 +71,12 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
   }
   for (const SegmentId id : retried) drops.push_back({id, DropReason::kExpired});
   return drops;
+}
+
+bool IsRetentionDue(const std::optional<SegmentSummary>& first, std::uint64_t now_seconds,
+                    const DiskSpace& space, const RetentionRules& rules) {
+  return (first && IsPastGrace(*first, now_seconds, rules)) ||
+         space.free_bytes < WatermarkBytes(space, rules);
 }
 
 }  // namespace carillon

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -70,5 +71,9 @@ struct SegmentDrop {
 std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments,
                                        std::uint64_t now_seconds, const DiskSpace& space,
                                        const RetentionRules& rules);
+
+// False if PlanRetention would drop nothing. `first` is of the sealed segment that expires first.
+bool IsRetentionDue(const std::optional<SegmentSummary>& first, std::uint64_t now_seconds,
+                    const DiskSpace& space, const RetentionRules& rules);
 
 }  // namespace carillon

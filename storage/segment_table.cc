@@ -8,6 +8,17 @@
 #include "base/process/log.h"
 
 namespace carillon {
+namespace {
+
+// As HasExpired: an emptied segment comes first.
+std::optional<std::uint64_t> ExpiryOfSealed(const SegmentEntry& entry) {
+  if (!entry.sealed) return std::nullopt;
+  if (entry.summary.records == 0) return 0;
+  if (entry.summary.forever) return std::nullopt;
+  return std::max<std::uint64_t>(entry.summary.max_expire_at, 1);
+}
+
+}  // namespace
 
 void SegmentTable::Count(const Slot& slot) {
   INVARIANT(totals_.segments + missing_ + 1 == slots_.size());  // all others are counted
@@ -18,6 +29,8 @@ void SegmentTable::Count(const Slot& slot) {
     ++missing_;
     return;
   }
+  by_class_.emplace(entry.ttl_class, entry.id);
+  if (const auto expiry = ExpiryOfSealed(entry)) by_expiry_.emplace(*expiry, entry.id);
   ++totals_.segments;
   if (entry.sealed) {
     totals_.sealed_bytes += entry.bytes;
@@ -34,6 +47,8 @@ void SegmentTable::Uncount(const Slot& slot) {
     --missing_;
     return;
   }
+  by_class_.erase({entry.ttl_class, entry.id});
+  if (const auto expiry = ExpiryOfSealed(entry)) by_expiry_.erase({*expiry, entry.id});
   --totals_.segments;
   if (entry.sealed) totals_.sealed_bytes -= entry.bytes;
   totals_.unsealed.erase(entry.id);
@@ -95,6 +110,8 @@ void SegmentTable::Clear() {
   slots_.clear();
   open_.clear();
   unopened_.clear();
+  by_class_.clear();
+  by_expiry_.clear();
   totals_ = {};
   missing_ = 0;
 }
@@ -203,6 +220,39 @@ std::vector<SegmentEntry> SegmentTable::Missing() const {
     if (slot.missing) entries.push_back(slot.entry);
   }
   return entries;
+}
+
+std::vector<SegmentEntry> SegmentTable::EntriesOf(std::uint32_t ttl_class) const {
+  const std::shared_lock lock(mutex_);
+  std::vector<SegmentEntry> entries;
+  for (auto it = by_class_.lower_bound({ttl_class, SegmentId(0)});
+       it != by_class_.end() && it->first == ttl_class; ++it) {
+    entries.push_back(slots_.at(it->second).entry);
+  }
+  return entries;
+}
+
+std::optional<SegmentId> SegmentTable::NextSealed(SegmentId from) const {
+  const std::shared_lock lock(mutex_);
+  for (auto it = slots_.lower_bound(from); it != slots_.end(); ++it) {
+    if (it->second.entry.sealed && !it->second.missing) return it->first;
+  }
+  return std::nullopt;
+}
+
+std::uint64_t SegmentTable::SealedBytesFrom(SegmentId from, std::uint64_t enough) const {
+  const std::shared_lock lock(mutex_);
+  std::uint64_t bytes = 0;
+  for (auto it = slots_.lower_bound(from); it != slots_.end() && bytes < enough; ++it) {
+    if (it->second.entry.sealed && !it->second.missing) bytes += it->second.entry.bytes;
+  }
+  return bytes;
+}
+
+std::optional<SegmentSummary> SegmentTable::FirstToExpire() const {
+  const std::shared_lock lock(mutex_);
+  if (by_expiry_.empty()) return std::nullopt;
+  return slots_.at(by_expiry_.begin()->second).entry.summary;
 }
 
 SegmentTable::Totals SegmentTable::totals() const {

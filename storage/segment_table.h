@@ -55,6 +55,14 @@ class SegmentTable {
   // By id; without the missing ones.
   std::vector<SegmentEntry> Entries() const;
   std::vector<SegmentEntry> Missing() const;
+  // The next four serve the work of each second, which must not walk all of Entries().
+  std::vector<SegmentEntry> EntriesOf(std::uint32_t ttl_class) const;
+  // The first sealed segment whose id is at least `from`.
+  std::optional<SegmentId> NextSealed(SegmentId from) const;
+  // The bytes of the sealed segments from `from` on. It stops counting at `enough`.
+  std::uint64_t SealedBytesFrom(SegmentId from, std::uint64_t enough) const;
+  // The summary of the sealed segment that expires first; nullopt: none expires.
+  std::optional<SegmentSummary> FirstToExpire() const;
   // Of Entries(), at a cost that does not grow with them.
   struct Totals {
     std::uint64_t segments = 0;
@@ -88,6 +96,8 @@ class SegmentTable {
   std::map<SegmentId, Slot> slots_;
   std::set<SegmentId> open_;
   std::set<SegmentId> unopened_;  // those with a failure
+  std::set<std::pair<std::uint32_t, SegmentId>> by_class_;
+  std::set<std::pair<std::uint64_t, SegmentId>> by_expiry_;  // the sealed ones that expire
   Totals totals_;
   std::atomic<std::size_t> missing_{0};
   mutable std::atomic<std::uint64_t> uses_{0};
