@@ -63,6 +63,7 @@ class Disk {
   StatusOr<std::vector<PartitionId>> HeldPartitions() const;
   StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const;
   StatusOr<Digest> TotalDigest(PartitionId partition) const;
+  StatusOr<HourTotals> SumHours() const;
   StatusOr<std::vector<HourDigest>> ListDigestsOf(PartitionId partition, const std::string& bucket,
                                                   std::uint64_t first_hour, std::size_t most) const;
   StatusOr<StoreSizes> Measure() const;

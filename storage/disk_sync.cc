@@ -70,6 +70,10 @@ StatusOr<Digest> Disk::TotalDigest(PartitionId partition) const {
   return WithIndex([&](const Index& index) { return index.TotalDigest(partition); });
 }
 
+StatusOr<HourTotals> Disk::SumHours() const {
+  return WithIndex([](const Index& index) { return index.SumHours(); });
+}
+
 StatusOr<std::vector<HourDigest>> Disk::ListDigestsOf(PartitionId partition,
                                                       const std::string& bucket,
                                                       std::uint64_t first_hour,

@@ -190,6 +190,48 @@ StatusOr<Digest> Index::TotalDigest(PartitionId partition) const {
   return sum;
 }
 
+// A write notes its hours after it is visible, so a change that this call misses is read next time.
+StatusOr<HourTotals> Index::SumHours() const {
+  const std::lock_guard reading(hours_mutex_);
+  std::unique_lock lock(totals_mutex_);
+  const std::optional<HourNames> changed = std::exchange(changed_hours_, HourNames());
+  lock.unlock();
+  const Status refreshed = RefreshHours(changed);
+  if (refreshed.ok()) return hours_;
+  lock.lock();
+  changed_hours_.reset();
+  return refreshed;
+}
+
+Status Index::RefreshHours(const std::optional<HourNames>& changed) const {
+  constexpr std::size_t kScannedPerLookup = 8;  // digests, at the same cost
+  ASSIGN_OR_RETURN(const std::vector<PartitionId> held, HeldPartitions());
+  const auto add = [this](const HourTotals::key_type& hour, PartitionId partition,
+                          const Digest& digest) {
+    HourTotal& total = hours_[hour];
+    total.digest.Add(digest);
+    total.partitions.push_back(partition);
+  };
+  std::size_t stored = 0;
+  for (const auto& [hour, total] : hours_) stored += total.partitions.size();
+  if (!changed || changed->size() * held.size() * kScannedPerLookup > stored) {
+    hours_.clear();
+    for (const PartitionId partition : held) {
+      ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, ListDigests(partition));
+      for (const HourDigest& one : digests) add({one.bucket, one.hour}, partition, one.digest);
+    }
+    return OkStatus();
+  }
+  for (const auto& hour : *changed) {
+    hours_.erase(hour);
+    for (const PartitionId partition : held) {
+      ASSIGN_OR_RETURN(const Digest digest, ReadDigest(partition, hour.first, hour.second));
+      if (digest.count != 0) add(hour, partition, digest);
+    }
+  }
+  return OkStatus();
+}
+
 Status Index::Write(const KeyValueBatch& batch) {
   std::unique_lock lock(totals_mutex_);
   is_writing_ = true;
@@ -200,6 +242,10 @@ Status Index::Write(const KeyValueBatch& batch) {
   is_writing_ = false;
   for (const KeyValueBatch::Change& change : batch.changes) {
     if (change.kind != KeyValueBatch::Kind::kMergeDigest) continue;
+    if (changed_hours_) {
+      ParsedDigestKey parsed = ParseDigestKey(change.key).value();
+      changed_hours_->insert({std::move(parsed.bucket), parsed.hour});
+    }
     const auto total = totals_.find(ParsePartition(change.key).value());
     if (total == totals_.end()) continue;
     ++total->second.changes;
@@ -211,6 +257,7 @@ Status Index::Write(const KeyValueBatch& batch) {
 
 void Index::ForgetTotals() {
   const std::lock_guard lock(totals_mutex_);
+  changed_hours_.reset();
   for (auto& [partition, total] : totals_) total = {.sum = {}, .changes = total.changes + 1};
 }
 

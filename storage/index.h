@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -242,6 +243,8 @@ class Index {
                                                   std::uint64_t first_hour, std::size_t most) const;
   // TotalOf(ListDigests). Cost: that list the first time; from then on the sum is in memory.
   StatusOr<Digest> TotalDigest(PartitionId partition) const;
+  // As Store::SumHours.
+  StatusOr<HourTotals> SumHours() const;
   // Deletes digests that count nothing any more, of keys that begin with `prefix`. While nothing is
   // applied.
   Status RemoveEmptyDigests(std::string_view prefix);
@@ -273,13 +276,18 @@ class Index {
     std::optional<Digest> sum;  // nullopt: the digests must be listed
     std::uint64_t changes = 0;  // of the partition's digests
   };
+  using HourNames = std::set<HourTotals::key_type>;
   Status Write(const KeyValueBatch& batch);
   void ForgetTotals();
+  Status RefreshHours(const std::optional<HourNames>& changed) const;
 
   const std::unique_ptr<KeyValueStore> entries_;
-  mutable std::mutex totals_mutex_;              // guards what follows
-  mutable std::map<PartitionId, Total> totals_;  // of the partitions that were asked for
-  bool is_writing_ = false;                      // a list may show changes that totals_ lacks
+  mutable std::mutex hours_mutex_;  // guards hours_; writes never take it
+  mutable HourTotals hours_;
+  mutable std::mutex totals_mutex_;                 // guards what follows
+  mutable std::map<PartitionId, Total> totals_;     // of the partitions that were asked for
+  bool is_writing_ = false;                         // a list may show changes that totals_ lacks
+  mutable std::optional<HourNames> changed_hours_;  // since hours_ was read; nullopt: any
 };
 
 // A value of the manifests family. DATA_LOSS: malformed.

@@ -145,6 +145,7 @@ class DiskStore final : public Store {
   StatusOr<std::vector<PartitionId>> HeldPartitions() const override;
   StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const override;
   StatusOr<Digest> TotalDigest(PartitionId partition) const override;
+  StatusOr<HourTotals> SumHours() const override;
   StatusOr<std::vector<HourDigest>> ListDigestsOf(PartitionId partition, const std::string& bucket,
                                                   std::uint64_t first_hour,
                                                   std::size_t most) const override;
@@ -282,6 +283,22 @@ StatusOr<Digest> DiskStore::TotalDigest(PartitionId partition) const {
     total.Add(of_disk);
   }
   return total;
+}
+
+StatusOr<HourTotals> DiskStore::SumHours() const {
+  HourTotals totals;
+  for (const auto& disk : disks_) {
+    ASSIGN_OR_RETURN(HourTotals of_disk, disk->SumHours());
+    totals.merge(of_disk);  // leaves the hours that both have
+    for (const auto& [hour, more] : of_disk) {
+      HourTotal& total = totals[hour];
+      total.digest.Add(more.digest);
+      std::vector<PartitionId> both;
+      std::ranges::set_union(total.partitions, more.partitions, std::back_inserter(both));
+      total.partitions = std::move(both);
+    }
+  }
+  return totals;
 }
 
 StatusOr<std::vector<HourDigest>> DiskStore::ListDigestsOf(PartitionId partition,

@@ -285,6 +285,9 @@ class Store {
                                                           std::size_t most) const = 0;
   // The sum of a partition's ListDigests. Cost: that list the first time, and then nothing.
   virtual StatusOr<Digest> TotalDigest(PartitionId partition) const = 0;
+  // The ListDigests of all partitions, summed for each hour. Cost: those lists the first time, and
+  // then only the digests of the hours that have changed.
+  virtual StatusOr<HourTotals> SumHours() const = 0;
   // The entries of one hour that would be served now: not the expired, not the damaged, and not the
   // replaced progress that is about to be merged away. `after` is
   // empty or the `next` of the page before; entries that come or go meanwhile may be seen or not.

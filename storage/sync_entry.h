@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -20,6 +21,14 @@ struct HourDigest {
   Digest digest;
   friend bool operator==(const HourDigest&, const HourDigest&) = default;
 };
+
+// One hour of a bucket, over all partitions of a store.
+struct HourTotal {
+  Digest digest;
+  std::vector<PartitionId> partitions;  // those with entries of the hour, ascending
+  friend bool operator==(const HourTotal&, const HourTotal&) = default;
+};
+using HourTotals = std::map<std::pair<std::string, std::uint64_t>, HourTotal>;  // by bucket, hour
 
 // Of all of them together.
 Digest TotalOf(std::span<const HourDigest> digests);

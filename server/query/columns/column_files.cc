@@ -168,11 +168,15 @@ void ColumnFiles::RemoveKnown(const HourName& hour, const Numbers* numbers) {
 }
 
 void ColumnFiles::ForgetLost() {
+  constexpr std::size_t kHoursPerCall = 32;
   const std::lock_guard lock(mutex_);
   std::vector<HourName> lost;
   const auto is_lost = [this](const auto& file) { return !files_->Exists(file.second.path); };
-  for (const auto& [hour, files] : known_) {
-    if (std::ranges::any_of(files, is_lost)) lost.push_back(hour);
+  auto next = known_.upper_bound(checked_);
+  for (std::size_t left = std::min(known_.size(), kHoursPerCall); left > 0; --left, ++next) {
+    if (next == known_.end()) next = known_.begin();
+    checked_ = next->first;
+    if (std::ranges::any_of(next->second, is_lost)) lost.push_back(checked_);
   }
   for (const HourName& hour : lost) RemoveKnown(hour, nullptr);
 }

@@ -37,7 +37,7 @@ class ColumnFiles {
   void Remove(const HourName& hour);
   void Remove(const HourName& hour, const Numbers& numbers);
   // Drops all column files of each hour that has lost a file, as when another program deleted it.
-  // Cost: O(files).
+  // Each call checks the next 32 hours, in a circle.
   void ForgetLost();
   // Frees the directories and descriptors of the hours that Find has not returned for 20 minutes.
   // Building a file opens it, so they would otherwise grow for days. Call it every few minutes.
@@ -123,6 +123,7 @@ class ColumnFiles {
   std::map<HourName, Files> known_;
   std::list<Entry> open_;  // the last used first
   std::set<HourName> outdated_;
+  HourName checked_;  // last, by ForgetLost
 };
 
 }  // namespace carillon

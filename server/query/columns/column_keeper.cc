@@ -118,47 +118,35 @@ void ColumnKeeper::ReadHours() {
 // Also those that have begun to expire: their files go, and would have to be rebuilt all the time.
 StatusOr<ColumnUpkeep::Hours> ColumnKeeper::ListHours() {
   ASSIGN_OR_RETURN(const sql::Views views, ReadViews(parts_.views, kViewsEvery));
-  ASSIGN_OR_RETURN(const std::vector<PartitionId> partitions, store_->HeldPartitions());
+  ASSIGN_OR_RETURN(const HourTotals totals, store_->SumHours());
   const SharedState state = parts_.node->state();
-  struct Stored {
-    Digest state;
-    std::vector<PartitionId> partitions;
-  };
-  std::map<HourName, Stored> all;
+  const auto files = files_->List();
   const std::uint64_t now = Now();
   std::uint64_t valid_until = now + kHourSeconds;
   Digest sum;
-  for (const PartitionId partition : partitions) {
-    ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, store_->ListDigests(partition));
-    for (const HourDigest& one : digests) {
-      sum.Add(one.digest);
-      const BucketProperties* const bucket = state->FindBucket(one.bucket);
-      const bool is_system = one.bucket == kDictionaryBucket ||
-                             (bucket != nullptr && IsSystemBucket(one.bucket, *bucket));
-      const bool has_events = !is_system && !views.contains(one.bucket);
-      const bool is_off = bucket != nullptr && !bucket->columns;
-      if (IsClaimSlot(one.hour) || !has_events || is_off) continue;
-      const std::uint64_t hidden_at =
-          EdgesOf(*state, one.bucket, now).HiddenAt(EpochsOfHour(one.hour).first);
-      if (hidden_at != 0) {
-        if (hidden_at <= now) continue;
-        valid_until = std::min(valid_until, hidden_at);
-      }
-      Stored& stored = all[{.bucket = one.bucket, .hour = one.hour}];
-      stored.state.Add(one.digest);
-      stored.partitions.push_back(partition);
-    }
-  }
-  const auto files = files_->List();
   ColumnUpkeep::Hours hours;
   ColumnUpkeep::Hours small;
-  for (const auto& [hour, stored] : all) {
+  for (const auto& [name, stored] : totals) {
+    const HourName hour{.bucket = name.first, .hour = name.second};
+    sum.Add(stored.digest);
+    const BucketProperties* const bucket = state->FindBucket(hour.bucket);
+    const bool is_system = hour.bucket == kDictionaryBucket ||
+                           (bucket != nullptr && IsSystemBucket(hour.bucket, *bucket));
+    const bool has_events = !is_system && !views.contains(hour.bucket);
+    const bool is_off = bucket != nullptr && !bucket->columns;
+    if (IsClaimSlot(hour.hour) || !has_events || is_off) continue;
+    const std::uint64_t hidden_at =
+        EdgesOf(*state, hour.bucket, now).HiddenAt(EpochsOfHour(hour.hour).first);
+    if (hidden_at != 0) {
+      if (hidden_at <= now) continue;
+      valid_until = std::min(valid_until, hidden_at);
+    }
     const auto before = small_hours_.find(hour);
-    bool is_small = before != small_hours_.end() && before->second == stored.state;
+    bool is_small = before != small_hours_.end() && before->second == stored.digest;
     if (!is_small && !upkeep_.Knows(hour) && !files.contains(hour)) {
       ASSIGN_OR_RETURN(is_small, IsTooSmall(hour, stored.partitions));
     }
-    (is_small ? small : hours).emplace(hour, stored.state);
+    (is_small ? small : hours).emplace(hour, stored.digest);
   }
   small_hours_ = std::move(small);
   hours_valid_until_ = valid_until;
