@@ -244,8 +244,10 @@ class Disk {
   // Dropping (disk_drop.cc).
   Status Drop(PartitionId partition);
   Status DropIndexed(PartitionId partition);
-  Status DropOfClass(const PartitionDrop& drop, std::uint32_t ttl_class,
-                     std::vector<RecordLocation>* chunks);
+  Status LogDrop(const PartitionDrop& drop, std::uint32_t ttl_class);
+  StatusOr<std::vector<RecordLocation>> IndexDrop(const PartitionDrop& drop,
+                                                  const std::vector<std::uint32_t>& classes,
+                                                  bool are_all);
   bool PunchSome();
   void PunchOut(std::vector<RecordLocation> chunks);
   void ForgetDamageOf(const PartitionDrop& drop);

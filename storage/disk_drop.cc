@@ -17,6 +17,11 @@ std::uint64_t BytesOfBlocks(std::uint64_t first, std::uint64_t limit) {
   return from < to ? to - from : 0;
 }
 
+bool DropCovers(const PartitionDrop& drop, const QuarantineEntry& entry) {
+  return !entry.record_key.empty() && entry.ring_position >= drop.first &&
+         entry.ring_position <= drop.last && entry.sequence < drop.below_sequence;
+}
+
 }  // namespace
 
 Status Disk::DropPartition(PartitionId partition) {
@@ -61,12 +66,22 @@ Status Disk::DropIndexed(PartitionId partition) {
   const PartitionDrop drop{.first = static_cast<std::uint16_t>(first),
                            .last = static_cast<std::uint16_t>(first + (1u << shift) - 1),
                            .below_sequence = log_.next_sequence};
-  std::vector<RecordLocation> chunks;
+  std::vector<std::uint32_t> logged;
   Status dropped = OkStatus();
   for (const std::uint32_t ttl_class : segments_.TtlClasses()) {
-    dropped = DropOfClass(drop, ttl_class, &chunks);
+    dropped = LogDrop(drop, ttl_class);
     if (!dropped.ok()) break;
+    logged.push_back(ttl_class);
   }
+  if (logged.empty()) return dropped;
+  auto indexed = IndexDrop(drop, logged, /*are_all=*/dropped.ok());
+  if (!indexed.ok() && indexed.status().code() != StatusCode::kDataLoss) {
+    // The log says that they are dead, the index that they live: to answer a write "already stored"
+    // would be to lose it at the next start.
+    NoteTrouble(Annotate(indexed.status(),
+                         "the removal of a partition is in the log and cannot be indexed"));
+  }
+  ASSIGN_OR_RETURN(std::vector<RecordLocation> chunks, std::move(indexed));
   std::sort(chunks.begin(), chunks.end());
   {
     const std::scoped_lock lock(unpunched_mutex_);
@@ -78,9 +93,7 @@ Status Disk::DropIndexed(PartitionId partition) {
   return index_->RemoveEmptyDigests(PartitionPrefix(partition));
 }
 
-// Appends to `chunks` where the chunks lay: from here on nothing refers to them.
-Status Disk::DropOfClass(const PartitionDrop& drop, std::uint32_t ttl_class,
-                         std::vector<RecordLocation>* chunks) {
+Status Disk::LogDrop(const PartitionDrop& drop, std::uint32_t ttl_class) {
   const Rope value{EncodePartitionDrop(drop)};
   RecordToAppend record;
   record.value = &value;
@@ -99,23 +112,44 @@ Status Disk::DropOfClass(const PartitionDrop& drop, std::uint32_t ttl_class,
     } else if (written.code() == StatusCode::kResourceExhausted) {
       space_.HandleNoSpace();
     }
-    return written;
   }
-  auto removed = RemoveDropped(index_.get(), drop, partition_bits_, ttl_class, segments_);
+  return written;
+}
+
+// Applies a drop that is in the streams of `classes`, and returns where the chunks lay. Writes wait
+// meanwhile, so entries are removed singly only if some stream lacks the drop.
+StatusOr<std::vector<RecordLocation>> Disk::IndexDrop(const PartitionDrop& drop,
+                                                      const std::vector<std::uint32_t>& classes,
+                                                      bool are_all) {
+  std::vector<RecordLocation> chunks;
   IndexUpdate update(index_.get());
-  RegisterSegments(&update);
-  if (const auto synced = stream->position()) update.PutPosition(ttl_class, *synced);
-  Status indexed = removed.status();
-  if (indexed.ok()) indexed = index_->Apply(&update);
-  if (!indexed.ok() && indexed.code() != StatusCode::kDataLoss) {
-    // The log says that they are dead, the index that they live: to answer a write "already stored"
-    // would be to lose it at the next start.
-    NoteTrouble(
-        Annotate(indexed, "the removal of a partition is in the log and cannot be indexed"));
+  if (are_all) {
+    const PartitionId partition = PartitionAt(drop.first, partition_bits_);
+    RETURN_IF_ERROR(index_->ForEachChunk(
+        partition,
+        [&](const ParsedIndexKey&, const ChunkEntry& entry) { chunks.push_back(entry.location); }));
+    RETURN_IF_ERROR(update.RemovePartition(partition));
+    ASSIGN_OR_RETURN(const auto quarantine, index_->Quarantine());
+    for (const QuarantineEntry& entry : quarantine) {
+      if (DropCovers(drop, entry)) update.DeleteQuarantine(entry.segment, entry.offset);
+    }
+  } else {
+    for (const std::uint32_t ttl_class : classes) {
+      ASSIGN_OR_RETURN(const auto removed,
+                       RemoveDropped(index_.get(), drop, partition_bits_, ttl_class, segments_));
+      chunks.insert(chunks.end(), removed.begin(), removed.end());
+    }
   }
-  RETURN_IF_ERROR(indexed);
-  chunks->insert(chunks->end(), removed->begin(), removed->end());
-  return OkStatus();
+  // After a failed sync, the index must not cover more of any stream: a start replays the drop.
+  if (Writable().ok()) {
+    RegisterSegments(&update);
+    for (const std::uint32_t ttl_class : classes) {
+      if (const auto synced = StreamOf(ttl_class)->position())
+        update.PutPosition(ttl_class, *synced);
+    }
+  }
+  RETURN_IF_ERROR(index_->Apply(&update));
+  return chunks;
 }
 
 // Requires: index_mutex_. False: there was nothing to punch.
@@ -165,11 +199,7 @@ void Disk::PunchOut(std::vector<RecordLocation> chunks) {
 // What was known to be damaged is dead.
 void Disk::ForgetDamageOf(const PartitionDrop& drop) {
   const std::lock_guard lock(quarantine_mutex_);
-  std::erase_if(quarantine_, [&](const auto& place) {
-    const QuarantineEntry& entry = place.second;
-    return !entry.record_key.empty() && entry.ring_position >= drop.first &&
-           entry.ring_position <= drop.last && entry.sequence < drop.below_sequence;
-  });
+  std::erase_if(quarantine_, [&](const auto& place) { return DropCovers(drop, place.second); });
 }
 
 }  // namespace carillon

@@ -177,6 +177,9 @@ class IndexUpdate {
                              SegmentId segment);
   Status RemoveClaim(PartitionId partition, std::string_view bucket, const ClaimId& id,
                      SegmentId segment);
+  // Takes out all entries of a partition by ranges of keys, with their digests and open removals.
+  // Later lookups in this update do not see that. Cost: its hours, not its entries.
+  Status RemovePartition(PartitionId partition);
 
   std::size_t changes() const { return batch_.changes.size() + digests_.size(); }
   bool empty() const { return changes() == 0; }

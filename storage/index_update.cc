@@ -251,4 +251,23 @@ Status IndexUpdate::RemoveManifestEntry(PartitionId partition, std::string_view 
   return OkStatus();
 }
 
+Status IndexUpdate::RemovePartition(PartitionId partition) {
+  ASSIGN_OR_RETURN(const auto removals, index_->OpenRemovals(~std::size_t{0}));
+  for (const OpenRemoval& removal : removals) {
+    ASSIGN_OR_RETURN(const auto line,
+                     FindLine(partition, removal.bucket, RemovalOf(removal.chunk)));
+    if (line) CloseRemoval(removal);
+  }
+  ASSIGN_OR_RETURN(const std::vector<HourDigest> hours, index_->ListDigests(partition));
+  for (const HourDigest& hour : hours) {
+    digests_[DigestKey(partition, hour.bucket, hour.hour)].Add(
+        {.count = 0 - hour.digest.count, .sum = hour.digest.sum});
+  }
+  const Bytes prefix = PartitionPrefix(partition);
+  for (const Family family : {Family::kChunks, Family::kManifests, Family::kClaims}) {
+    batch_.DeleteRange(family, prefix, PrefixLimit(prefix));
+  }
+  return OkStatus();
+}
+
 }  // namespace carillon
