@@ -1,6 +1,8 @@
 #include "collector/edge/http_pool.h"
 
+#include <algorithm>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include <curl/curl.h>
@@ -61,8 +63,18 @@ class HttpPool::Runner {
                          .patience = pool_->options_.patience,
                          .ca_file = pool_->options_.ca_file});
     CURL* const easy = one->client.handle();
+    AvoidOldConnections(easy);
     under_way_.emplace(easy, std::move(one));
     curl_multi_add_handle(multi_, easy);
+  }
+
+  // A firewall that has forgotten one connection has probably forgotten the idle ones too, and each
+  // would cost another timeout. So no connection is reused that has been idle since the timeout.
+  void AvoidOldConnections(CURL* easy) const {
+    constexpr long kDefaultMaxAgeSeconds = 118;  // libcurl's
+    if (!timed_out_at_) return;
+    const long age = (SystemClock().Now() - *timed_out_at_) / std::chrono::seconds(1);
+    curl_easy_setopt(easy, CURLOPT_MAXAGE_CONN, std::clamp(age, 1L, kDefaultMaxAgeSeconds));
   }
 
   void HandleEnds() {
@@ -71,6 +83,7 @@ class HttpPool::Runner {
       if (message->msg != CURLMSG_DONE) continue;
       CURL* easy = message->easy_handle;
       CurlResponse got = under_way_.at(easy)->client.Finish(message->data.result);
+      if (got.code == CURLE_OPERATION_TIMEDOUT) timed_out_at_ = SystemClock().Now();
       if (got.code == CURLE_PEER_FAILED_VERIFICATION) {
         End(easy, Unavailable("{}: the certificate must name this host, and `ca_file` must have "
                               "its authority",
@@ -97,6 +110,7 @@ class HttpPool::Runner {
   HttpPool* const pool_;
   CURLM* const multi_;
   std::map<CURL*, std::unique_ptr<UnderWay>> under_way_;
+  std::optional<Instant> timed_out_at_;
 };
 
 HttpPool::HttpPool(HttpPoolOptions options) : options_(std::move(options)) {
