@@ -223,7 +223,9 @@ class Collector {
   Status Serve(const sigset_t& signals) {
     follower_->SetStatus(page_->Render(SystemClock().Now()));
     const timespec look_every{.tv_sec = 1, .tv_nsec = 0};
-    while (true) {
+    constexpr std::uint64_t kReleaseEvery = 10;  // seconds; a large request leaves much free memory
+    for (std::uint64_t turn = 1;; ++turn) {
+      if (turn % kReleaseEvery == 0) ReleaseFreeMemory();
       const int received = ::sigtimedwait(&signals, nullptr, &look_every);
       if (received == SIGTERM || received == SIGINT) {
         LogInfo("stopping on signal {}", received);

@@ -1,5 +1,6 @@
 #include "collector/dialects/event_batch.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -11,6 +12,10 @@ SentEvents::Span SentEvents::Keep(std::string_view text) {
   CHECK(text_.size() + text.size() <= std::numeric_limits<std::uint32_t>::max());
   const Span span{.at = static_cast<std::uint32_t>(text_.size()),
                   .size = static_cast<std::uint32_t>(text.size())};
+  // Growth needs the old bytes twice, while reserved pages take no memory until they are used.
+  if (text_.size() + text.size() > std::max(text_.capacity(), kMaxBatchBytes / 4)) {
+    text_.reserve(kMaxBatchBytes + kMaxBatchBytes / 64);
+  }
   text_.append(text);
   return span;
 }

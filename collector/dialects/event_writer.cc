@@ -9,7 +9,7 @@
 namespace carillon {
 
 Status EventWriter::CheckRoom() const {
-  if (batch_->HasRoomFor(0)) return OkStatus();
+  if (batch_->HasRoomFor(0) && oversized_bytes_ <= kMaxBatchBytes) return OkStatus();
   return OutOfRange("{}: more than {} bytes as events after decoding; send smaller requests", list_,
                     kMaxBatchBytes);
 }
@@ -20,6 +20,20 @@ std::string_view ScopedId(std::string_view id, std::string_view scope, std::stri
   return *out;
 }
 
+Status CheckBeforeEscaping(std::string_view bytes) {
+  constexpr std::size_t kLimit = 2 * kMaxEventBytes;  // leaves room for the estimate's error
+  constexpr std::size_t kControlBytes = 6;            // \u0001
+  constexpr std::size_t kOtherBytes = 2;  // \"; invalid UTF-8 takes 3, but valid text must pass
+  if (bytes.size() * kControlBytes <= kLimit) return OkStatus();
+  std::size_t size = 0;
+  for (const char c : bytes) {
+    const auto byte = static_cast<unsigned char>(c);
+    size += byte < ' ' && byte != '\n' ? kControlBytes : kOtherBytes;
+  }
+  if (size <= kLimit) return OkStatus();
+  return OutOfRange("the event has more than {} bytes", kMaxEventBytes);
+}
+
 Status EventWriter::Keep(EventFields event) {
   if (event.stream.size() > kMaxStreamBytes) {
     return Reject(fmt::format("the event's stream name has more than {} bytes", kMaxStreamBytes));
@@ -28,6 +42,7 @@ Status EventWriter::Keep(EventFields event) {
     return Reject(fmt::format("the event's id has more than {} bytes", kMaxEventIdBytes));
   }
   if (event.json.size() > kMaxEventBytes) {
+    oversized_bytes_ += event.json.size();
     return Reject(fmt::format("the event has more than {} bytes", kMaxEventBytes));
   }
   if (!batch_->HasRoomFor(event.json.size())) {

@@ -24,6 +24,10 @@ inline constexpr std::size_t kMaxEventIdBytes = 512;
 // `id` with a hash of `scope`, in `out`: an id that is unique within that alone.
 std::string_view ScopedId(std::string_view id, std::string_view scope, std::string* out);
 
+// Checks the source of an event before it becomes JSON, which can be six times as large.
+// OUT_OF_RANGE: as a JSON string, `bytes` could be far larger than any event.
+Status CheckBeforeEscaping(std::string_view bytes);
+
 // Puts the events of one request into its batch, each checked: an object, no deeper than
 // kMaxEventDepth, in one line. What fails is rejected, naming its place
 // ("events[3]"), and the request goes on.
@@ -58,6 +62,7 @@ class EventWriter {
   SentEvents* batch_;
   std::string json_;
   std::string id_;
+  std::size_t oversized_bytes_ = 0;  // of the events that were built, and rejected for their size
 };
 
 // Adds the fields of a query to an event, as texts, but for those named in `without`.

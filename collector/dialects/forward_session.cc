@@ -143,6 +143,7 @@ class EntryWriter {
   }
 
   void Reject(std::string_view why) { batch_.AddRejected({.text = std::string(why)}); }
+  std::size_t held_bytes() const { return flushed_bytes_ + batch_.held_bytes(); }
   void Finish() { Flush(Acknowledgement(chunk_)); }
 
  private:
@@ -194,6 +195,7 @@ class EntryWriter {
 
   void Flush(std::string acknowledgement) {
     const bool is_part = acknowledgement.empty() && !chunk_.empty();
+    flushed_bytes_ += batch_.held_bytes();
     effects_->push_back(StoreEvents{.events = std::move(batch_),
                                     .acknowledgement = std::move(acknowledgement),
                                     .refusal = {},
@@ -205,6 +207,7 @@ class EntryWriter {
   std::string_view chunk_;
   std::vector<StreamEffect>* effects_;
   SentEvents batch_;
+  std::size_t flushed_bytes_ = 0;
   std::string id_;
   std::size_t id_prefix_ = 0;
   std::size_t place_ = 0;
@@ -253,6 +256,7 @@ Status ForwardSession::Feed(std::string_view bytes, std::vector<StreamEffect>* e
   // Who goes on has read what was written: Fluent Bit ends a connection that does not answer.
   ForgetAcknowledged();
   buffer_.append(bytes);
+  event_bytes_ = 0;
   std::size_t taken = 0;
   Status status;
   while (status.ok()) {
@@ -265,6 +269,7 @@ Status ForwardSession::Feed(std::string_view bytes, std::vector<StreamEffect>* e
     framer_.Reset();
   }
   buffer_.erase(0, taken);
+  if (taken > kForwardBatchBytes) buffer_.shrink_to_fit();
   return status;
 }
 
@@ -324,9 +329,15 @@ Status ForwardSession::TakeEvents(std::string_view message, std::vector<StreamEf
   } else if (single) {
     RETURN_IF_ERROR(writer.TakePair(&events));
   } else {
-    while (!events.done()) RETURN_IF_ERROR(writer.Take(&events));
+    while (!events.done()) {
+      RETURN_IF_ERROR(writer.Take(&events));
+      if (event_bytes_ + writer.held_bytes() <= kMaxForwardEventBytes) continue;
+      return OutOfRange("forward: more than {} bytes as events after decoding; send smaller chunks",
+                        kMaxForwardEventBytes);
+    }
   }
   writer.Finish();
+  event_bytes_ += writer.held_bytes();
   for (StreamEffect& store : stores) effects->push_back(std::move(store));
   return OkStatus();
 }

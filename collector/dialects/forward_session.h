@@ -20,6 +20,9 @@ inline constexpr std::size_t kMaxForwardChunkIdBytes = 256;
 // Events of a message go out in batches of at most kMaxEventsInRequest and about this size.
 inline constexpr std::size_t kForwardBatchBytes = std::size_t{8} << 20;
 
+// The memory of the events that one call of Feed returns. An entry of three bytes takes a hundred.
+inline constexpr std::size_t kMaxForwardEventBytes = std::size_t{128} << 20;
+
 // What a time that is [time, metadata] adds to its event (retain_metadata_in_forward_mode).
 inline constexpr std::string_view kForwardMetadataField = "_metadata";
 
@@ -37,7 +40,7 @@ inline constexpr std::string_view kForwardMetadataField = "_metadata";
 // batches of the message are kept (the last one carries it; an empty message is an empty batch).
 // Not kept: the connection is closed, and the client sends the chunk again.
 //
-// Memory: kMaxForwardBytes, the unpacked message, and its batches.
+// Memory: kMaxForwardBytes, the unpacked message, and kMaxForwardEventBytes.
 class ForwardSession final : public StreamSession {
  public:
   explicit ForwardSession(ForwardOptions options);
@@ -68,6 +71,7 @@ class ForwardSession final : public StreamSession {
   ForwardHandshake handshake_;
   MsgpackFramer framer_{kMaxForwardBytes};
   std::string buffer_;
+  std::size_t event_bytes_ = 0;  // of the batches of this call of Feed
   const std::shared_ptr<ForwardRepeats> repeats_;
   std::string address_;
   std::deque<Open> open_;  // in order

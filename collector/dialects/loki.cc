@@ -6,6 +6,7 @@
 #include "collector/dialects/answers.h"
 #include "collector/dialects/event_writer.h"
 #include "collector/dialects/loki_labels.h"
+#include "collector/dialects/protobuf_records.h"
 #include "collector/dialects/shown_key.h"
 #include "collector/dialects/time_values.h"
 
@@ -93,8 +94,8 @@ Status AddEntry(std::string_view stream, std::string_view labels, const loki::En
 
 // The body, or what it holds as a block of snappy: Loki's clients pack it without a header that
 // says so.
-StatusOr<std::string> UnpackedPush(const EdgeRequest& request) {
-  if (!request.Header("Content-Encoding").empty()) return std::string(request.body);
+StatusOr<std::string_view> UnpackedPush(const EdgeRequest& request, std::string* unpacked) {
+  if (!request.Header("Content-Encoding").empty()) return request.body;
   std::size_t size = 0;
   if (!snappy::GetUncompressedLength(request.body.data(), request.body.size(), &size)) {
     return InvalidArgument("body: invalid snappy data");
@@ -106,29 +107,40 @@ StatusOr<std::string> UnpackedPush(const EdgeRequest& request) {
   if (!snappy::IsValidCompressedBuffer(request.body.data(), request.body.size())) {
     return InvalidArgument("body: invalid snappy data");
   }
-  std::string unpacked;
-  snappy::Uncompress(request.body.data(), request.body.size(), &unpacked);
-  return unpacked;
+  snappy::Uncompress(request.body.data(), request.body.size(), unpacked);
+  return *unpacked;
+}
+
+Status AddStream(const ProtobufRecords& reader, std::string_view stream, JsonDocument* labels,
+                 EventWriter* writer) {
+  constexpr std::size_t kMaxLabelBytes = std::size_t{1} << 20;
+  std::string_view text;
+  RETURN_IF_ERROR(
+      reader.ForEach(stream, loki::Stream::kLabelsFieldNumber, [&](std::string_view one) {
+        text = one;
+        return OkStatus();
+      }));
+  std::string json;
+  const Status read = text.size() <= kMaxLabelBytes
+                          ? AppendLokiLabels(text, &json)
+                          : InvalidArgument("the labels have more than {} bytes", kMaxLabelBytes);
+  if (!read.ok()) json = "{}";
+  RETURN_IF_ERROR(labels->Parse(json));
+  const std::string name = StreamOf(labels->root());
+  const auto add = [&](const loki::Entry& entry) {
+    return read.ok() ? AddEntry(name, json, entry, writer) : writer->Reject(read);
+  };
+  return reader.AddEach<loki::Entry>(stream, loki::Stream::kEntriesFieldNumber, writer, add);
 }
 
 Status DecodeProtobuf(const EdgeRequest& request, EventWriter* writer) {
-  ASSIGN_OR_RETURN(const std::string body, UnpackedPush(request));
-  loki::PushRequest push;
-  if (!push.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return InvalidArgument("body: not a valid protobuf PushRequest");
-  }
+  std::string unpacked;
+  ASSIGN_OR_RETURN(const std::string_view body, UnpackedPush(request, &unpacked));
+  const ProtobufRecords reader("PushRequest");
   JsonDocument labels;
-  for (const loki::Stream& stream : push.streams()) {
-    std::string json;
-    const Status read = AppendLokiLabels(stream.labels(), &json);
-    if (!read.ok()) json = "{}";
-    RETURN_IF_ERROR(labels.Parse(json));
-    const std::string name = StreamOf(labels.root());
-    for (const loki::Entry& entry : stream.entries()) {
-      RETURN_IF_ERROR(read.ok() ? AddEntry(name, json, entry, writer) : writer->Reject(read));
-    }
-  }
-  return OkStatus();
+  return reader.ForEach(body, loki::PushRequest::kStreamsFieldNumber, [&](std::string_view stream) {
+    return AddStream(reader, stream, &labels, writer);
+  });
 }
 
 class LokiDialect final : public Dialect {

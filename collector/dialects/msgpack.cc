@@ -10,6 +10,7 @@
 #include "base/ingest/json_text.h"
 #include "base/text/base64.h"
 #include "collector/dialects/event_batch.h"
+#include "collector/dialects/event_writer.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/time_values.h"
 
@@ -104,9 +105,18 @@ Status Malformed() {
   return InvalidArgument("malformed msgpack");
 }
 
-Status CheckSize(const std::string& json) {
-  if (json.size() <= kMaxEventBytes) return OkStatus();
+Status RecordTooLarge() {
   return OutOfRange("the record, converted to JSON, has more than {} bytes", kMaxEventBytes);
+}
+
+Status CheckSize(const std::string& json) {
+  return json.size() <= kMaxEventBytes ? OkStatus() : RecordTooLarge();
+}
+
+Status CheckScalarSize(const MsgpackItem& item) {
+  const bool fits = item.type == MsgpackType::kText ? CheckBeforeEscaping(item.bytes).ok()
+                                                    : item.bytes.size() <= kMaxEventBytes;
+  return fits ? OkStatus() : RecordTooLarge();
 }
 
 // Of a length or a count.
@@ -239,6 +249,7 @@ Status MsgpackReader::AppendJson(std::size_t level, std::string* out) {
   if (!item) return Malformed();
   if (item->type == MsgpackType::kMap) return AppendMap(item->number, level, out);
   if (item->type != MsgpackType::kArray) {
+    RETURN_IF_ERROR(CheckScalarSize(*item));
     AppendScalar(*item, out);
     return OkStatus();
   }
@@ -270,6 +281,7 @@ Status MsgpackReader::AppendMap(std::uint64_t pairs, std::size_t level, std::str
 Status MsgpackReader::AppendName(std::string* out) {
   const auto item = Next();
   if (!item) return Malformed();
+  RETURN_IF_ERROR(CheckScalarSize(*item));
   if (item->type == MsgpackType::kText) {
     AppendJsonString(item->bytes, out);
     return OkStatus();

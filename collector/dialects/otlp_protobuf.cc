@@ -3,10 +3,12 @@
 #include <otlp_logs.pb.h>
 #include <otlp_traces.pb.h>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/text/base64.h"
 #include "collector/dialects/form.h"
 #include "collector/dialects/otlp_event.h"
 #include "collector/dialects/otlp_span.h"
+#include "collector/dialects/protobuf_records.h"
 #include "collector/dialects/time_values.h"
 
 namespace carillon {
@@ -136,6 +138,8 @@ OtlpSpan ReadSpan(const otlp::Span& sent) {
     span.levels = std::max(span.levels, kLevelsAboveSpanPart + levels);
     parts->push_back(std::move(part));
   };
+  span.events.reserve(sent.events_size());
+  span.links.reserve(sent.links_size());
   for (const otlp::Span::Event& event : sent.events()) {
     add({.name = event.name(), .time_ns = event.time_unix_nano()}, event.attributes(),
         &span.events);
@@ -149,56 +153,65 @@ OtlpSpan ReadSpan(const otlp::Span& sent) {
   return span;
 }
 
-Status ParseExport(std::string_view body, std::string_view name,
-                   google::protobuf::MessageLite* request) {
-  if (body.size() > kMaxBatchBytes)
-    return OutOfRange("body: {} bytes is too large; send smaller requests", body.size());
-  if (!request->ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return InvalidArgument("body: not a valid protobuf {}", name);
-  }
+// Logs and spans have the same field numbers above their records.
+constexpr int kResourcesField = otlp::ExportLogsServiceRequest::kResourceLogsFieldNumber;
+constexpr int kResourceField = otlp::ResourceLogs::kResourceFieldNumber;
+constexpr int kScopesField = otlp::ResourceLogs::kScopeLogsFieldNumber;
+constexpr int kScopeField = otlp::ScopeLogs::kScopeFieldNumber;
+constexpr int kRecordsField = otlp::ScopeLogs::kLogRecordsFieldNumber;
+
+Status ParseResource(const ProtobufRecords& reader, std::string_view bytes, OtlpOrigin* origin) {
+  otlp::Resource resource;
+  RETURN_IF_ERROR(reader.ParseField(bytes, kResourceField, &resource));
+  origin->service = TextAttribute(resource.attributes(), "service.name");
+  origin->levels = AppendPairs(resource.attributes(), 1, &origin->resource);
   return OkStatus();
+}
+
+Status ParseScope(const ProtobufRecords& reader, std::string_view bytes, OtlpOrigin* origin) {
+  otlp::InstrumentationScope scope;
+  RETURN_IF_ERROR(reader.ParseField(bytes, kScopeField, &scope));
+  origin->scope = ScopeOf(scope, &origin->levels);
+  if (origin->resource.size() + origin->scope.size() <= kMaxEventBytes) return OkStatus();
+  return OutOfRange("a resource and its scope have more than {} bytes", kMaxEventBytes);
+}
+
+// Calls `add` with the origin and the message of each record.
+template <typename Record, typename Add>
+Status AddExport(const ProtobufRecords& reader, std::string_view body, EventWriter* writer,
+                 const Add& add) {
+  return reader.ForEach(body, kResourcesField, [&](std::string_view resource) -> Status {
+    OtlpOrigin origin;
+    RETURN_IF_ERROR(ParseResource(reader, resource, &origin));
+    const std::size_t levels = origin.levels;
+    return reader.ForEach(resource, kScopesField, [&](std::string_view scope) -> Status {
+      origin.levels = levels;
+      RETURN_IF_ERROR(ParseScope(reader, scope, &origin));
+      return reader.AddEach<Record>(scope, kRecordsField, writer,
+                                    [&](const Record& record) { return add(origin, record); });
+    });
+  });
 }
 
 }  // namespace
 
 Status DecodeOtlpSpansProtobuf(std::string_view body, SentEvents* events) {
-  otlp::ExportTraceServiceRequest request;
-  RETURN_IF_ERROR(ParseExport(body, "ExportTraceServiceRequest", &request));
   EventWriter writer("spans", events);
-  for (const otlp::ResourceSpans& resource_spans : request.resource_spans()) {
-    const Pairs& attributes = resource_spans.resource().attributes();
-    OtlpOrigin origin{.service = TextAttribute(attributes, "service.name")};
-    const std::size_t levels = AppendPairs(attributes, 1, &origin.resource);
-    for (const otlp::ScopeSpans& scope_spans : resource_spans.scope_spans()) {
-      origin.levels = levels;
-      origin.scope = ScopeOf(scope_spans.scope(), &origin.levels);
-      for (const otlp::Span& span : scope_spans.spans()) {
-        RETURN_IF_ERROR(AddOtlpSpan(origin, ReadSpan(span), &writer));
-      }
-    }
-  }
-  return OkStatus();
+  const auto add = [&](const OtlpOrigin& origin, const otlp::Span& span) {
+    return AddOtlpSpan(origin, ReadSpan(span), &writer);
+  };
+  return AddExport<otlp::Span>(ProtobufRecords("ExportTraceServiceRequest"), body, &writer, add);
 }
 
 Status DecodeOtlpProtobuf(std::string_view body, SentEvents* events) {
-  otlp::ExportLogsServiceRequest request;
-  RETURN_IF_ERROR(ParseExport(body, "ExportLogsServiceRequest", &request));
   EventWriter writer("logRecords", events);
   OtlpRecord record;
-  for (const otlp::ResourceLogs& resource_logs : request.resource_logs()) {
-    const Pairs& attributes = resource_logs.resource().attributes();
-    OtlpOrigin origin{.service = TextAttribute(attributes, "service.name")};
-    const std::size_t levels = AppendPairs(attributes, 1, &origin.resource);
-    for (const otlp::ScopeLogs& scope_logs : resource_logs.scope_logs()) {
-      origin.levels = levels;
-      origin.scope = ScopeOf(scope_logs.scope(), &origin.levels);
-      for (const otlp::LogRecord& log : scope_logs.log_records()) {
-        ReadRecord(log, &record);
-        RETURN_IF_ERROR(AddOtlpRecord(origin, record, &writer));
-      }
-    }
-  }
-  return OkStatus();
+  const auto add = [&](const OtlpOrigin& origin, const otlp::LogRecord& log) {
+    ReadRecord(log, &record);
+    return AddOtlpRecord(origin, record, &writer);
+  };
+  return AddExport<otlp::LogRecord>(ProtobufRecords("ExportLogsServiceRequest"), body, &writer,
+                                    add);
 }
 
 }  // namespace carillon

@@ -53,6 +53,12 @@ void Exchange::UseUnpacked() {
   body = std::string_view(unpacked_).substr(0, size);
 }
 
+void Exchange::ClearEvents() {
+  if (events.held_bytes() <= IncomingRequest::kKeptBytes) return events.Clear();
+  SentEvents empty;
+  std::swap(events, empty);  // an assignment would keep the capacity of a string
+}
+
 void Exchange::Clear() {
   HttpExchange::Clear();
   method = path = query = body = {};
@@ -60,11 +66,7 @@ void Exchange::Clear() {
   user_agents = nullptr;
   user_agent_cache = nullptr;
   dialect = nullptr;
-  if (events.held_bytes() > IncomingRequest::kKeptBytes) {
-    events = SentEvents();
-  } else {
-    events.Clear();
-  }
+  ClearEvents();
   outcome = EdgeOutcome{};
   copy_reply.reset();
   origin_refused = false;

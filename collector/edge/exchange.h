@@ -31,6 +31,8 @@ class Exchange final : public HttpExchange, public EdgeRequest {
   std::string* unpacked() { return &unpacked_; }
   void UseUnpacked();
 
+  // Empties `events`, and frees the memory of a large request.
+  void ClearEvents();
   void Clear() override;
 
   // Who reads User-Agent, and what was read before; both or neither.

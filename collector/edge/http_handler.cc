@@ -175,7 +175,7 @@ bool HttpHandler::TakeMemory(Exchange* exchange, std::size_t bytes) {
     exchange->taken_bytes += bytes;
     return true;
   }
-  exchange->events.Clear();
+  exchange->ClearEvents();
   AnswerWith(exchange, Unavailable("{}", kNoRoomForBody));
   return false;
 }
@@ -258,7 +258,7 @@ bool HttpHandler::Decode(Exchange* exchange) {
   exchange->user_agent_cache = &user_agent_cache_;
   exchange->outcome.status = exchange->dialect->Decode(*exchange, &exchange->events);
   if (exchange->outcome.status.ok()) return true;
-  exchange->events.Clear();  // nothing of a request that cannot be read is taken
+  exchange->ClearEvents();  // nothing of a request that cannot be read is taken
   return false;
 }
 

@@ -45,7 +45,8 @@ StatusOr<std::size_t> CheckEvents(std::string_view lines) {
   JsonDocument document;
   Status wrong;
   const std::size_t events = ForEachEvent(lines, [&](std::string_view line) {
-    wrong = document.Parse(line);
+    wrong = line.size() <= kMaxEventBytes ? document.Parse(line)
+                                          : InvalidArgument("more than {} bytes", kMaxEventBytes);
     if (wrong.ok() && (!document.root().IsObject() || document.root().height() > kMaxEventDepth)) {
       wrong = InvalidArgument("not a JSON object, or nested deeper than {} levels", kMaxEventDepth);
     }
