@@ -1,3 +1,4 @@
 # server/api: the gRPC side of a node: translation and validation only, and the accept loop.
-carillon_library(server_catalog server_feed server_members server_peer gRPC::grpc++_reflection)
+carillon_library(base_ingest server_catalog server_feed server_members server_peer
+  gRPC::grpc++_reflection)
 carillon_reads_protos(server_api)

@@ -7,6 +7,7 @@
 #include "carillon/v1/users.grpc.pb.h"
 #include "proto/calls.h"
 #include "server/api/admin_call.h"
+#include "server/api/bounded_service.h"
 #include "server/catalog/alerts.h"
 #include "server/catalog/bucket_sizes.h"
 #include "server/catalog/copies.h"
@@ -65,7 +66,7 @@ void RunCall(CatalogFunction<Request, Response> function, const AdminCall& call,
 }
 
 template <typename Rpcs>
-class AdminService : public Rpcs::CallbackService {
+class AdminService : public BoundedService<Rpcs, typename Rpcs::Service> {
  public:
   AdminService(ServerCore* core, MemberReports* members, CatalogService* catalog)
       : core_(core), members_(members), catalog_(catalog) {}
@@ -94,36 +95,43 @@ class AdminService : public Rpcs::CallbackService {
 };
 
 // The RPC `Name` runs the function of that name.
-#define CARILLON_SERVE(Name, route, need, kind)                                                  \
-  grpc::ServerUnaryReactor* Name(grpc::CallbackServerContext* context,                           \
-                                 const v1::Name##Request* request, v1::Name##Response* response) \
-      override {                                                                                 \
-    return Serve(#Name, carillon::Name, context, request, response);                             \
-  }
+#define CARILLON_SERVE(Name, route, need, kind)         \
+  RegisterUnary<v1::Name##Request, v1::Name##Response>( \
+      [this](auto... call) { return this->Serve(#Name, carillon::Name, call...); });
 
 struct ClusterGrpc final : AdminService<v1::ClusterService> {
-  using AdminService::AdminService;
-  CARILLON_CLUSTER_CALLS(CARILLON_SERVE)
+  ClusterGrpc(ServerCore* core, MemberReports* members, CatalogService* catalog)
+      : AdminService(core, members, catalog) {
+    CARILLON_CLUSTER_CALLS(CARILLON_SERVE)
+  }
 };
 
 struct UserGrpc final : AdminService<v1::UserService> {
-  using AdminService::AdminService;
-  CARILLON_USER_CALLS(CARILLON_SERVE)
+  UserGrpc(ServerCore* core, MemberReports* members, CatalogService* catalog)
+      : AdminService(core, members, catalog) {
+    CARILLON_USER_CALLS(CARILLON_SERVE)
+  }
 };
 
 struct AccountGrpc final : AdminService<v1::AccountService> {
-  using AdminService::AdminService;
-  CARILLON_ACCOUNT_CALLS(CARILLON_SERVE)
+  AccountGrpc(ServerCore* core, MemberReports* members, CatalogService* catalog)
+      : AdminService(core, members, catalog) {
+    CARILLON_ACCOUNT_CALLS(CARILLON_SERVE)
+  }
 };
 
 struct CatalogGrpc final : AdminService<v1::CatalogService> {
-  using AdminService::AdminService;
-  CARILLON_CATALOG_CALLS(CARILLON_SERVE)
+  CatalogGrpc(ServerCore* core, MemberReports* members, CatalogService* catalog)
+      : AdminService(core, members, catalog) {
+    CARILLON_CATALOG_CALLS(CARILLON_SERVE)
+  }
 };
 
 struct JobGrpc final : AdminService<v1::JobService> {
-  using AdminService::AdminService;
-  CARILLON_JOB_CALLS(CARILLON_SERVE)
+  JobGrpc(ServerCore* core, MemberReports* members, CatalogService* catalog)
+      : AdminService(core, members, catalog) {
+    CARILLON_JOB_CALLS(CARILLON_SERVE)
+  }
 };
 
 #undef CARILLON_SERVE

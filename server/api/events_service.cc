@@ -14,17 +14,6 @@
 namespace carillon {
 namespace {
 
-template <typename Message>
-StatusOr<Message> Parse(const grpc::ByteBuffer& buffer) {
-  Message message;
-  grpc::ByteBuffer copy = buffer;  // of the handle, not of the bytes
-  const grpc::Status parsed =
-      grpc::GenericDeserialize<grpc::ProtoBufferReader, Message>(&copy, &message);
-  if (!parsed.ok())
-    return InvalidArgument("the request is not a valid {} message", Message::descriptor()->name());
-  return message;
-}
-
 grpc::ByteBuffer Serialize(const google::protobuf::Message& message) {
   const std::string bytes = message.SerializeAsString();
   const grpc::Slice slice(bytes);
@@ -66,7 +55,7 @@ EpochRange RangeOf(std::uint64_t from, std::uint64_t to) {
 grpc::ServerUnaryReactor* EventsService::PutChunk(grpc::CallbackServerContext* context,
                                                   const grpc::ByteBuffer* request,
                                                   grpc::ByteBuffer* response) {
-  const auto rope = ToRope(*request);
+  const auto rope = UnpackRequest(*request);
   auto message = rope.ok() ? wire::DecodePutChunkRequest(*rope) : rope.status();
   const UnaryCall call("PutChunk", context, metrics_, gate_,
                        message.ok() ? ObjectOf(message->bucket, message->key) : "");
@@ -88,7 +77,7 @@ grpc::ServerUnaryReactor* EventsService::PutChunk(grpc::CallbackServerContext* c
   return call.reactor();
 }
 
-grpc::ServerBidiReactor<v1::PutChunksRequest, v1::PutChunksResponse>* EventsService::PutChunks(
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* EventsService::PutChunks(
     grpc::CallbackServerContext* context) {
   return PutStream::Start(node_, metrics_, gate_, EnterByGrpc(gate_, *context, "PutChunks", {}));
 }
@@ -174,7 +163,7 @@ grpc::ServerUnaryReactor* EventsService::ListSeconds(grpc::CallbackServerContext
 grpc::ServerUnaryReactor* EventsService::GetChunk(grpc::CallbackServerContext* context,
                                                   const grpc::ByteBuffer* request,
                                                   grpc::ByteBuffer* response) {
-  auto message = Parse<v1::GetChunkRequest>(*request);
+  auto message = ParseRequest<v1::GetChunkRequest>(*request);
   const UnaryCall call("GetChunk", context, metrics_, gate_,
                        message.ok() ? ObjectOf(message->bucket(), message->key()) : "");
   if (call.is_refused()) return call.reactor();
@@ -192,7 +181,7 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* EventsService::GetChunks(
     grpc::CallbackServerContext* context, const grpc::ByteBuffer* request) {
   auto stream =
       std::make_shared<ChunkStream>("GetChunks", EncodeGetItem, node_, metrics_, readers_, context);
-  auto message = Parse<v1::GetChunksRequest>(*request);
+  auto message = ParseRequest<v1::GetChunksRequest>(*request);
   auto visit = EnterByGrpc(gate_, *context, "GetChunks", message.ok() ? ObjectOfGet(*message) : "");
   if (!visit.ok()) return stream->Refuse(visit.status());
   if (!message.ok()) return stream->Refuse(message.status());
@@ -211,7 +200,7 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* EventsService::ReadRange(
     grpc::CallbackServerContext* context, const grpc::ByteBuffer* request) {
   auto stream = std::make_shared<ChunkStream>("ReadRange", EncodeRangeItem, node_, metrics_,
                                               readers_, context);
-  const auto message = Parse<v1::ReadRangeRequest>(*request);
+  const auto message = ParseRequest<v1::ReadRangeRequest>(*request);
   auto visit = EnterByGrpc(gate_, *context, "ReadRange", message.ok() ? message->bucket() : "");
   if (!visit.ok()) return stream->Refuse(visit.status());
   if (!message.ok()) return stream->Refuse(message.status());

@@ -2,6 +2,7 @@
 
 #include "carillon/v1/events.grpc.pb.h"
 #include "server/access/access_gate.h"
+#include "server/api/bounded_service.h"
 #include "server/api/reader_watch.h"
 #include "server/shell/metrics.h"
 #include "server/shell/node_loop.h"
@@ -12,7 +13,7 @@ namespace carillon {
 // chunk bytes are raw: the bytes go from the wire's slices to the disk, and back, without a copy.
 // Threads: gRPC's.
 using EventsServiceBase = v1::EventsService::WithRawCallbackMethod_PutChunk<
-    v1::EventsService::WithCallbackMethod_PutChunks<
+    v1::EventsService::WithRawCallbackMethod_PutChunks<
         v1::EventsService::WithCallbackMethod_CommitSecond<
             v1::EventsService::WithCallbackMethod_ListSeconds<
                 v1::EventsService::WithRawCallbackMethod_GetChunk<
@@ -21,16 +22,20 @@ using EventsServiceBase = v1::EventsService::WithRawCallbackMethod_PutChunk<
                             v1::EventsService::WithCallbackMethod_Claim<
                                 v1::EventsService::Service>>>>>>>>;
 
-class EventsService final : public EventsServiceBase {
+class EventsService final : public BoundedService<v1::EventsService, EventsServiceBase> {
  public:
   // All outlive the service.
   EventsService(NodeLoop* node, Metrics* metrics, AccessGate* gate, ReaderWatch* readers)
-      : node_(node), metrics_(metrics), gate_(gate), readers_(readers) {}
+      : node_(node), metrics_(metrics), gate_(gate), readers_(readers) {
+    Register(&EventsService::CommitSecond);
+    Register(&EventsService::ListSeconds);
+    Register(&EventsService::Claim);
+  }
 
   grpc::ServerUnaryReactor* PutChunk(grpc::CallbackServerContext* context,
                                      const grpc::ByteBuffer* request,
                                      grpc::ByteBuffer* response) override;
-  grpc::ServerBidiReactor<v1::PutChunksRequest, v1::PutChunksResponse>* PutChunks(
+  grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* PutChunks(
       grpc::CallbackServerContext* context) override;
   grpc::ServerUnaryReactor* CommitSecond(grpc::CallbackServerContext* context,
                                          const v1::CommitSecondRequest* request,

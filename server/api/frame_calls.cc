@@ -8,19 +8,13 @@
 #include "server/api/codec.h"
 #include "server/api/put_batch.h"
 #include "server/api/request_access.h"
+#include "server/api/request_parser.h"
 #include "server/query/counts/count_keeper.h"
 
 namespace carillon {
 namespace {
 
 constexpr char kApi[] = "frames";
-
-template <typename Message>
-StatusOr<Message> ParseMessage(const SharedBytes& bytes) {
-  Message message;
-  if (message.ParseFromArray(bytes.view().data(), static_cast<int>(bytes.size()))) return message;
-  return InvalidArgument("the request is not a valid {} message", Message::descriptor()->name());
-}
 
 Rope Serialize(const google::protobuf::Message& message) {
   return Rope(message.SerializeAsString());
@@ -148,7 +142,9 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
     });
   }
   if (method == CallMethod::kTakeBatches && groups_ != nullptr) {
-    return groups_->TakeHere(message,
+    auto request = ParseRequest<v1::TakeBatchesRequest>(Rope(message));
+    if (!request.ok()) return pending.Answer(request.status());
+    return groups_->TakeHere(*std::move(request),
                              [pending](StatusOr<Rope> reply) { pending.Answer(std::move(reply)); });
   }
   pending.Answer(Unimplemented("this node does not support the requested method"));
@@ -177,7 +173,7 @@ void FrameCalls::PutChunk(SharedBytes message, const Shown& shown, Done done) {
 
 void FrameCalls::CommitSecond(const SharedBytes& message, const Shown& shown, Done done) {
   const Pending pending("CommitSecond", metrics_, std::move(done));
-  const auto request = ParseMessage<v1::CommitSecondRequest>(message);
+  const auto request = ParseRequest<v1::CommitSecondRequest>(Rope(message));
   auto visit = gate_->Enter(shown, "CommitSecond", request.ok() ? ObjectOfCommit(*request) : "");
   if (!visit.ok()) return pending.Answer(visit.status());
   if (!request.ok()) return pending.Answer(request.status());
@@ -204,7 +200,7 @@ void FrameCalls::CommitSecond(const SharedBytes& message, const Shown& shown, Do
 
 void FrameCalls::GetChunk(const SharedBytes& message, const Shown& shown, Done done) {
   const Pending pending("GetChunk", metrics_, std::move(done));
-  auto request = ParseMessage<v1::GetChunkRequest>(message);
+  auto request = ParseRequest<v1::GetChunkRequest>(Rope(message));
   const auto visit = gate_->Enter(shown, "GetChunk",
                                   request.ok() ? ObjectOf(request->bucket(), request->key()) : "");
   if (!visit.ok()) return pending.Answer(visit.status());
@@ -223,7 +219,7 @@ void FrameCalls::PutChunks(const SharedBytes& message, const Shown& shown, Done 
   };
   const auto visit = gate_->Enter(shown, "PutChunks", {});
   if (!visit.ok()) return refuse(visit.status());
-  auto request = ParseMessage<v1::PutChunksRequest>(message);
+  auto request = ParseRequest<v1::PutChunksRequest>(Rope(message));
   if (!request.ok()) return refuse(request.status());
   const Status may = CheckBatch(*gate_, *visit, *request);
   if (!may.ok()) return refuse(may);

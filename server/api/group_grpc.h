@@ -1,6 +1,7 @@
 #pragma once
 
 #include "carillon/v1/groups.grpc.pb.h"
+#include "server/api/bounded_service.h"
 #include "server/api/unary_call.h"
 #include "server/catalog/take_batches.h"
 #include "server/feed/group_service.h"
@@ -8,11 +9,13 @@
 namespace carillon {
 
 // carillon.v1.GroupService. Threads: gRPC's.
-class GroupGrpc final : public v1::GroupService::CallbackService {
+class GroupGrpc final : public BoundedService<v1::GroupService> {
  public:
   // All arguments must outlive this object.
   GroupGrpc(GroupService* groups, Metrics* metrics, AccessGate* gate)
-      : groups_(groups), metrics_(metrics), gate_(gate) {}
+      : groups_(groups), metrics_(metrics), gate_(gate) {
+    Register(&GroupGrpc::TakeBatches);
+  }
 
   grpc::ServerUnaryReactor* TakeBatches(grpc::CallbackServerContext* context,
                                         const v1::TakeBatchesRequest* request,

@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "proto/byte_buffer.h"
 #include "server/api/put_batch.h"
 #include "server/api/request_access.h"
+#include "server/api/request_parser.h"
 #include "server/api/status_codec.h"
 
 namespace carillon {
@@ -27,31 +29,29 @@ PutStream* PutStream::Start(NodeLoop* node, Metrics* metrics, AccessGate* gate,
 void PutStream::OnReadDone(bool ok) {
   v1::PutChunksRequest request;
   const Visit visit = ok ? gate_->EnterAgain(visit_) : Visit();
-  Status may = ok ? CheckBatch(*gate_, visit, incoming_) : OkStatus();
+  Status may = ok ? ParseRequest(incoming_, &request) : OkStatus();
+  incoming_.Clear();
+  if (ok && may.ok()) may = CheckBatch(*gate_, visit, request);
   ok = ok && may.ok();
   {
     const std::lock_guard lock(mutex_);
     end_ = std::move(may);
     reading_ = false;
     read_all_ = !ok;
-    if (ok) {
-      request = std::move(incoming_);
-      incoming_.Clear();
-      ++batches_;
-    }
+    if (ok) ++batches_;
     GoOn();
   }
   if (!ok) return;
-  PutBatch(node_, metrics_, "grpc", std::move(request), visit.trace,
-           [self = shared_from_this()](v1::PutChunksResponse response) {
-             self->Send(std::move(response));
-           });
+  PutBatch(
+      node_, metrics_, "grpc", std::move(request), visit.trace,
+      [self = shared_from_this()](const v1::PutChunksResponse& response) { self->Send(response); });
 }
 
-void PutStream::Send(v1::PutChunksResponse response) {
+void PutStream::Send(const v1::PutChunksResponse& response) {
+  const grpc::ByteBuffer bytes = ToByteBuffer(Rope(response.SerializeAsString()));
   const std::lock_guard lock(mutex_);
   --batches_;
-  if (!broken_) waiting_.push_back(std::move(response));
+  if (!broken_) waiting_.push_back(bytes);
   GoOn();
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <mutex>
 
+#include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
 
 #include "carillon/v1/events.pb.h"
@@ -19,7 +20,7 @@ namespace carillon {
 //
 // Keeps itself alive until gRPC and its batches are done with it.
 // Threads: answers from any, gRPC's reactions from gRPC's.
-class PutStream final : public grpc::ServerBidiReactor<v1::PutChunksRequest, v1::PutChunksResponse>,
+class PutStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
                         public std::enable_shared_from_this<PutStream> {
  public:
   static constexpr std::size_t kMaxBatches = 8;  // under way, or with an unsent answer
@@ -36,7 +37,7 @@ class PutStream final : public grpc::ServerBidiReactor<v1::PutChunksRequest, v1:
  private:
   PutStream(NodeLoop* node, Metrics* metrics, AccessGate* gate, Visit visit)
       : node_(node), metrics_(metrics), gate_(gate), visit_(std::move(visit)) {}
-  void Send(v1::PutChunksResponse response);
+  void Send(const v1::PutChunksResponse& response);
   void GoOn();
 
   NodeLoop* const node_;
@@ -44,10 +45,10 @@ class PutStream final : public grpc::ServerBidiReactor<v1::PutChunksRequest, v1:
   AccessGate* const gate_;
   const Visit visit_;
   std::shared_ptr<PutStream> self_;  // until OnDone
-  v1::PutChunksRequest incoming_;    // of the read under way
+  grpc::ByteBuffer incoming_;        // of the read under way
 
   std::mutex mutex_;
-  std::deque<v1::PutChunksResponse> waiting_;  // the first is being written, if writing_
+  std::deque<grpc::ByteBuffer> waiting_;  // the first is being written, if writing_
   std::size_t batches_ = 0;
   bool reading_ = true;
   bool read_all_ = false;

@@ -41,13 +41,9 @@ void GroupService::Take(v1::TakeBatchesRequest request, Done done) {
       MarkOf(node->node));
 }
 
-void GroupService::TakeHere(const SharedBytes& request, std::function<void(StatusOr<Rope>)> done) {
-  v1::TakeBatchesRequest decoded;
-  const ByteSpan bytes = request.view();
-  if (!decoded.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return done(InvalidArgument("the forwarded request is not a valid TakeBatchesRequest message"));
-  }
-  followers_->Take({std::move(decoded), [done = std::move(done)](const auto& response) {
+void GroupService::TakeHere(v1::TakeBatchesRequest request,
+                            std::function<void(StatusOr<Rope>)> done) {
+  followers_->Take({std::move(request), [done = std::move(done)](const auto& response) {
                       if (!response.ok()) return done(response.status());
                       done(Rope(response->SerializeAsString()));
                     }});

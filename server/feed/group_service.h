@@ -23,7 +23,7 @@ class GroupService {
   void Take(v1::TakeBatchesRequest request, Done done);
   // Serves a serialized TakeBatchesRequest that another node has forwarded, and never forwards it
   // again.
-  void TakeHere(const SharedBytes& request, std::function<void(StatusOr<Rope>)> done);
+  void TakeHere(v1::TakeBatchesRequest request, std::function<void(StatusOr<Rope>)> done);
 
  private:
   const NodeContext parts_;
