@@ -45,7 +45,8 @@ constexpr Line kLines[] = {{"POST", "/web_db/views"},
                            {"POST", "/api/1/envelope/"},
                            {"POST", "/api/1/store/"},
                            {"POST", "/collectd"},
-                           {"POST", "/anything"}};
+                           {"POST", "/anything"},
+                           {"POST", "/v1/traces"}};
 constexpr std::string_view kTypes[] = {"",
                                        "application/json",
                                        "application/x-protobuf",
