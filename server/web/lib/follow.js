@@ -1,7 +1,7 @@
 // New events as they are committed, from an answer of the node that does not end. Where it breaks off, the next one
 // goes on: no event is lost, and none comes twice.
 
-import { reach } from './api.js';
+import { noAnswer, reach } from './api.js';
 import { epochOf, isNotice, lineOf, Progress, splitter } from './progress.js';
 import { join, written } from './sql.js';
 import { now } from './time.js';
@@ -15,6 +15,8 @@ const mostMissed = 120;
 /** Who is further behind, some seconds after the answer began, will not catch up. */
 const mostBehind = 15;
 const catchUpSeconds = 5;
+/** A node sends a space after 10 s without events, so a longer silence means a dead connection. */
+const maxSilenceMs = 30000;
 
 /**
  * @param {{bucket: string, where: import('./sql.js').Sql[]}} of
@@ -33,6 +35,13 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     const stop = () => end.abort();
     signal.addEventListener('abort', stop, { signal: end.signal });
     document.addEventListener('visibilitychange', stop, { signal: end.signal });
+    let isSilent = false;
+    const giveUp = () => {
+      isSilent = true;
+      stop();
+    };
+    let deadline = setTimeout(giveUp, maxSilenceMs);
+    end.signal.addEventListener('abort', () => clearTimeout(deadline));
     const began = now();
     const missed = Math.floor(began) - mostMissed;
     if (next < missed) skip(next, (next = missed));
@@ -42,6 +51,7 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     const answer = await reach(`v1/events?${query}`, { signal: end.signal }).catch((error) => {
       if (!end.signal.aborted) throw error;
     });
+    if (isSilent) throw new Error(noAnswer);
     if (!answer) return;
     take([]);
     /** The newest second of this answer. An event of an earlier one is late, and does not show how far it has come. */
@@ -63,12 +73,15 @@ export function follower({ bucket, where }, { take, skip, warn }) {
       for (const reader = text.getReader(); ;) {
         const { value, done } = await reader.read();
         if (done || end.signal.aborted) break;
+        clearTimeout(deadline);
+        deadline = setTimeout(giveUp, maxSilenceMs);
         split(value);
       }
     } catch {
       // It broke off: the next one tells whether the node is still there.
     }
     stop();
+    if (isSilent) throw new Error(noAnswer);
   }
   return read;
 }
