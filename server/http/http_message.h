@@ -24,6 +24,7 @@ struct HttpRequest {
   std::string if_none_match;
   std::optional<std::string> crc32c;  // the header X-Carillon-Crc32c
   std::string content_encoding;
+  std::string query_id;                        // the header X-Carillon-Query-Id
   std::optional<std::string> idempotency_key;  // the first one
   bool has_more_idempotency_keys = false;
   Bytes body;

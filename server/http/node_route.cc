@@ -10,7 +10,10 @@ void HandleMetrics(const RouteContext& context, HttpRequest /*request*/, Reply r
       TextResponse("text/plain; version=0.0.4; charset=utf-8", context.core->metrics()->Render()));
 }
 
-void HandleLive(const RouteContext& /*context*/, HttpRequest /*request*/, Reply reply) {
+void HandleLive(const RouteContext& context, HttpRequest request, Reply reply) {
+  if (!request.query_id.empty() && !context.running->Contains(request.query_id)) {
+    return reply(Problem(410, NotFound("this node runs no query with that id")));
+  }
   reply(TextResponse("text/plain; charset=utf-8", "alive\n"));
 }
 

@@ -158,6 +158,7 @@ void HandleQuery(const RouteContext& context, HttpRequest request, Reply reply) 
   const CancelFlag cancelled = context.queries->Ask(
       *std::move(order), {},
       [reply = std::move(reply), sql, allows_partial, began = WallSeconds(context.clock->WallNow()),
+       running = request.query_id.empty() ? nullptr : context.running->Add(request.query_id),
        accept = std::move(request.accept)](const StatusOr<QueryAnswer>& answer) {
         if (answer.ok()) return reply(ResponseOf(*answer, accept, allows_partial, began));
         const Status& status = answer.status();

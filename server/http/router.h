@@ -10,6 +10,7 @@
 #include "base/process/budget.h"
 #include "base/time/clock.h"
 #include "server/http/http_message.h"
+#include "server/http/running_queries.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {
@@ -32,6 +33,7 @@ struct RouteContext {
   QueryService* queries = nullptr;    // null: none are answered
   MemberReports* members = nullptr;   // null: nobody is asked
   CatalogService* catalog = nullptr;  // null: there are no definitions
+  std::shared_ptr<RunningQueries> running = std::make_shared<RunningQueries>();
 };
 
 // Answers one request; must not block, and calls `reply` exactly once, now or later.

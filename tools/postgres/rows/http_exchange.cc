@@ -17,6 +17,7 @@ namespace carillon::postgres {
 namespace {
 
 constexpr long kConnectTimeoutMs = 3000;
+constexpr int kMaxReconnects = 5;
 constexpr long kAgainMs = 100;
 constexpr long kAliveAfterSeconds = 10;  // so that a node that has vanished is noticed
 constexpr long kAliveEverySeconds = 5;
@@ -36,6 +37,12 @@ int LimitUnacknowledged(void* /*self*/, curl_socket_t socket, curlsocktype /*pur
   return CURL_SOCKOPT_OK;
 }
 
+std::string NewQueryIdHeader() {
+  std::uint64_t id = 0;
+  (void)!getentropy(&id, sizeof(id));  // a shared id only delays noticing a dead connection
+  return "X-Carillon-Query-Id: " + std::to_string(id);
+}
+
 std::size_t DiscardBody(const char* /*bytes*/, std::size_t /*size*/, std::size_t count,
                         void* /*self*/) {
   return count;
@@ -47,7 +54,11 @@ bool IsConnectionError(CURLcode result) {
          result == CURLE_RECV_ERROR || result == CURLE_GOT_NOTHING;
 }
 
-SilenceWatch::Outcome OutcomeOfProbe(CURLcode result) {
+SilenceWatch::Outcome OutcomeOfProbe(CURL* probe, CURLcode result) {
+  constexpr long kGone = 410;
+  long status = 0;
+  curl_easy_getinfo(probe, CURLINFO_RESPONSE_CODE, &status);
+  if (status == kGone) return SilenceWatch::Outcome::kNotRunning;
   if (result == CURLE_OPERATION_TIMEDOUT) return SilenceWatch::Outcome::kTimedOut;
   return result == CURLE_OK ? SilenceWatch::Outcome::kAnswered : SilenceWatch::Outcome::kRefused;
 }
@@ -113,6 +124,7 @@ HttpExchange::HttpExchange(const NodeEndpoint& door)
   // No "Expect: 100-continue", which would cost a second.
   headers_ = curl_slist_append(nullptr, "Content-Type: application/json");
   headers_ = curl_slist_append(headers_, "Expect:");
+  headers_ = curl_slist_append(headers_, NewQueryIdHeader().c_str());  // probes have it too
   SetDoor(door);
   curl_easy_setopt(request_, CURLOPT_HTTPHEADER, headers_);
   curl_easy_setopt(request_, CURLOPT_WRITEFUNCTION, &HttpExchange::Receive);
@@ -209,6 +221,7 @@ void HttpExchange::Ask(std::string body) {
   path_ = "/v1/query";
   body_ = std::move(body);
   tried_ = 0;
+  reconnects_ = 0;
   refusers_.clear();
   Start();
 }
@@ -218,6 +231,7 @@ void HttpExchange::Get(std::string path) {
   path_ = std::move(path);
   body_.clear();
   tried_ = 0;
+  reconnects_ = 0;
   refusers_.clear();
   Start();
 }
@@ -263,7 +277,7 @@ void HttpExchange::Start() {
   is_added_ = curl_multi_add_handle(multi_, request_) == CURLM_OK;
   if (!is_added_) return Fail("libcurl could not start the HTTP request to the node");
   has_begun_ = false;
-  watch_ = SilenceWatch(node_, nodes_.size());
+  watch_ = SilenceWatch(node_, nodes_.size(), reconnects_);
   TickEvery(ticker_, 1);
   int running = 0;
   curl_multi_socket_action(multi_, CURL_SOCKET_TIMEOUT, 0, &running);
@@ -301,15 +315,16 @@ void HttpExchange::Work() {
 void HttpExchange::TakeResult() {
   if (std::exchange(has_news_, false) || is_paused_) {
     EndProbe();
-    watch_ = SilenceWatch(node_, nodes_.size());
+    watch_ = SilenceWatch(node_, nodes_.size(), reconnects_ + 1);  // giving up now is final
   }
   int left = 0;
   while (const CURLMsg* message = curl_multi_info_read(multi_, &left)) {
     if (message->msg != CURLMSG_DONE) continue;
     const CURLcode result = message->data.result;
     if (message->easy_handle == request_) return HandleEnd(result);
+    const SilenceWatch::Outcome outcome = OutcomeOfProbe(probe_, result);
     EndProbe();
-    Apply(watch_.HandleProbe(OutcomeOfProbe(result), MayMove()));
+    Apply(watch_.HandleProbe(outcome, MayMove()));
   }
 }
 
@@ -341,6 +356,10 @@ void HttpExchange::Apply(SilenceWatch::Action action) {
     case SilenceWatch::Action::kMove:
       ++tried_;
       return MoveTo(watch_.probed());
+    case SilenceWatch::Action::kReconnect:
+      if (has_begun_ || ++reconnects_ > kMaxReconnects) return Fail("the connection went silent");
+      tried_ = 0;
+      return MoveTo(node_ + 1);
     case SilenceWatch::Action::kFail:
       return Fail("the node does not respond");
   }

@@ -69,6 +69,7 @@ class HttpExchange {
   const bool has_tls_;
   std::size_t node_ = 0;
   std::size_t tried_ = 0;
+  int reconnects_ = 0;                 // of this request, after a connection went silent
   std::vector<std::size_t> refusers_;  // the nodes that have returned 503 for this request
   SilenceWatch watch_;
   int events_ = -1;  // epoll, of all of libcurl's sockets and the timers

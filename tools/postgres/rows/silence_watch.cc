@@ -11,9 +11,11 @@ SilenceWatch::Action SilenceWatch::HandleProbe(Outcome outcome, bool may_move) {
   if (offset_ == 0 && outcome != Outcome::kTimedOut) {
     ticks_ = 0;
     rounds_ = 0;
-    return Action::kWait;
+    misses_ = outcome == Outcome::kNotRunning ? misses_ + 1 : 0;
+    return misses_ < max_misses_ ? Action::kWait : Action::kReconnect;
   }
-  if (may_move && outcome == Outcome::kAnswered) return Action::kMove;
+  const bool is_alive = outcome == Outcome::kAnswered || outcome == Outcome::kNotRunning;
+  if (may_move && is_alive) return Action::kMove;
   if (may_move && ++offset_ < nodes_) return Action::kProbe;
   offset_ = 0;
   return ++rounds_ < kMaxRounds ? Action::kProbe : Action::kFail;

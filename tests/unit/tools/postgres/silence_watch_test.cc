@@ -29,6 +29,18 @@ TEST(SilenceWatchTest, ARequestMovesToTheNextNodeThatAnswers) {
   EXPECT_EQ(watch.probed(), 0U);
 }
 
+TEST(SilenceWatchTest, ARequestThatItsNodeDoesNotRunIsRepeatedEverLater) {
+  for (int reconnects = 0; reconnects < 3; ++reconnects) {
+    SilenceWatch watch(0, 1, reconnects);
+    EXPECT_EQ(watch.HandleProbe(Outcome::kNotRunning, false), Action::kWait);
+    EXPECT_EQ(watch.HandleProbe(Outcome::kAnswered, false), Action::kWait);
+    for (int i = 1; i < SilenceWatch::kFirstMisses << reconnects; ++i) {
+      ASSERT_EQ(watch.HandleProbe(Outcome::kNotRunning, false), Action::kWait);
+    }
+    EXPECT_EQ(watch.HandleProbe(Outcome::kNotRunning, false), Action::kReconnect);
+  }
+}
+
 TEST(SilenceWatchTest, NodesThatAreAllSlowGetMoreTime) {
   SilenceWatch watch(0, 2);
   for (int i = 0; i < 100; ++i) {
