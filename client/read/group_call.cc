@@ -37,7 +37,8 @@ GroupStatus FromMessage(const v1::GroupStatus& message) {
                      .open_bytes = message.open_bytes(),
                      .oldest_open = Epoch(message.oldest_open()),
                      .members = {},
-                     .trouble = message.trouble()};
+                     .trouble = message.trouble(),
+                     .waiting = message.waiting()};
   for (const v1::GroupMember& member : message.members()) {
     status.members.push_back(
         {.name = member.name(),
@@ -63,6 +64,8 @@ StatusOr<BatchAnswer> CallTakeBatches(UnaryCalls* calls, const BatchOrder& order
   request.set_max_batches(order.max_batches);
   request.set_wait_ms(static_cast<std::uint32_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(order.wait).count()));
+  request.set_batch(order.batch);
+  request.set_skip(order.skip);
   request.set_leaves(order.leaves);
   request.set_reading(static_cast<v1::Reading>(order.reading));
   request.set_trouble(order.trouble.text);

@@ -10,7 +10,7 @@ void TakeBatchesAs(const AccessGate* gate, const Visit& visit,
                    const CatalogService::TakeBatches& take, v1::TakeBatchesRequest request,
                    std::function<void(StatusOr<v1::TakeBatchesResponse>)> done) {
   if (visit.trace != nullptr) visit.trace->SetOpenEnded();  // it waits for events
-  if (gate->CheckNeed(*visit.caller, Need::kReadAll, {}).ok()) {
+  if (!request.skip() && gate->CheckNeed(*visit.caller, Need::kReadAll, {}).ok()) {
     return take(std::move(request), std::move(done));
   }
   // The group's status names its bucket.
@@ -20,7 +20,8 @@ void TakeBatchesAs(const AccessGate* gate, const Visit& visit,
        [gate, visit, take, request = std::move(request),
         done = std::move(done)](const StatusOr<v1::TakeBatchesResponse>& answer) {
          if (!answer.ok()) return done(answer.status());
-         const Status may = gate->CheckAlso(visit, Need::kRead, answer->status().bucket());
+         const Need need = request.skip() ? Need::kAdmin : Need::kRead;
+         const Status may = gate->CheckAlso(visit, need, answer->status().bucket());
          if (!may.ok()) return done(may);
          take(request, done);
        });

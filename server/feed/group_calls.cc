@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/process/log.h"
 #include "base/reason.h"
 #include "feed/groups/delivery_mark.h"
 #include "server/feed/group_sink.h"
@@ -120,8 +121,28 @@ Status GroupSink::Finish(const v1::TakeBatchesRequest& request, const v1::DoneBa
   return OkStatus();
 }
 
+// An export's batches are its files, which its manifest must list, so they count as unknown.
+Status GroupSink::ShowOrSkip(Waiting* waiting) {
+  const v1::TakeBatchesRequest& request = waiting->call.request;
+  const StatusOr<BatchId> id = ParseBatchId(request.batch());
+  ASSIGN_OR_RETURN(Held* const held, WindowOfBatch(id));
+  if (held == nullptr || group_.files || id->number == 0 || id->revision != 0 ||
+      id->number > held->window.batches().size()) {
+    waiting->lost.push_back(request.batch());
+    return OkStatus();
+  }
+  FillBatch(*id, request.reading(), &waiting->shown.emplace());
+  if (request.skip() && held->window.IsOpen(group_, *id) && held->window.Finish(*id, "skipped")) {
+    LogInfo("group {}: an admin skips batch {}", group_.name, request.batch());
+    held->is_changed = true;
+    retries_.Forget(*id);
+  }
+  return OkStatus();
+}
+
 Status GroupSink::ApplyRequest(Waiting* waiting) {
   const v1::TakeBatchesRequest& request = waiting->call.request;
+  if (!request.batch().empty()) RETURN_IF_ERROR(ShowOrSkip(waiting));
   for (const v1::DoneBatch& one : request.done()) {
     RETURN_IF_ERROR(Finish(request, one, &waiting->lost));
   }
@@ -184,6 +205,12 @@ bool GroupSink::Answer(const Waiting& waiting, bool is_over) {
   response.set_lease_ms(static_cast<std::uint32_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(BatchLeases::kLease).count()));
   FillStatus(response.mutable_status());
+  if (waiting.shown) *response.add_batches() = *waiting.shown;
+  if (request.member().empty() && !group_.files) {
+    for (const BatchId& id : retries_.Postponed()) {
+      response.mutable_status()->add_postponed(ToString(id));
+    }
+  }
   waiting.call.done(std::move(response));
   return true;
 }
@@ -245,18 +272,24 @@ void GroupSink::FillBatch(const BatchId& id, v1::Reading reading, v1::Batch* bat
 void GroupSink::FillStatus(v1::GroupStatus* status) const {
   status->set_bucket(group_.bucket);
   status->set_position(end_ == Group::kNever ? 0 : end_);
+  const Instant now = store_->clock().Now();
   std::uint64_t bytes = 0;
   for (const auto& [start, held] : windows_) {
     if (!held.window.HasOpen(group_)) continue;
     if (status->oldest_open() == 0) status->set_oldest_open(start);
     for (const GroupBatch& batch : held.window.batches()) {
-      if (!batch.done) bytes += batch.bytes;
+      if (batch.done) continue;
+      bytes += batch.bytes;
+      if (!batch.postponed && held.window.IsReady(batch) &&
+          leases_.IsFree(held.window.IdOf(group_, batch), now)) {
+        status->set_waiting(status->waiting() + 1);
+      }
     }
   }
   status->set_open(static_cast<std::uint32_t>(OpenBatches()));
   status->set_open_bytes(bytes);
   bool has_error = !trouble_.empty();
-  for (const BatchLeases::MemberWork& one : leases_.Members(store_->clock().Now())) {
+  for (const BatchLeases::MemberWork& one : leases_.Members(now)) {
     v1::GroupMember* const member = status->add_members();
     member->set_name(one.member);
     member->set_batches(static_cast<std::uint32_t>(one.batches));

@@ -19,6 +19,15 @@ void GroupService::Take(v1::TakeBatchesRequest request, Done done) {
     return done(InvalidArgument("the result of batch {} has {} bytes; the limit is {}", one.id(),
                                 one.result().size(), kMaxResultBytes));
   }
+  if (request.skip() || !request.batch().empty()) {
+    if (request.batch().empty() || !request.member().empty()) {
+      return done(InvalidArgument("to show or skip a batch, give `batch` and no `member`"));
+    }
+    if (parts_.node->state()->level < kLevel7) {
+      return done(FailedPrecondition(
+          "showing or skipping a batch needs a finished upgrade: carillon ring upgrade --finish"));
+    }
+  }
   if (parts_.node->state()->FindBucket(kGroupsBucket) == nullptr) {
     return done(NotFound("no group '{}'", request.group()));
   }

@@ -71,6 +71,7 @@ class GroupSink final : public Sink {
     GroupCall call;
     std::vector<std::string> lost;
     Instant until;
+    std::optional<v1::Batch> shown = {};  // the batch that the request names
   };
 
   // In group_sink.cc: the functions that turn the bucket's changes into batches.
@@ -106,6 +107,7 @@ class GroupSink final : public Sink {
   StatusOr<Held*> WindowOfBatch(const StatusOr<BatchId>& id);
   Status Finish(const v1::TakeBatchesRequest& request, const v1::DoneBatch& done,
                 std::vector<std::string>* lost);
+  Status ShowOrSkip(Waiting* waiting);
   Status ApplyRequest(Waiting* waiting);
   void NoteFailures();
   std::string DescribeFailures() const;

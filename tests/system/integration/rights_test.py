@@ -115,6 +115,7 @@ def examples():
         ("consume", "billing --for 1", ""),
         ("group list", "", ""),
         ("group show", "billing", "billing"),
+        ("group skip", "billing 1-60-1", None),
         ("group reset", "billing --to -1h", ""),
         ("group remove", "billing", ""),
         ("export", "files --from -3h --to -1h", ""),

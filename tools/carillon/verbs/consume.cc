@@ -9,6 +9,7 @@
 #include "client/group_member.h"
 #include "feed/groups/delivery_mark.h"
 #include "feed/groups/group_message.h"
+#include "feed/groups/retries.h"
 #include "query/events/event_lines.h"
 #include "tools/carillon/batch_reader.h"
 #include "tools/carillon/piped_command.h"
@@ -57,6 +58,7 @@ class Consumer {
   Consumer(Session* session, Client* client, const Group& group, const ConsumeOptions& options,
            EventLines lines)
       : session_(session),
+        client_(client),
         options_(options),
         lines_(std::move(lines)),
         reader_(client, group.bucket, "group " + group.name, ReadingOf(options)),
@@ -85,12 +87,25 @@ class Consumer {
       member_.SetTrouble(trouble);
       failures = status.ok() ? 0 : failures + 1;
       const Duration pause = BackoffAfter(failures, kFirstPause, kLongestPause);
-      if (!status.ok() && stop_.WaitUntil(std::min(end, began + pause))) break;
+      const bool is_postponed = has_failed_ && failures >= BatchRetries::kMaxFailures;
+      if (!status.ok()) Pause(std::min(end, began + pause), is_postponed);
     }
     return last_;
   }
 
  private:
+  // The pause after a bad batch must not hold up batches that have not failed.
+  void Pause(Instant until, bool ends_for_new_batch) {
+    Duration step = std::chrono::milliseconds(100);
+    while (!stop_.WaitUntil(std::min(until, SystemClock().Now() + step)) &&
+           SystemClock().Now() < until) {
+      step = std::chrono::seconds(1);
+      if (!ends_for_new_batch) continue;
+      const StatusOr<BatchAnswer> answer = client_->TakeBatches({.group = options_.group});
+      if (answer.ok() && (answer->status.waiting > 0 || answer->status.open == 0)) return;
+    }
+  }
+
   // OK: a batch is done, or there is none.
   Status TakeOne() {
     if (is_finishing_) return Finish();
@@ -164,6 +179,7 @@ class Consumer {
   }
 
   Session* const session_;
+  Client* const client_;
   const ConsumeOptions options_;
   const EventLines lines_;
   BatchReader reader_;

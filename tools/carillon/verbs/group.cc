@@ -1,11 +1,14 @@
 #include <memory>
 
+#include <fmt/ranges.h>
+
 #include "base/model/event_name.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
 #include "feed/groups/group.h"
+#include "tools/carillon/batch_reader.h"
 #include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/type_hint.h"
@@ -42,6 +45,11 @@ std::string GroupJson(const v1::Group& group) {
     }
   }
   if (group.follows_from() != 0) json.Field("follows_from", group.follows_from());
+  if (!status.postponed().empty()) {
+    json.Key("postponed").BeginArray();
+    for (const std::string& id : status.postponed()) json.Text(id);
+    json.EndArray();
+  }
   json.Key("members").BeginArray();
   for (const v1::GroupMember& member : status.members()) {
     json.BeginObject().Field("name", member.name()).Field("batches", member.batches());
@@ -119,6 +127,11 @@ Outcome RunGroupShow(Session* session, const std::string& name) {
                       LagBytes(group.lag()),
                       status.open() == 1 ? "1 batch" : FormatCount(status.open()) + " batches");
   if (!status.trouble().empty()) text += fmt::format("trouble: {}\n", status.trouble());
+  if (!status.postponed().empty()) {
+    text += fmt::format("postponed: {}\n", fmt::join(status.postponed(), " "));
+    text += fmt::format("to see the events: carillon group show {} --batch {}\n", name,
+                        status.postponed(0));
+  }
   if (group.follows_from() != 0) {
     text += fmt::format("warning: version 0.2 created the group, and it misses changes before {}\n",
                         FormatTime(Epoch(group.follows_from())));
@@ -131,6 +144,46 @@ Outcome RunGroupShow(Session* session, const std::string& name) {
                fails ? FormatTime(Epoch(member.trouble_since())) : "", member.trouble()});
   }
   return session->out().Write(text + (table.rows() > 0 ? table.Render() : ""));
+}
+
+// The response has the batch that `request` names.
+StatusOr<BatchAnswer> RequestBatch(Client* client, const BatchOrder& request) {
+  ASSIGN_OR_RETURN(BatchAnswer answer, client->TakeBatches(request));
+  if (!answer.lost.empty()) {
+    return NotFound("group {} has no batch '{}' for consumers", request.group, request.batch);
+  }
+  if (answer.batches.empty()) {
+    return Unimplemented("showing or skipping a batch needs nodes of version 0.7 or later");
+  }
+  return answer;
+}
+
+Outcome RunBatchShow(Session* session, BatchOrder request) {
+  ASSIGN_OR_RETURN(Client* const client, session->client());
+  request.reading = BatchReading::kEvents;
+  ASSIGN_OR_RETURN(const BatchAnswer answer, RequestBatch(client, request));
+  BatchReader reader(client, answer.status.bucket, "group " + request.group, request.reading);
+  const auto print = [&](const ChunkKey&, const Bytes& events) {
+    return session->out().Write(events);
+  };
+  std::uint64_t damaged = 0;
+  RETURN_IF_ERROR(reader.Read(answer.batches.front(), print, &damaged));
+  return damaged == 0 ? OkStatus() : DataLoss("skipped {}", Counted(damaged, "damaged chunk"));
+}
+
+struct SkipOptions {
+  std::string group;
+  std::vector<std::string> batches;
+};
+
+Outcome RunSkip(Session* session, const SkipOptions& options) {
+  ASSIGN_OR_RETURN(Client* const client, session->client());
+  for (const std::string& id : options.batches) {
+    const BatchOrder request{.group = options.group, .batch = id, .skip = true};
+    RETURN_IF_ERROR(RequestBatch(client, request).status());
+    RETURN_IF_ERROR(session->out().Write(fmt::format("skipped batch {}\n", id)));
+  }
+  return ExitCode::kDone;
 }
 
 struct ResetOptions {
@@ -187,11 +240,23 @@ void AddGroup(CommandParser* parser, Session* session) {
           {"list", "", "List all groups, and how far they are behind", "  carillon group list"})
       .OnRun([=] { return RunGroupList(session); });
 
-  auto shown = std::make_shared<std::string>();
+  auto shown = std::make_shared<BatchOrder>();
   Command show = group.AddVerb({"show", "", "Show a group's members and unfinished batches",
                                 "  carillon group show billing"});
-  show.Positional("GROUP", shown.get(), "the group", Names::kOther);
-  show.OnRun([=] { return RunGroupShow(session, *shown); });
+  show.Positional("GROUP", &shown->group, "the group", Names::kOther);
+  show.Value("--batch", &shown->batch, "print the events of the batch with this id instead");
+  show.OnRun([=] {
+    return shown->batch.empty() ? RunGroupShow(session, shown->group)
+                                : RunBatchShow(session, *shown);
+  });
+
+  auto skipped = std::make_shared<SkipOptions>();
+  Command skip = group.AddVerb({"skip", "", "Stop delivering batches that keep failing",
+                                "The batches count as done. Their events stay in the bucket.\n\n"
+                                "  carillon group skip billing 7-1798260000-3"});
+  skip.Positional("GROUP", &skipped->group, "the group", Names::kOther);
+  skip.Positionals("BATCH", &skipped->batches, "ids from carillon group show");
+  skip.OnRun([=] { return RunSkip(session, *skipped); });
 
   auto created = std::make_shared<GroupCreateOptions>();
   Command create = group.AddVerb({"create", "", "Create a group before its first member joins",

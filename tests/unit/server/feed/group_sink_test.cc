@@ -257,6 +257,34 @@ TEST_F(FailingGroupTest, TwoHundredBadBatchesHoldUpNoGoodOneAlsoAfterARestart) {
   EXPECT_EQ(Consume(999, 0).size(), 200U);
 }
 
+TEST_F(FailingGroupTest, ABatchIsShownAndSkippedWhileAMemberHoldsIt) {
+  Begin(2);
+  Consume(3, 1);
+  EXPECT_EQ(Take(0).status().waiting(), 1);
+  Consume(1, 1);
+  const v1::TakeBatchesResponse held = Take(1);
+  EXPECT_EQ(held.status().waiting(), 0);
+  v1::TakeBatchesRequest request;
+  request.set_batch(held.batches(0).id() + "0");
+  EXPECT_THAT(Call(request).lost(), testing::ElementsAre(request.batch()));
+  request.set_batch(held.batches(0).id());
+  EXPECT_EQ(ChunksOf(Call(request)), ChunksOf(held));
+  EXPECT_THAT(Call(request).status().postponed(), testing::ElementsAre(request.batch()));
+  request.set_skip(true);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Call(request).batches_size(), 1);
+  EXPECT_EQ(Problem(), "");
+  Start(/*files=*/false);
+  EXPECT_EQ(Consume(9, 0), Windows());
+}
+
+TEST_F(FailingGroupTest, TheFileOfAnExportIsNotSkipped) {
+  Begin(1, /*files=*/true);
+  v1::TakeBatchesRequest request;
+  request.set_batch(Take(1).batches(0).id());
+  request.set_skip(true);
+  EXPECT_EQ(Call(request).lost_size(), 1);
+}
+
 TEST_F(FailingGroupTest, TooManyPostponedBatchesStopNewOnes) {
   Begin(1100);
   for (int i = 0; i < 25; ++i) {
