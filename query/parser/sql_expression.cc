@@ -530,6 +530,8 @@ StatusOr<Expression> ExpressionReader::MakeMatch(std::string_view sign, Expressi
   if (!made.ok()) return Refuse(pattern.location, Message(made.status()));
   RETURN_IF_ERROR(CountBytes((*made)->memory(), pattern.location));
   if (!(*made)->caveat().empty()) query_->warnings.emplace_back((*made)->caveat());
+  WarnOfUnknownLevel(value, pattern.constant.text,
+                     [&](std::string_view level) { return (*made)->Matches(level); });
   if (kind == Pattern::Kind::kExpression) query_->corrected = "regular expressions";
   if (IsEvent(value)) {
     query_->corrected = "patterns over the whole event";

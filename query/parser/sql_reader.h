@@ -274,6 +274,10 @@ class ExpressionReader {
 
   // sql_types.cc
   StatusOr<Value> TimeOfConstant(const Value& constant) const;
+  // Warns if `value` is `_level`, and `matches` holds for no level. `written` is the string or the
+  // pattern that the query tests it with.
+  void WarnOfUnknownLevel(const Expression& value, std::string_view written,
+                          const std::function<bool(std::string_view)>& matches);
   // If `other` is a constant, converts the operands so that they can be compared, usually `other`
   // to the type of `side`. For example, a string that is compared with a time becomes a time.
   Status Align(Expression* side, Expression* other, bool for_equality);

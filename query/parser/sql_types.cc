@@ -5,6 +5,8 @@
 
 #include "base/time/event_time.h"
 #include "base/time/moment.h"
+#include "query/columns/block_filters.h"
+#include "query/events/log_columns.h"
 #include "query/functions/functions.h"
 #include "query/parser/sql_reader.h"
 #include "query/plan/versions.h"
@@ -201,6 +203,21 @@ void ExpressionReader::WarnOfZone(const Expression& time, const Expression& lite
       literal.constant.text));
 }
 
+void ExpressionReader::WarnOfUnknownLevel(const Expression& value, std::string_view written,
+                                          const std::function<bool(std::string_view)>& matches) {
+  using enum EventLevel;
+  const Expression& column = WithoutTextCast(value);
+  if (column.op != Op::kSlot || column.slot >= query_->columns.size() ||
+      LogColumnAt(query_->columns[column.slot].path.parts) != LogColumn::kLevel) {
+    return;
+  }
+  for (const EventLevel level : {kDebug, kInfo, kWarning, kError}) {
+    if (matches(NameOfLevel(level))) return;
+  }
+  query_->warnings.push_back(fmt::format(
+      "'{}' matches no computed _level; write 'error', 'warning', 'info', or 'debug'", written));
+}
+
 Warnings ExpressionReader::Try(const Expression& expression, Expression* result) {
   Warnings raised;
   Scratch scratch(&raised, kMaxConstantBytes);
@@ -289,6 +306,10 @@ Status ExpressionReader::Coerce(Expression* text, Kind kind, TimeType time_type)
 
 Status ExpressionReader::Align(Expression* side, Expression* other, bool for_equality) {
   if (!other->is_constant() || other->constant.is_null()) return OkStatus();
+  if (for_equality && IsLiteral(*other)) {
+    const std::string_view written = other->constant.text;
+    WarnOfUnknownLevel(*side, written, [&](std::string_view level) { return level == written; });
+  }
   if (side->element) return CoerceToArray(other, *side->element);
   if (IsEvent(*side) && !other->constant.text.starts_with('{')) *side = FieldNamedEvent(*side);
   if (side->is_constant() && side->kind != Kind::kTime && side->kind != Kind::kInterval) {
