@@ -35,6 +35,27 @@ SqlQuestion AskEvents(std::string_view what, const RangeQuery& range, const std:
   return question;
 }
 
+namespace {
+
+// Returns a regular expression, quoted for SQL, that finds `text` with colour codes around its
+// words. Empty: `text` is one word, or too long. The dashboard's filter-sql.js has the same rule.
+std::string ColouredTextPattern(std::string_view text) {
+  constexpr std::size_t kMaxBytes = 200;
+  constexpr std::string_view kBorders = " :=\"[]()";
+  if (text.size() > kMaxBytes || text.find_first_of(kBorders) == text.npos) return "";
+  std::string pattern;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (i > 0 && text.substr(i - 1, 2).find_first_of(kBorders) != text.npos) {
+      pattern += R"(([[:cntrl:]]\[[0-9;]*m)*)";
+    }
+    if (std::string_view(R"(\^$.*+?()[]{}|)").find(text[i]) != text.npos) pattern += '\\';
+    pattern.append(text[i] == '\'' ? 2 : 1, text[i]);
+  }
+  return pattern;
+}
+
+}  // namespace
+
 std::string ConditionOfOptions(const std::string& where, const std::string& grep) {
   if (grep.empty()) return where;
   const std::string json = JsonString(grep);  // as the event's text spells it
@@ -44,7 +65,10 @@ std::string ConditionOfOptions(const std::string& where, const std::string& grep
     if (c == '\'') pattern += c;
     pattern += c;
   }
-  const std::string contains = fmt::format("event::text ILIKE '%{}%'", pattern);
+  std::string contains = fmt::format("event::text ILIKE '%{}%'", pattern);
+  if (const std::string coloured = ColouredTextPattern(grep); !coloured.empty()) {
+    contains = fmt::format("({} OR event::text ~* '{}')", contains, coloured);
+  }
   return where.empty() ? contains : fmt::format("({}\n) AND {}", where, contains);
 }
 
