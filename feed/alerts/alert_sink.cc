@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "feed/alerts/evaluation.h"
+#include "feed/alerts/lateness.h"
 #include "feed/alerts/notification.h"
 #include "feed/hooks/allowed_hosts.h"
 
@@ -88,6 +89,19 @@ Status AlertSink::MayRead(const std::string& bucket) const {
   return services_.may_read(alert_.owner, bucket);
 }
 
+// The check reads more than the alert does, so it gets only a small share of the time.
+void AlertSink::CheckLateEvents(const QueryCaller& caller) {
+  constexpr Duration kMinPause = std::chrono::seconds(20);
+  constexpr int kPauseFactor = 500;
+  const Clock& clock = store_->clock();
+  const Instant began = clock.Now();
+  if (began < late_check_at_) return;
+  late_warning_ =
+      MissedEventsWarning(alert_, store_->NowSeconds(), clock, services_.run_query, caller)
+          .value_or(late_warning_);
+  late_check_at_ = began + std::max<Duration>(kMinPause, kPauseFactor * (clock.Now() - began));
+}
+
 StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
   constexpr Duration kAfterConflict = std::chrono::seconds(1);
   constexpr Duration kWhileOthersRun = std::chrono::milliseconds(200);
@@ -112,12 +126,14 @@ StatusOr<Duration> AlertSink::Follow(const Turn& /*turn*/) {
   const StatusOr<AlertEvaluation> evaluation =
       was_read_ ? Evaluate(alert_, state_, now, services_.run_query, caller)
                 : Annotate(read, "cannot read the alert's state");
+  if (evaluation.ok()) CheckLateEvents(caller);
   round = Lease();
   if (evaluation.status().code() == StatusCode::kCancelled) return evaluation.status();
 
   AlertState next = state_;
   const std::size_t dropped = Advance(
       alert_, evaluation.ok() ? *evaluation : FailedEvaluation(evaluation.status()), now, &next);
+  if (!late_warning_.empty()) next.warnings.push_back(late_warning_);
   if (!StoreState(next)) return kAfterConflict;
   if (dropped > 0) {
     services_.warn(fmt::format(

@@ -53,6 +53,7 @@ class AlertSink final : public Sink {
  private:
   Status ReadState();
   Status MayRead(const std::string& bucket) const;
+  void CheckLateEvents(const QueryCaller& caller);
   // Stores the alert's state. Returns false if another node has stored a state first, which the
   // caller must read.
   bool StoreState(const AlertState& state);
@@ -74,6 +75,8 @@ class AlertSink final : public Sink {
   std::uint64_t next_second_ = 0;  // of the next record; 0: it is the first
   int conflicts_ = 0;              // in a row, for that second
   std::string store_trouble_;
+  std::string late_warning_;  // the last MissedEventsWarning
+  Instant late_check_at_;
   struct SlowFailure {
     Instant until;  // no request goes to the receiver before then
     Status status;

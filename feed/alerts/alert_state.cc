@@ -168,6 +168,15 @@ double AlertRow::Number(const std::string& name) const {
   return number;
 }
 
+std::uint64_t AlertRow::Start() const {
+  const double start = Number("start");
+  return start > 0 && start < 0x1p63 ? static_cast<std::uint64_t>(start) : 0;
+}
+
+bool AlertRow::IsOutage() const {
+  return Label("kind") == "down" && Number("level") < kSilentRatio * Number("usual");
+}
+
 std::uint64_t AlertInstance::changed_at() const {
   return std::max({active_at, fired_at, resolved_at});
 }

@@ -28,6 +28,11 @@ struct AlertRow {
   // These return an empty string or 0 if the row lacks the name.
   std::string Label(const std::string& name) const;
   double Number(const std::string& name) const;
+
+  // For a row of an alert on anomalies: the second in which its change began, and whether the
+  // events of its series have stopped.
+  std::uint64_t Start() const;
+  bool IsOutage() const;
 };
 
 // The result of one evaluation of an alert.
@@ -35,8 +40,8 @@ struct AlertEvaluation {
   std::vector<AlertRow> rows = {};  // at most kMaxAlertRows, with different labels
   std::string trouble = {};         // why rows may be missing; empty: the result is complete
   std::vector<std::string> warnings = {};
-  std::vector<std::string> label_warnings = {};  // the part of `warnings` about changing labels
-  std::vector<std::string> sample_names = {};    // of the columns that are samples (samples.h)
+  std::vector<std::string> advice = {};  // the part of `warnings` that a new definition can fix
+  std::vector<std::string> sample_names = {};  // of the columns that are samples (samples.h)
 };
 
 //   (a row appears) --> pending --(for_seconds)--> firing --(gone for a while)--> resolved

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
+#include <utility>
 
 #include "feed/alerts/level_signal.h"
 
@@ -27,7 +28,6 @@ constexpr double kEvidenceOfEnd = 5;
 constexpr double kSoughtRatio = 1.8;  // the search finds what is beyond about 1.35
 constexpr double kWanderRatio = 1.15;
 constexpr double kSimilarRatio = 1.3;
-constexpr double kSilentRatio = 0.05;
 constexpr double kRatioToEarlierDays = 2;
 
 constexpr double kLeastEvents = 20;
@@ -36,8 +36,9 @@ constexpr double kLeastMoreErrors = 0.002;  // as a share of the events
 constexpr std::string_view kTooFewEvents = "too few events";
 constexpr std::string_view kTooLittleHistory = "the events began too recently";
 
-double LeastRatioOf(Measure measure) {
-  return measure == Measure::kErrors ? 2 : 1.5;
+LevelChange::Kind KindOfFall(const LevelChange& fall) {
+  using Kind = LevelChange::Kind;
+  return fall.level < kSilentRatio * fall.usual ? Kind::kSilent : Kind::kDown;
 }
 
 // Finds the changes of one measure in the steps from `begin` on.
@@ -69,7 +70,7 @@ class ChangeSearch {
     if (measure_ == Measure::kCount) Scan(/*rises=*/false);
     std::vector<LevelChange> changes;
     for (const LevelChange& change : found_) {
-      if (change.limit > history_.first && !Recurs(change)) changes.push_back(change);
+      if (change.limit > history_.first && !Recurs(change)) Report(change, &changes);
     }
     if (std::ranges::none_of(changes, &LevelChange::is_ongoing)) {
       if (const auto older = ChangeSinceEarlierDays()) changes.push_back(*older);
@@ -147,7 +148,7 @@ class ChangeSearch {
     // A change may have begun at a level between the usual one and that of its core.
     const StepRange front{.first = candidate.first, .limit = core.first};
     if (front.size() >= Steps(kShortestChange)) Examine(rises, front);
-    if (const std::optional<LevelChange> change = Confirm(rises, core)) Add(*change);
+    if (const std::optional<LevelChange> change = Confirm(rises, core)) Add(*change, core.limit);
     return core.limit;
   }
 
@@ -185,10 +186,7 @@ class ChangeSearch {
     const double jump = Excess(rises, plain_.Sum(HeadOf(range)), SumOf(plain_, steps));
     if (jump < kSimilarRatio || HappensDaily(rises, range, steps, jump)) return std::nullopt;
 
-    const LevelSample after = shaped_.Sum({.first = range.limit, .limit = all_.limit});
-    const bool is_over =
-        all_.limit - range.limit >= Steps(kShortestRecovery) &&
-        -shaped_.ContrastOf(during.level(), usual_).Of(after) / *noise_ > kEvidenceOfEnd;
+    const bool is_over = ShowsEnd(during, {.first = range.limit, .limit = all_.limit});
     const LevelSample plain = plain_.Sum(range);
     LevelChange change = Described(rises, before.level() * during.weight / plain.weight, plain);
     change.first = range.first;
@@ -196,6 +194,12 @@ class ChangeSearch {
     change.is_ongoing = !is_over;
     change.score = score;
     return change;
+  }
+
+  // Whether the steps `after` a change have the baseline again, and not the level `during` it.
+  bool ShowsEnd(const LevelSample& during, StepRange after) const {
+    const double evidence = -shaped_.ContrastOf(during.level(), usual_).Of(shaped_.Sum(after));
+    return after.size() >= Steps(kShortestRecovery) && evidence / *noise_ > kEvidenceOfEnd;
   }
 
   // Real levels wander for minutes, which the noise between neighbours does not show.
@@ -232,7 +236,7 @@ class ChangeSearch {
     if (rises) {
       change.kind = change.usual > 0 ? Kind::kUp : Kind::kNew;
     } else {
-      change.kind = change.level < kSilentRatio * change.usual ? Kind::kSilent : Kind::kDown;
+      change.kind = KindOfFall(change);
     }
     return change;
   }
@@ -253,8 +257,18 @@ class ChangeSearch {
     return 2 * alike > std::ssize(history_.earlier_days);
   }
 
-  // Joins it to the change before, if that has just ended or goes on.
-  void Add(const LevelChange& change) {
+  // Joins it to the change before, if that has just ended or goes on. The evidence for `change`
+  // ends at the step `core_limit`.
+  void Add(const LevelChange& change, std::size_t core_limit) {
+    const StepRange pause{.first = std::exchange(last_core_limit_, core_limit),
+                          .limit = change.first};
+    // The earlier change may seem to go on only because of this one.
+    if (!found_.empty() && found_.back().rises() == change.rises() &&
+        pause.limit > pause.first + Steps(kLongestPause) &&
+        ShowsEnd(shaped_.Sum({.first = found_.back().first, .limit = pause.first}), pause)) {
+      found_.back().limit = pause.first;
+      found_.back().is_ongoing = false;
+    }
     const bool continues = !found_.empty() && found_.back().rises() == change.rises() &&
                            change.first <= found_.back().limit + Steps(kLongestPause);
     if (!continues) return found_.push_back(change);
@@ -263,7 +277,34 @@ class ChangeSearch {
     joined.is_ongoing = change.is_ongoing;
     joined.level = change.level;
     joined.score += change.score;
-    if (!change.rises()) joined.kind = change.kind;
+  }
+
+  // Returns `change` for the steps of `range`, with their level.
+  LevelChange Measured(LevelChange change, StepRange range) const {
+    change.is_ongoing = change.is_ongoing && range.limit == change.limit;
+    change.first = range.first;
+    change.limit = range.limit;
+    change.level = InUnit(plain_.Sum(range).level());
+    if (!change.rises()) change.kind = KindOfFall(change);
+    return change;
+  }
+
+  // A fall that ends without any events is reported as two changes, so that no mean hides an
+  // outage.
+  void Report(const LevelChange& change, std::vector<LevelChange>* changes) const {
+    StepRange front{.first = change.first, .limit = change.limit};
+    while (front.size() > 0 && history_.steps[front.limit - 1].events == 0) --front.limit;
+    const StepRange silence{.first = front.limit, .limit = change.limit};
+    const double missing = plain_.Sum(front).level() * static_cast<double>(silence.size());
+    const bool has_stopped = !change.rises() && silence.size() >= Steps(kShortestRecovery) &&
+                             (front.size() == 1 || missing / *noise_ >= kEvidenceOfChange);
+    if (!has_stopped) {
+      return changes->push_back(Measured(change, {.first = change.first, .limit = change.limit}));
+    }
+    if (front.size() >= Steps(kShortestChange) && front.limit > history_.first) {
+      changes->push_back(Measured(change, front));
+    }
+    changes->push_back(Measured(change, silence));
   }
 
   // Whether it is one of the bursts, or of the pauses, that the series always has.
@@ -303,10 +344,9 @@ class ChangeSearch {
       nearest = Described(rises, then.level(), now);
       nearest->score = score;
     }
-    nearest->first = all_.first;
     nearest->limit = all_.limit;
     nearest->is_ongoing = nearest->began_earlier = true;
-    return nearest;
+    return Measured(*nearest, all_);
   }
 
   const SeriesHistory& history_;
@@ -316,18 +356,9 @@ class ChangeSearch {
   const LevelSignal shaped_;  // relative to the daily rhythm
   const double usual_;        // a level of `shaped_`
   const std::optional<double> noise_;
-  std::vector<LevelChange> found_;  // rises, and then falls, each by time
+  std::vector<LevelChange> found_;   // rises, and then falls, each by time
+  std::size_t last_core_limit_ = 0;  // of the last call of Add
 };
-
-StepTally TotalOf(std::span<const StepTally> steps) {
-  StepTally total;
-  for (const StepTally& step : steps) {
-    total.events += step.events;
-    total.rated += step.rated;
-    total.timed += step.timed;
-  }
-  return total;
-}
 
 // The step in which the events began; 0 if randomness explains the silence before it.
 std::size_t BeginningOf(std::span<const StepTally> steps) {
@@ -352,7 +383,13 @@ void JudgeCounts(const SeriesHistory& history, std::size_t begin, SeriesVerdict*
   if (begin > 0 && !rises_again) {
     ChangeSearch whole(history, Measure::kCount, shape, 0);
     if (whole.Obstacle().empty()) {
-      std::ranges::copy_if(whole.Run(), std::back_inserter(changes), is_new);
+      for (const LevelChange& change : whole.Run()) {
+        // Events that return after an outage are not new.
+        const bool returns = std::ranges::any_of(changes, [&](const LevelChange& one) {
+          return !one.rises() && one.first < change.first;
+        });
+        if (is_new(change) && !returns) changes.push_back(change);
+      }
     }
   }
   if (obstacle.empty() && TotalOf(history.steps).events < kLeastEvents) obstacle = kTooFewEvents;
@@ -372,6 +409,24 @@ std::string_view LackOf(const SeriesHistory& history, Measure measure) {
 }
 
 }  // namespace
+
+void StepTally::Add(const StepTally& other) {
+  events += other.events;
+  rated += other.rated;
+  errors += other.errors;
+  timed += other.timed;
+  log_duration += other.log_duration;
+}
+
+StepTally TotalOf(std::span<const StepTally> steps) {
+  StepTally total;
+  for (const StepTally& step : steps) total.Add(step);
+  return total;
+}
+
+double LeastRatioOf(Measure measure) {
+  return measure == Measure::kErrors ? 2 : 1.5;
+}
 
 std::string_view ToString(Measure measure) {
   constexpr std::string_view kNames[] = {"count", "errors", "duration"};

@@ -19,7 +19,10 @@ struct StepTally {
   double errors = 0;
   double timed = 0;         // those with a duration
   double log_duration = 0;  // the sum of the natural logarithms of their durations
+
+  void Add(const StepTally& other);
 };
+StepTally TotalOf(std::span<const StepTally> steps);
 
 struct SeriesHistory {
   std::uint64_t step_seconds = 0;  // at least 1
@@ -47,6 +50,12 @@ std::string_view ToString(Measure measure);
 std::optional<double> LevelOfStep(const StepTally& step, Measure measure,
                                   std::uint64_t step_seconds);
 
+// Returns the factor by which `measure` must differ from its baseline to count as changed.
+double LeastRatioOf(Measure measure);
+
+// A series is silent below this share of its baseline rate.
+inline constexpr double kSilentRatio = 0.05;
+
 struct LevelChange {
   // The direction of a change. kSilent: the event rate fell below 5 % of its baseline. kNew: a rise
   // from a baseline of 0. A fall is reported only for the event rate, not for errors or durations.
@@ -59,7 +68,7 @@ struct LevelChange {
   bool is_ongoing = false;
   bool began_earlier = false;  // before the first step; only earlier days show the change
   double usual = 0;            // the baseline, in the unit of the measure
-  double level = 0;
+  double level = 0;            // of all steps [first, limit) together
   double score = 0;  // the logarithm of the likelihood ratio, in units of the series' own noise
 
   bool rises() const { return kind == Kind::kUp || kind == Kind::kNew; }

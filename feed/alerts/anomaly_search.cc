@@ -39,13 +39,10 @@ std::string_view UnitOfDuration(std::string_view name) {
   return end == "seconds" ? "s" : "";
 }
 
-// The tallies of one day's window.
-struct DayTallies {
-  std::vector<StepTally> all;
-  std::map<std::string, std::vector<StepTally>> by_name;
-  double events = 0;
-  double without_unit = 0;  // events with the field `duration`, if the source names no other
-};
+std::string SeriesNameSql(const AnomalySource& source) {
+  if (source.by.empty()) return "null";
+  return fmt::format("coalesce(left(({}\n)::text, 200), '(none)')", source.by);
+}
 
 // The fields that the user has named. Those of the default expressions are only guesses.
 std::vector<sql::FieldPath> NamedFieldsOf(const AnomalyRequest& request) {
@@ -72,9 +69,7 @@ class TallyReader {
         window_(report->window),
         given_(request.parameters),
         parameters_(request.parameters),
-        name_(source_.by.empty()
-                  ? "null"
-                  : fmt::format("coalesce(left(({}\n)::text, 200), '(none)')", source_.by)) {}
+        name_(SeriesNameSql(source_)) {}
 
   StatusOr<DayTallies> Read(std::uint64_t shift) {
     ASSIGN_OR_RETURN(QueryRows rows, run_(TallySql(shift), parameters_, caller_));
@@ -93,6 +88,14 @@ class TallyReader {
       return Unavailable("some events cannot be read");
     }
     return TalliesOf(rows.result, window_.first - shift);
+  }
+
+  // Call it after Read, which may narrow the series.
+  StatusOr<Arrivals> ReadArrivals(std::uint64_t now) const {
+    if (window_.to + kMaxLateSeconds < now) return Arrivals();
+    ASSIGN_OR_RETURN(const QueryRows rows,
+                     run_(ArrivalsSql(source_, name_, now), parameters_, caller_));
+    return ArrivalsOf(rows.result);
   }
 
   std::optional<std::uint64_t> complete_to() const { return complete_to_; }
@@ -214,23 +217,35 @@ std::vector<std::string> NamesByEvents(const std::vector<DayTallies>& days) {
   return names;
 }
 
+// Returns how many of the window's last steps still lack events that arrive `late_seconds` late.
+std::size_t OpenStepsOf(const AnomalyWindow& window, std::uint64_t late_seconds,
+                        std::uint64_t now) {
+  constexpr std::uint64_t kSecondsToCommit = 2;
+  if (late_seconds == 0) return 0;
+  const std::uint64_t arrived = now - std::min(now, late_seconds + kSecondsToCommit);
+  return window.to / window.step - std::clamp(arrived, window.first, window.to) / window.step;
+}
+
 // A named series is judged from the first of all events on: before them, its silence means nothing.
 AnomalyReport::Series JudgeNamed(const std::vector<DayTallies>& days, const AnomalyWindow& window,
-                                 const std::optional<std::string>& name) {
-  const std::span all = std::span(days.front().all).first((window.to - window.first) / window.step);
+                                 const std::optional<std::string>& name, std::size_t open_steps) {
+  const std::size_t size = (window.to - window.first) / window.step;
+  const std::span all = std::span(days.front().all).first(size - open_steps);
   const auto begun = std::ranges::find_if(all, [](const StepTally& one) { return one.events > 0; });
   const auto skipped =
       static_cast<std::size_t>(name && begun != all.end() ? begun - all.begin() : 0);
-  const std::vector<StepTally> silence(all.size());
+  const std::vector<StepTally> silence(size);
   const auto steps_of = [&](const DayTallies& day) {
     const auto found = name ? day.by_name.find(*name) : day.by_name.end();
     const auto& steps = !name ? day.all : found == day.by_name.end() ? silence : found->second;
-    return std::span(steps).first(all.size());
+    return std::span(steps).first(size);
   };
-  const std::size_t first = (window.from - window.first) / window.step;
+  // The screen of a late series lies earlier as a whole, or nothing of it might be left.
+  const std::size_t first =
+      all.size() - std::min<std::size_t>(all.size(), (window.to - window.from) / window.step);
   const std::span today = steps_of(days.front());
   SeriesHistory history{.step_seconds = window.step,
-                        .steps = today.subspan(skipped),
+                        .steps = today.first(all.size()).subspan(skipped),
                         .first = first - std::min(first, skipped)};
   for (std::size_t i = 1; i < days.size(); ++i) {
     history.earlier_days.push_back(steps_of(days[i]).subspan(skipped));
@@ -240,7 +255,10 @@ AnomalyReport::Series JudgeNamed(const std::vector<DayTallies>& days, const Anom
     change.first += skipped;
     change.limit += skipped;
   }
-  return {.name = name, .verdict = std::move(verdict), .steps = {today.begin(), today.end()}};
+  return {.name = name,
+          .verdict = std::move(verdict),
+          .steps = {today.begin(), today.end()},
+          .open_steps = open_steps};
 }
 
 // When all events begin or end, that is not repeated for each series.
@@ -249,22 +267,44 @@ bool IsChangeOfAll(const LevelChange& change, const SeriesVerdict& all) {
     const bool is_total =
         one.kind == LevelChange::Kind::kNew || one.kind == LevelChange::Kind::kSilent;
     const std::size_t margin = (one.limit - one.first) / 10 + 2;
-    return is_total && one.measure == Measure::kCount && change.measure == Measure::kCount &&
-           one.rises() == change.rises() && change.first <= one.first + margin &&
-           one.first <= change.first + margin;
+    const bool outlasts = !change.rises() && !one.is_ongoing &&
+                          (change.is_ongoing || change.limit > one.limit + margin);
+    return is_total && !outlasts && one.measure == Measure::kCount &&
+           change.measure == Measure::kCount && one.rises() == change.rises() &&
+           change.first <= one.first + margin && one.first <= change.first + margin;
   });
 }
 
-void JudgeAll(const std::vector<DayTallies>& days, AnomalyReport* report) {
+}  // namespace
+
+std::span<const StepTally> AnomalyReport::StepsSince(const Series& one,
+                                                     std::uint64_t second) const {
+  const std::span<const StepTally> steps = one.arrived();
+  const std::size_t first = (second - std::min(second, window.first)) / window.step;
+  return steps.subspan(std::min(first, steps.size()));
+}
+
+std::optional<double> AnomalyReport::LevelOf(std::span<const StepTally> steps,
+                                             Measure measure) const {
+  if (steps.empty()) return std::nullopt;
+  return LevelOfStep(TotalOf(steps), measure, steps.size() * window.step);
+}
+
+void JudgeTallies(const std::vector<DayTallies>& days, const Arrivals& arrivals, std::uint64_t now,
+                  AnomalyReport* report) {
   std::vector<std::string> names = NamesByEvents(days);
   if (names.size() > kMaxAnomalySeries) {
     report->series_left_out = std::max(report->series_left_out, names.size() - kMaxAnomalySeries);
     names.resize(kMaxAnomalySeries);
   }
-  report->series.push_back(JudgeNamed(days, report->window, {}));
-  for (const std::string& name : names) {
-    report->series.push_back(JudgeNamed(days, report->window, name));
-  }
+  const auto judge = [&](const std::optional<std::string>& name) {
+    const std::uint64_t late_seconds = LateSecondsOf(arrivals, name);
+    const std::size_t open_steps = OpenStepsOf(report->window, late_seconds, now);
+    report->series.push_back(JudgeNamed(days, report->window, name, open_steps));
+    report->series.back().late_seconds = late_seconds;
+  };
+  judge(std::nullopt);
+  for (const std::string& name : names) judge(name);
   for (const AnomalyReport::Series& series : report->series) {
     for (const LevelChange& change : series.verdict.changes) {
       if (series.name && IsChangeOfAll(change, report->series.front().verdict)) continue;
@@ -281,8 +321,6 @@ void JudgeAll(const std::vector<DayTallies>& days, AnomalyReport* report) {
   };
   std::ranges::stable_sort(report->findings, std::greater(), rank);
 }
-
-}  // namespace
 
 StatusOr<AnomalyWindow> WindowOf(const AnomalyRequest& request, std::uint64_t now) {
   constexpr std::uint64_t kLeastStep = 10;
@@ -357,8 +395,43 @@ StatusOr<AnomalyReport> FindAnomalies(const AnomalyRequest& request, std::uint64
         SettledTo(Epoch(*complete_to), now, kLongestWaitForWriters).value() + 1;
     window.to = std::clamp(end / window.step * window.step, window.from, window.to);
   }
-  JudgeAll(days, &report);
+  ASSIGN_OR_RETURN(const Arrivals arrivals, reader.ReadArrivals(now));
+  JudgeTallies(days, arrivals, now, &report);
   return report;
+}
+
+StatusOr<std::uint64_t> FindLateSeconds(const AnomalyRequest& request, std::uint64_t now,
+                                        const RunQuery& run, QueryCaller caller) {
+  RETURN_IF_ERROR(CheckName("bucket", request.source.bucket));
+  caller.checked_fields.emplace();
+  const auto rows = run(ArrivalsSql(request.source, "null", now), request.parameters, caller);
+  if (!rows.ok()) return WithoutPosition(rows.status());
+  return LateSecondsOf(ArrivalsOf(rows->result), std::nullopt);
+}
+
+StatusOr<ErrorSamples> ReadErrorSamples(const AnomalySource& source, const AnomalyReport& report,
+                                        const RunQuery& run, QueryCaller caller) {
+  constexpr std::uint64_t kRecentSeconds = 120;
+  std::uint64_t seconds = 0;
+  for (const auto& one : report.series)
+    seconds = std::max(seconds, one.late_seconds + kRecentSeconds);
+  // The message of a span is only its name, so a line with a reason is preferred.
+  const std::string text = fmt::format(
+      "SELECT {}, coalesce(last(concat_ws(': ', _message, nullif(status_message, _message))) "
+      "FILTER (WHERE span_kind IS NULL OR status_message IS NOT NULL), last(_message)) "
+      "FROM \"{}\" WHERE epoch >= {} AND epoch < {} AND ({}\n) AND ({}\n) AND _message IS NOT NULL "
+      "GROUP BY 1 ORDER BY count(*) DESC LIMIT {}",
+      SeriesNameSql(source), source.bucket, report.window.to - std::min(report.window.to, seconds),
+      report.window.to, report.errors, source.where.empty() ? "true" : source.where,
+      kMaxAnomalySeries);
+  caller.checked_fields.emplace();
+  ASSIGN_OR_RETURN(const QueryRows rows, run(text, {}, caller));
+  ErrorSamples samples;
+  for (const std::vector<sql::Value>& row : rows.result.rows) {
+    samples.try_emplace(std::nullopt, row.back().text);
+    if (!row.front().is_null()) samples.try_emplace(std::string(row.front().text), row.back().text);
+  }
+  return samples;
 }
 
 }  // namespace carillon

@@ -1,12 +1,11 @@
 #include "feed/alerts/evaluation.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "base/model/epoch_set.h"
 #include "base/text/utf8.h"
-#include "feed/alerts/anomaly_search.h"
+#include "feed/alerts/recovery.h"
 #include "feed/alerts/samples.h"
 #include "feed/alerts/worsening.h"
 #include "query/plan/versions.h"
@@ -102,17 +101,14 @@ void AddWarnings(const std::vector<std::string>& warnings, AlertEvaluation* eval
 // the new level would soon be the usual one, and the recovery a change.
 std::uint64_t ScreenStartOf(const AlertState& state, std::uint64_t now) {
   constexpr std::uint64_t kScreen = 15 * 60;
-  constexpr std::uint64_t kLongestScreen = 3 * kHourSeconds;
   std::uint64_t from = now - std::min(now, kScreen);
   const auto include = [&](const AlertInstance& instance) {
-    const auto value = instance.row.values.find("start");
-    if (value == instance.row.values.end()) return;
-    const std::string& text = value->second;
-    std::uint64_t start = 0;
-    std::from_chars(text.data(), text.data() + text.size(), start);
+    if (instance.is_failure()) return;
     // A start that lies long before its discovery is only the edge of that round's window.
-    start = std::max(start, instance.active_at - std::min(instance.active_at, kScreen));
-    if (start + kLongestScreen >= now) from = std::min(from, start);
+    const std::uint64_t found_at = instance.active_at;
+    const std::uint64_t start =
+        std::clamp(instance.row.Start(), found_at - std::min(found_at, kScreen), found_at);
+    if (start + kLongestRateChange >= now) from = std::min(from, start);
   };
   for (const AlertInstance& instance : state.instances) include(instance);
   for (const AlertChange& change : state.changes) {
@@ -161,9 +157,7 @@ AlertRow RowOfFinding(const AnomalyReport& report, const AnomalyReport::Finding&
                .values = {{"usual", fmt::format("{:.4g}", change.usual)},
                           {"level", fmt::format("{:.4g}", change.level)},
                           {"start", std::to_string(report.SecondOf(change.first))}}};
-  if (finding.series) {
-    row.labels["series"] = finding.series->empty() ? "(empty)" : RepairUtf8(*finding.series);
-  }
+  if (finding.series) row.labels["series"] = SeriesLabelOf(*finding.series);
   if (change.measure == Measure::kDuration && !report.duration_unit.empty()) {
     row.values["unit"] = report.duration_unit;
   }
@@ -189,9 +183,34 @@ void AddAnomalyRows(const AnomalyReport& report, const AlertState& state,
                              [](const AlertRow& row) { return row.labels.contains("series"); });
   }
   for (AlertRow& row : rows) AddRow(std::move(row), evaluation);
-  for (AlertRow& row : further) {
-    if (evaluation->rows.size() < kMaxAlertRows) AddRow(std::move(row), evaluation);
+  const auto add_if_room = [&](AlertRow* row) {
+    if (evaluation->rows.size() < kMaxAlertRows) AddRow(std::move(*row), evaluation);
+  };
+  for (AlertRow& row : UnrecoveredRows(report, state, evaluation->rows)) add_if_room(&row);
+  for (AlertRow& row : further) add_if_room(&row);
+}
+
+bool IsRowOfErrors(const AlertRow& row) {
+  return row.Label("measure") == ToString(Measure::kErrors);
+}
+
+void AddErrorSamples(const ErrorSamples& samples, AlertEvaluation* evaluation) {
+  AlertLabels by_label;
+  for (const auto& [name, text] : samples) by_label[name ? SeriesLabelOf(*name) : ""] = text;
+  for (AlertRow& row : evaluation->rows) {
+    if (IsRowOfErrors(row)) AddSamples({{"sample", by_label[row.Label("series")]}}, &row);
   }
+}
+
+}  // namespace
+
+AnomalyRequest AnomalyRequestOf(const Alert& alert, const AlertState& state, std::uint64_t now) {
+  constexpr std::uint64_t kStep = 15;
+  return {.source = *alert.anomalies,
+          .from = ScreenStartOf(state, now),
+          .to = now,
+          .step = kStep,
+          .version = alert.version};
 }
 
 AlertEvaluation EvaluationOfAnomalies(const AnomalyReport& report, const AlertState& state) {
@@ -211,8 +230,6 @@ AlertEvaluation EvaluationOfAnomalies(const AnomalyReport& report, const AlertSt
   if (report.is_partial) evaluation.trouble = kPartialResult;
   return evaluation;
 }
-
-}  // namespace
 
 AlertEvaluation EvaluationOf(const QueryRows& rows, std::uint64_t version) {
   AlertEvaluation evaluation;
@@ -247,7 +264,6 @@ AlertEvaluation EvaluationOf(const QueryRows& rows, std::uint64_t version) {
 
 StatusOr<AlertEvaluation> Evaluate(const Alert& alert, const AlertState& state, std::uint64_t now,
                                    const RunQuery& run_query, const QueryCaller& caller) {
-  constexpr std::uint64_t kStep = 15;
   const RunQuery run = [&](const std::string& text, const QueryParameters& parameters,
                            const QueryCaller& of) {
     return run_query(alert.version == 3 ? sql::WithRulesOfVersion3(text) : text, parameters, of);
@@ -255,19 +271,22 @@ StatusOr<AlertEvaluation> Evaluate(const Alert& alert, const AlertState& state, 
   if (!alert.anomalies) {
     ASSIGN_OR_RETURN(const QueryRows rows, run(alert.sql, {}, caller));
     AlertEvaluation evaluation = EvaluationOf(rows, alert.version);
-    evaluation.label_warnings =
+    evaluation.advice =
         ChangingLabelWarnings(alert, LabelNamesOf(rows.result.names), evaluation.rows, state);
-    AddWarnings(evaluation.label_warnings, &evaluation);
+    AddWarnings(evaluation.advice, &evaluation);
     return evaluation;
   }
-  const AnomalyRequest request{.source = *alert.anomalies,
-                               .from = ScreenStartOf(state, now),
-                               .to = now,
-                               .step = kStep,
-                               .version = alert.version};
+  const AnomalyRequest request = AnomalyRequestOf(alert, state, now);
   ASSIGN_OR_RETURN(AnomalyReport report, FindAnomalies(request, now, run, caller));
   RETURN_IF_ERROR(ExcuseBeginning(alert.anomalies->bucket, run, caller, &report));
-  return EvaluationOfAnomalies(report, state);
+  AlertEvaluation evaluation = EvaluationOfAnomalies(report, state);
+  if (alert.version >= 6 && std::ranges::any_of(evaluation.rows, IsRowOfErrors)) {
+    // An alarm without a sample is better than none.
+    AddErrorSamples(
+        ReadErrorSamples(*alert.anomalies, report, run, caller).value_or(ErrorSamples()),
+        &evaluation);
+  }
+  return evaluation;
 }
 
 AlertEvaluation FailedEvaluation(const Status& why) {

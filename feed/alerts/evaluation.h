@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "feed/alerts/alert_state.h"
+#include "feed/alerts/anomaly_search.h"
 #include "feed/alerts/run_query.h"
 
 // Makes the rows of one evaluation of an alert. Pure but for `run_query`.
@@ -13,6 +14,12 @@ namespace carillon {
 // changed to valid Alertmanager names, and long strings are cut. If there are too many rows, or two
 // with the same labels, the earlier rows are kept and `trouble` is set. `version`: Alert::version.
 AlertEvaluation EvaluationOf(const QueryRows& rows, std::uint64_t version = kAlertVersion);
+
+// Returns what an alert on anomalies searches at `now`. Requires: `alert.anomalies`.
+AnomalyRequest AnomalyRequestOf(const Alert& alert, const AlertState& state, std::uint64_t now);
+// Returns a row for each ongoing change of `report`, and the rows of `state` that have not
+// recovered.
+AlertEvaluation EvaluationOfAnomalies(const AnomalyReport& report, const AlertState& state);
 
 // Runs the alert's query, or its search for anomalies. An anomaly that is active in `state` is
 // still compared with the time before its start. Errors: those of `run_query`.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <span>
+#include <tuple>
 #include <vector>
 
 #include <re2/re2.h>
@@ -78,18 +79,35 @@ std::string IdOfChange(const Alert& alert, const AlertInstance& changed) {
   return fmt::format("{:016x}", Hash64(json.EndArray().Take()));
 }
 
-// Chats read markup, links, and mentions in `text`, but not within backticks. Slack also wants
-// three characters escaped.
+// Slack wants three characters escaped.
+std::string EscapedForChat(char c) {
+  return c == '&' ? "&amp;" : c == '<' ? "&lt;" : c == '>' ? "&gt;" : std::string(1, c);
+}
+
+// Chats read markup, links, and mentions in `text`, but not within backticks.
 std::string QuotedForChat(std::string_view text) {
   std::string quoted = "`";
   for (const char c : text) {
-    if (c == '&' || c == '<' || c == '>') {
-      quoted += c == '&' ? "&amp;" : c == '<' ? "&lt;" : "&gt;";
-    } else {
-      quoted += c == '`' ? '\'' : static_cast<unsigned char>(c) < ' ' ? ' ' : c;
-    }
+    quoted += EscapedForChat(c == '`' ? '\'' : static_cast<unsigned char>(c) < ' ' ? ' ' : c);
   }
   return quoted + "`";
+}
+
+// The author of a summary may mean a mention, a link, or an escape, unless it is within backticks.
+std::string SummaryForChat(const std::string& summary) {
+  static const RE2 kMarkup(R"((<(?:[!@#]\w|https?://|mailto:)[^<>]*>|&(?:amp|lt|gt);))");
+  std::string text;
+  bool is_quoted = false;
+  for (re2::StringPiece rest(summary); !rest.empty();) {
+    if (std::string markup; !is_quoted && RE2::Consume(&rest, kMarkup, &markup)) {
+      text += markup;
+      continue;
+    }
+    if (rest[0] == '`') is_quoted = !is_quoted;
+    text += EscapedForChat(rest[0]);
+    rest.remove_prefix(1);
+  }
+  return text;
 }
 
 // Three digits, but all of those before the point.
@@ -99,7 +117,8 @@ std::string RoundedForChat(double number) {
                                           : fmt::format("{:.3g}", number);
 }
 
-std::string AnomalySentenceOf(const AlertRow& row) {
+std::string AnomalySentenceOf(const AlertInstance& changed) {
+  const AlertRow& row = changed.row;
   const std::string series = row.Label("series");
   const std::string measure = row.Label("measure");
   const double scale = measure == "errors" ? 100 : 1;
@@ -114,16 +133,24 @@ std::string AnomalySentenceOf(const AlertRow& row) {
       levels += fmt::format(", {0} {2}, baseline {1} {2}", level, usual, unit->second);
     }
   }
-  return fmt::format("{}: {}{}, since {}", series.empty() ? "all events" : QuotedForChat(series),
-                     row.labels.contains(kWorseLabel) ? "worse, " : "", levels,
-                     Rfc3339(static_cast<std::uint64_t>(row.Number("start"))));
+  if (row.IsOutage() && row.Number("level") == 0) {
+    levels = fmt::format("silent, baseline {} events a second", usual);
+  }
+  const bool is_over = changed.phase == AlertPhase::kResolved;
+  return fmt::format("{}: {}{}{}, {} {}", series.empty() ? "all events" : QuotedForChat(series),
+                     is_over ? "was " : "", row.labels.contains(kWorseLabel) ? "worse, " : "",
+                     levels, is_over ? "from" : "since", Rfc3339(row.Start()));
 }
 
 std::string ChatLineOf(const Alert& alert, const AlertInstance& changed) {
   std::string line = fmt::format("{} {}", alert.name, ToString(changed.phase));
-  if (!alert.summary.empty() && !changed.is_failure()) line += ": " + alert.summary;
-  if (alert.anomalies && !changed.is_failure())
-    return line + " (" + AnomalySentenceOf(changed.row) + ")";
+  if (!alert.summary.empty() && !changed.is_failure()) line += ": " + SummaryForChat(alert.summary);
+  if (alert.anomalies && !changed.is_failure()) {
+    line += " (" + AnomalySentenceOf(changed) + ")";
+    const auto sample = changed.row.values.find("sample");
+    if (sample == changed.row.values.end() || sample->second.empty()) return line;
+    return line + " " + QuotedForChat(sample->second);
+  }
   static const RE2 kFraction(R"(-?\d+\.\d+)");
   for (const auto& [name, value] : changed.row.labels) {
     line += " " + QuotedForChat(fmt::format("{}={}", name, value));
@@ -138,8 +165,8 @@ std::string ChatLineOf(const Alert& alert, const AlertInstance& changed) {
   return line;
 }
 
-// The unsent changes that get a line of text, the most important first: the news before the changes
-// that have waited for it, and all events before single series.
+// The unsent changes that get a line of text, the most important first: outages, then the news
+// before the changes that have waited for it, and all events before single series.
 std::vector<const AlertChange*> ChangesForChat(const Alert& alert, const AlertState& state) {
   std::vector<const AlertChange*> shown;
   for (std::size_t i = 0; i < state.changes.size(); ++i) {
@@ -154,7 +181,9 @@ std::vector<const AlertChange*> ChangesForChat(const Alert& alert, const AlertSt
   }
   if (!alert.anomalies) return shown;
   std::ranges::stable_sort(shown, {}, [](const AlertChange* one) {
-    return std::pair(one->is_minor, one->instance.row.labels.contains("series"));
+    const bool is_outage =
+        one->instance.phase == AlertPhase::kFiring && one->instance.row.IsOutage();
+    return std::tuple(!is_outage, one->is_minor, one->instance.row.labels.contains("series"));
   });
   return shown;
 }

@@ -25,16 +25,11 @@ std::optional<RecentLevel> RecentLevelOf(std::span<const StepTally> steps,
   constexpr std::uint64_t kRecentSeconds = 60;
   constexpr double kEnoughEvents = 20;
   // The first step of a change can have events from before the change.
-  double events = 0;
-  for (std::size_t at = change.first + 1; at < steps.size(); ++at) events += steps[at].events;
-  if (events < kEnoughEvents) return std::nullopt;
+  const std::size_t first = std::min(steps.size(), change.first + (change.level > 0 ? 1 : 0));
+  if (change.level > 0 && TotalOf(steps.subspan(first)).events < kEnoughEvents) return std::nullopt;
   StepTally sum;
-  for (std::size_t at = steps.size(); at-- > change.first + 1;) {
-    sum.events += steps[at].events;
-    sum.rated += steps[at].rated;
-    sum.errors += steps[at].errors;
-    sum.timed += steps[at].timed;
-    sum.log_duration += steps[at].log_duration;
+  for (std::size_t at = steps.size(); at-- > first;) {
+    sum.Add(steps[at]);
     const std::uint64_t seconds = (steps.size() - at) * step_seconds;
     const double evidence = change.measure == Measure::kErrors     ? sum.errors
                             : change.measure == Measure::kDuration ? sum.timed
@@ -79,7 +74,7 @@ std::optional<AlertRow> WorseRowOf(const AnomalyReport& report,
       std::ranges::find(report.series, finding.series, &AnomalyReport::Series::name);
   if (series == report.series.end() || first_level <= 0) return std::nullopt;
   const std::optional<RecentLevel> recent =
-      RecentLevelOf(series->steps, report.window.step, finding.change, first_level);
+      RecentLevelOf(series->arrived(), report.window.step, finding.change, first_level);
   if (!recent) return std::nullopt;
 
   const std::size_t reached = WorseStagesOf(finding.change, first_level, recent->level);
@@ -92,7 +87,10 @@ std::optional<AlertRow> WorseRowOf(const AnomalyReport& report,
     worse.labels[kWorseLabel] = kWorseStages[stage - 1];
     const AlertInstance* const known = InstanceWithLabels(state, worse.labels);
     if (known == nullptr) continue;
-    worse.values["start"] = fmt::format("{:.0f}", known->row.Number("start"));
+    worse.values["start"] = std::to_string(known->row.Start());
+    const std::optional<double> level =
+        report.LevelOf(report.StepsSince(*series, known->row.Start()), finding.change.measure);
+    worse.values["level"] = fmt::format("{:.4g}", level.value_or(recent->level));
     break;
   }
   return worse;

@@ -8,6 +8,7 @@
 #include "feed/alerts/alert_records.h"
 #include "feed/alerts/alert_sink.h"
 #include "feed/alerts/evaluation.h"
+#include "feed/alerts/lateness.h"
 #include "feed/alerts/samples.h"
 #include "query/compute.h"
 #include "query/parser/sql.h"
@@ -222,7 +223,33 @@ StatusOr<AlertEvaluation> TryAlert(const CatalogCall& call, bool is_new,
   }
   alert->buckets.assign(buckets.begin(), buckets.end());
   alert->types.emplace(types.begin(), types.end());
+  caller.name_rules = NameRulesOf(*alert);
+  const StatusOr<std::string> late = MissedEventsWarning(
+      *alert, call.store()->NowSeconds(), call.store()->clock(), call.run_query, caller);
+  if (late.ok() && !late->empty()) {
+    evaluation.warnings.push_back(*late);
+    evaluation.advice.push_back(*late);
+  }
   return evaluation;
+}
+
+// The parser's warnings, which hold whatever the events are.
+std::set<std::string> WarningsOfAlertSql(const Alert& alert) {
+  std::vector<std::string> selects = {alert.sql};
+  if (const std::optional<AnomalySource>& source = alert.anomalies) {
+    for (const std::string& part : {source->where, source->by, source->errors, source->duration}) {
+      selects.push_back(fmt::format("SELECT ({}\n) FROM events", part));
+    }
+  }
+  std::set<std::string> warnings;
+  for (const std::string& select : selects) {
+    const auto parsed = sql::ParseSql(select, {});
+    if (!parsed.ok()) continue;
+    for (const sql::Query* query = parsed->get(); query != nullptr; query = query->inner.get()) {
+      warnings.insert(query->warnings.begin(), query->warnings.end());
+    }
+  }
+  return warnings;
 }
 
 Status PrepareAlertBuckets(CatalogHost* host) {
@@ -304,8 +331,8 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
   if (!alert.more_urls.empty()) RETURN_IF_ERROR(CheckAllNodesKnow(call, "a second URL"));
   RETURN_IF_ERROR(CheckCanDefine(call, kAlertKind));
   ASSIGN_OR_RETURN(sql::NameRules rules, NameRulesOfNew(call, alert));
-  std::set<std::string> of_names;
-  rules.on_warning = [&](const std::string& warning) { of_names.insert(warning); };
+  std::set<std::string> of_sql = WarningsOfAlertSql(alert);
+  rules.on_warning = [&](const std::string& warning) { of_sql.insert(warning); };
   ASSIGN_OR_RETURN(const AlertEvaluation trial, TryAlert(call, /*is_new=*/true, rules, &alert));
   if (alert.buckets.empty()) RETURN_IF_ERROR(RequireAdmin(call, kAlertKind, kEveryBucket));
   for (const std::string& bucket : alert.buckets) RETURN_IF_ERROR(CheckBucketOpen(call, bucket));
@@ -333,9 +360,9 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
   WriteAlertMessage(call, alert, response->mutable_alert());
   std::vector<std::string> warnings = trial.warnings;
   std::erase_if(warnings, [&](const std::string& one) {
-    return !of_names.contains(one) && KindOfWarning(one) != WarningKind::kFieldNotFound;
+    return !of_sql.contains(one) && KindOfWarning(one) != WarningKind::kFieldNotFound;
   });
-  warnings.insert(warnings.end(), trial.label_warnings.begin(), trial.label_warnings.end());
+  warnings.insert(warnings.end(), trial.advice.begin(), trial.advice.end());
   if (old && old->id != alert.id) {
     if (const std::optional<std::string> warning = FinishAlert(call, *old))
       warnings.push_back(*warning);

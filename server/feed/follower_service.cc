@@ -52,7 +52,9 @@ AlertServices AlertServicesOf(const FollowerService::Options& options, const Can
   const auto run_query = [run = options.run_query, stopping](const std::string& sql,
                                                              const QueryParameters& parameters,
                                                              QueryCaller caller) {
-    caller.is_cancelled = [stopping] { return stopping->load(); };
+    caller.is_cancelled = [stopping, own = caller.is_cancelled] {
+      return stopping->load() || (own && own());
+    };
     return run(sql, parameters, caller);
   };
   return {.run_query = run_query,

@@ -18,6 +18,7 @@ namespace {
 struct AnomalyCall {
   AnomalyRequest request;
   bool wants_levels = false;
+  bool only_lateness = false;
 };
 
 StatusOr<AnomalyCall> ParseAnomalyCall(ByteSpan body) {
@@ -38,6 +39,8 @@ StatusOr<AnomalyCall> ParseAnomalyCall(ByteSpan body) {
       ASSIGN_OR_RETURN(*number->second, JsonUnsigned(name, value, kEveryEpoch.limit.value()));
     } else if (name == "levels") {
       ASSIGN_OR_RETURN(call.wants_levels, JsonFlag(name, value));
+    } else if (name == "only_lateness") {
+      ASSIGN_OR_RETURN(call.only_lateness, JsonFlag(name, value));
     } else if (name == "parameters") {
       ASSIGN_OR_RETURN(const QueryRequest query, ParseQueryRequest(R"({"sql":"-","parameters":)" +
                                                                    simdjson::minify(value) + "}"));
@@ -116,6 +119,21 @@ void WriteVerdict(const AnomalyReport::Series& series, JsonWriter* json) {
   }
   json->EndArray();
   WriteLevel("usual_rate", series.verdict.usual_rate, json);
+  json->Field("late_seconds", series.late_seconds);
+}
+
+// The levels of the last minute that was evaluated, in whole steps.
+void WriteRecentLevels(const AnomalyReport& report, const AnomalyReport::Series& series,
+                       JsonWriter* json) {
+  constexpr std::uint64_t kRecentSeconds = 60;
+  const std::uint64_t to = report.SecondOf(series.arrived().size());
+  const auto steps = report.StepsSince(series, to - std::min(to, kRecentSeconds));
+  json->Key("recent").BeginObject();
+  json->Field("from", to - steps.size() * report.window.step).Field("to", to);
+  for (const Measure measure : kMeasures) {
+    WriteLevel(ToString(measure), report.LevelOf(steps, measure), json);
+  }
+  json->EndObject();
 }
 
 std::string AnomalyReportJson(const AnomalyReport& report, bool with_levels) {
@@ -131,6 +149,7 @@ std::string AnomalyReportJson(const AnomalyReport& report, bool with_levels) {
   json.EndArray().Key("series").BeginArray();
   for (const auto& series : report.series) {
     WriteVerdict(series, &json.BeginObject());
+    WriteRecentLevels(report, series, &json);
     if (with_levels) WriteLevels(report.window, series, &json);
     json.EndObject();
   }
@@ -148,13 +167,20 @@ void HandleAnomalies(const RouteContext& context, HttpRequest request, Reply rep
   if (request.when_client_goes) request.when_client_goes([has_gone] { *has_gone = true; });
   const auto body = std::make_shared<std::string>();
   const auto search = [wanted = std::move(parsed->request), with_levels = parsed->wants_levels,
-                       has_gone, body](const CatalogCall& call) {
+                       only_lateness = parsed->only_lateness, has_gone,
+                       body](const CatalogCall& call) {
     if (!call.run_query) return Unimplemented("SQL is not available on this node");
     RETURN_IF_ERROR(CheckName("bucket", wanted.source.bucket));
     RETURN_IF_ERROR(call.require(Right::kRead, wanted.source.bucket));
     RETURN_IF_ERROR(CheckBucketOpen(call, wanted.source.bucket));
     QueryCaller caller = QueryCallerOf(call);
     caller.is_cancelled = [&] { return *has_gone || call.is_cancelled(); };
+    if (only_lateness) {
+      ASSIGN_OR_RETURN(const std::uint64_t seconds,
+                       FindLateSeconds(wanted, call.store()->NowSeconds(), call.run_query, caller));
+      *body = fmt::format("{{\"late_seconds\":{}}}\n", seconds);
+      return OkStatus();
+    }
     ASSIGN_OR_RETURN(const AnomalyReport report,
                      FindAnomalies(wanted, call.store()->NowSeconds(), call.run_query, caller));
     *body = AnomalyReportJson(report, with_levels);

@@ -168,6 +168,21 @@ TEST_F(AlertStateTest, AChatGetsAnAnomalyInWords) {
               HasSubstr("a firing (`BR`: 17% errors, baseline 0.3%, since 2027-01-15T08:00:00Z)"));
 }
 
+TEST_F(AlertStateTest, AChatGetsAnOutageFirstAndTheSummaryAsText) {
+  alert_.for_seconds = 0;
+  alert_.anomalies = AnomalySource{.bucket = "shop"};
+  alert_.summary = "<!here> ms:<100 status:>499 `<@U1>`";
+  const AlertRow errors{.labels = {{"measure", "errors"}, {"kind", "up"}},
+                        .values = {{"level", "0.17"}, {"sample", "a < b"}}};
+  const AlertRow outage{.labels = {{"series", "pay"}, {"measure", "count"}, {"kind", "down"}},
+                        .values = {{"level", "0"}, {"usual", "10"}}};
+  Advance(alert_, {.rows = {errors, outage}}, now_, &state_);
+  const std::string body = NotificationOf(alert_, state_).value_or("");
+  EXPECT_THAT(body, HasSubstr(R"("text":"a firing: <!here> ms:&lt;100 status:&gt;499 )"
+                              "`&lt;@U1&gt;` (`pay`: silent, baseline 10 events a second, since"));
+  EXPECT_THAT(body, HasSubstr(") `a &lt; b`"));
+}
+
 TEST_F(AlertStateTest, AChatGetsDurationsOnlyWithTheirUnit) {
   alert_.for_seconds = 0;
   alert_.anomalies = AnomalySource{.bucket = "shop"};

@@ -107,6 +107,28 @@ TEST_P(AnomaliesTest, AChangeThatWeakensOrGrowsKeepsItsStart) {
   Add(62, 10);
   for (const double rate : {25, 300, 25}) Add(4, rate);
   ExpectOngoing(Measure::kCount, Kind::kUp, 62, 0);
+  EXPECT_NEAR(Judge().changes.at(0).level, 350.0 / 3, 2);
+}
+
+TEST_P(AnomaliesTest, TwoChangesInARowHaveTheirOwnStartsAndLevels) {
+  Add(62, 10, 0, 20);
+  Add(7, 10, 0, 40);
+  Add(3, 10, 0, 20);
+  Add(3, 10, 0, 400);
+  const std::vector<LevelChange> changes = Judge().changes;
+  ASSERT_EQ(changes.size(), 2U);
+  EXPECT_FALSE(changes[0].is_ongoing);
+  EXPECT_NEAR(changes[0].level, 40, 3);
+  EXPECT_EQ(changes[1].first, 72U * 4);
+  EXPECT_NEAR(changes[1].level, 400, 30);
+}
+
+TEST_P(AnomaliesTest, AYoungSeriesIsNotNewAgainAfterAnOutage) {
+  Add(55, 0);
+  Add(12, 10);
+  Add(5, 0);
+  Add(3, 10);
+  for (const LevelChange& change : Judge().changes) EXPECT_LT(change.first, 70U * 4);
 }
 
 TEST_P(AnomaliesTest, AChangeThatIsOverHasAnEnd) {

@@ -2,10 +2,8 @@
 // the figures of docs/MEASUREMENTS.md. CARILLON_ANOMALY_SEEDS=FIRST:COUNT chooses the days.
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <iostream>
 #include <map>
-#include <sstream>
 
 #include "feed/alerts/anomaly_search.h"
 #include "feed/alerts/notification.h"
@@ -98,14 +96,8 @@ const std::map<Incident, const char*> kIncidentNames = {
 
 Evaluation EvaluateSeeds(bool has_earlier_days) {
   constexpr int kIncidentsOfKind = 20;
-  const char* const wanted = std::getenv("CARILLON_ANOMALY_SEEDS");
-  std::istringstream seeds(wanted != nullptr ? wanted : fmt::format("1:{}", Scaled(2)));
-  std::uint64_t first = 0;
-  std::uint64_t count = 0;
-  char colon = 0;
-  seeds >> first >> colon >> count;
   Evaluation result;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  for (const std::uint64_t seed : TrafficSeeds(Scaled(2))) {
     SeededTraffic traffic(seed);
     CountFalseAlarms(traffic, has_earlier_days, &result);
     SeededTraffic::Series series = traffic.series();

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <cstdlib>
 #include <numbers>
+#include <numeric>
 #include <span>
+#include <sstream>
 #include <vector>
 
 #include "base/random.h"
@@ -12,6 +15,18 @@
 
 // Traffic whose incidents are known, as the tallies that the node's queries would return.
 namespace carillon {
+
+// The seeds that CARILLON_ANOMALY_SEEDS=FIRST:COUNT names, or else 1 to `count`.
+inline std::vector<std::uint64_t> TrafficSeeds(std::uint64_t count) {
+  std::uint64_t first = 1;
+  if (const char* const wanted = std::getenv("CARILLON_ANOMALY_SEEDS")) {
+    char colon = 0;
+    std::istringstream(wanted) >> first >> colon >> count;
+  }
+  std::vector<std::uint64_t> seeds(count);
+  std::iota(seeds.begin(), seeds.end(), first);
+  return seeds;
+}
 
 // The distributions are written out, because those of the standard library differ between versions.
 class TrafficRandom {

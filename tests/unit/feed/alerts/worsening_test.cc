@@ -7,6 +7,7 @@
 
 #include "feed/alerts/evaluation.h"
 #include "feed/alerts/notification.h"
+#include "feed/alerts/recovery.h"
 
 namespace carillon {
 namespace {
@@ -29,6 +30,7 @@ class WorseningTest : public testing::Test {
 
   StatusOr<QueryRows> Tally(const std::string& sql, const QueryParameters& /*parameters*/,
                             const QueryCaller& /*caller*/) {
+    if (!sql.starts_with("SELECT epoch")) return QueryRows();  // no late events, and no samples
     last_sql_ = sql;
     std::uint64_t from = 0;
     std::uint64_t to = 0;
@@ -77,17 +79,45 @@ class WorseningTest : public testing::Test {
 };
 
 TEST_F(WorseningTest, ATotalOutageIsSentWhileAHostIsSilent) {
-  EXPECT_THAT(Play({.silent_hosts = 1}, 3), ElementsAre(HasSubstr("`1`: 0 events")));
-  EXPECT_THAT(Play({.rate = 0}, 5), ElementsAre(HasSubstr("firing (all events: 0 events")));
+  EXPECT_THAT(Play({.silent_hosts = 1}, 3), ElementsAre(HasSubstr("`1`: silent")));
+  EXPECT_THAT(Play({.rate = 0}, 5), ElementsAre(HasSubstr("firing (all events: silent")));
 }
 
 TEST_F(WorseningTest, ATotalOutageIsSentWhileAllEventsAreFew) {
   EXPECT_THAT(Play({.rate = 5}, 10), ElementsAre(HasSubstr("all events: 40 events")));
-  // The first of these minutes still has a few events.
-  EXPECT_THAT(Play({.rate = 0}, 10), ElementsAre(HasSubstr("all events: worse, 10 events"),
-                                                 HasSubstr("all events: worse, 0 events")));
+  EXPECT_THAT(Play({.rate = 0}, 10), ElementsAre(HasSubstr("all events: worse, silent")));
   EXPECT_THAT(Play({}, 10), testing::Each(HasSubstr("resolved")));
   EXPECT_THAT(state_.instances, IsEmpty());
+}
+
+TEST_F(WorseningTest, NoRowIsResolvedDuringAnOutageOfADay) {
+  Play({.error_share = 0.3, .ms = 200}, 3);
+  Play({.error_share = 0.3, .ms = 200, .silent_hosts = 1}, 1);
+  Play({.rate = 0}, 3);
+  const std::size_t rows = state_.instances.size();
+  for (const std::uint64_t pause : {1200U, 4U * 3600U, 86'400U}) {
+    now_ += pause;
+    EXPECT_THAT(Play({.rate = 0}, 1), IsEmpty()) << pause;
+    EXPECT_EQ(state_.instances.size(), rows) << pause;
+  }
+  EXPECT_THAT(Play({}, 8), testing::Each(HasSubstr("resolved")));
+  EXPECT_THAT(state_.instances, IsEmpty());
+}
+
+TEST_F(WorseningTest, AHostThatDoesNotReturnFromATotalOutageFires) {
+  Play({.rate = 0}, 3);
+  Play({.silent_hosts = 1}, 8);
+  ASSERT_EQ(state_.instances.size(), 1U);
+  EXPECT_EQ(state_.instances[0].row.Label("series"), "1");
+  now_ += kLongestAnomaly;
+  EXPECT_THAT(Play({.silent_hosts = 1}, 1), ElementsAre(HasSubstr("resolved (`1`: was silent")));
+}
+
+TEST_F(WorseningTest, ErrorsDoNotBecomeTheBaseline) {
+  Play({.error_share = 0.3}, 2);
+  now_ += 86'400;
+  EXPECT_THAT(Play({.error_share = 0.3}, 1), IsEmpty());
+  EXPECT_THAT(Play({}, 7), ElementsAre(HasSubstr("resolved")));
 }
 
 TEST_F(WorseningTest, ErrorsAreSentAgainAsTheyGrowButNotAsTheyFall) {
