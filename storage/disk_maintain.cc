@@ -10,6 +10,7 @@ namespace {
 
 // A scrub that cannot follow the writes still returns, so that the node can stop.
 constexpr std::uint64_t kMaxScrubCatchUpBytes = std::uint64_t{4} << 30;
+constexpr std::size_t kSegmentsCheckedAtOnce = 16;
 
 }  // namespace
 
@@ -19,10 +20,13 @@ void Disk::Maintain() {
   if (const Status there = CheckStillThere(options_.files, directory_); !there.ok()) {
     NoteTrouble(there);
   }
+  const auto has_file = [this](SegmentId id) {
+    return options_.files->Exists(directory_.SegmentPath(id));
+  };
   for (const auto& [ttl_class, stream] : streams_) {
     const auto active = stream->position();
     if (!active || !Writable().ok()) continue;
-    if (options_.files->Exists(directory_.SegmentPath(active->segment))) continue;
+    if (has_file(active->segment)) continue;
     NoteTrouble(Unavailable("the file of segment {} was deleted", active->segment));
     // The reopening reports the loss only if the index knows the segment.
     const std::shared_lock flushing(index_mutex_);
@@ -35,6 +39,9 @@ void Disk::Maintain() {
     if (Writable().ok()) MaintainStreams(now);
     if (Writable().ok()) PersistQuarantine();
     if (Writable().ok()) KeepIndex(FlushIndexIfDue());
+    if (Writable().ok() && segments_.FindDeleted(kSegmentsCheckedAtOnce, has_file)) {
+      KeepIndex(index_->Flush());  // so that a restart knows of the loss
+    }
     segments_.OpenUnopened();
   }
   CheckSpace();

@@ -278,4 +278,30 @@ void SegmentTable::OpenUnopened() {
   }
 }
 
+bool SegmentTable::FindDeleted(std::size_t count, const std::function<bool(SegmentId)>& has_file) {
+  std::vector<SegmentId> sealed;
+  {
+    const std::shared_lock lock(mutex_);
+    auto next = slots_.upper_bound(checked_);
+    for (std::size_t left = std::min(count, slots_.size()); left > 0; --left, ++next) {
+      if (next == slots_.end()) next = slots_.begin();
+      checked_ = next->first;
+      if (next->second.entry.sealed && !next->second.missing) sealed.push_back(checked_);
+    }
+  }
+  bool found = false;
+  for (const SegmentId id : sealed) {
+    if (has_file(id)) continue;  // without the lock: it waits for the disk
+    {
+      const std::unique_lock lock(mutex_);
+      const auto slot = slots_.find(id);
+      if (slot == slots_.end()) continue;  // it has expired meanwhile
+      slot->second.reader = nullptr;
+      open_.erase(id);
+    }
+    if (Open(id).status().code() == StatusCode::kDataLoss) found = true;
+  }
+  return found;
+}
+
 }  // namespace carillon

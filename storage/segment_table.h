@@ -75,6 +75,9 @@ class SegmentTable {
   std::string Unopened() const;
   // Tries those again.
   void OpenUnopened();
+  // Checks the next `count` segments, going round, and marks the sealed ones without a file as
+  // missing. True: there was one. One caller at a time.
+  bool FindDeleted(std::size_t count, const std::function<bool(SegmentId)>& has_file);
 
  private:
   struct Slot {
@@ -98,6 +101,7 @@ class SegmentTable {
   std::set<SegmentId> unopened_;  // those with a failure
   std::set<std::pair<std::uint32_t, SegmentId>> by_class_;
   std::set<std::pair<std::uint64_t, SegmentId>> by_expiry_;  // the sealed ones that expire
+  SegmentId checked_ = {};                                   // the last one of FindDeleted
   Totals totals_;
   std::atomic<std::size_t> missing_{0};
   mutable std::atomic<std::uint64_t> uses_{0};

@@ -44,6 +44,26 @@ TEST_P(StoreLossesTest, AMissingSegmentIsALossUntilItIsAccepted) {
   EXPECT_TRUE(store_->Losses().empty());
 }
 
+TEST_P(StoreLossesTest, ASealedSegmentThatIsDeletedWhileOpenIsALoss) {
+  options_.segment_bytes = 64 << 10;
+  options_.allocate_bytes = 16 << 10;
+  Open();
+  const ChunkWrite first = Write(1);
+  for (std::uint64_t number = 2; store_->stats().segments < 2; ++number) {
+    ASSERT_TRUE(Put(TestChunk(number, Bytes(10'000, 'x'))).status.ok());
+  }
+  store_->Maintain(0);
+  EXPECT_EQ(ReadCode(first), StatusCode::kOk);
+  const auto names = options_.files->List(SegmentsOf(0));
+  ASSERT_TRUE(options_.files->Remove(SegmentsOf(0) + "/" + names.value().front()).ok());
+  store_->Maintain(0);
+  EXPECT_EQ(store_->Losses().size(), 1u);
+  EXPECT_EQ(ReadCode(first), StatusCode::kDataLoss);
+  EXPECT_TRUE(Put(first).status.ok());  // as a repair does
+  Reopen();
+  EXPECT_EQ(ReadCode(first), StatusCode::kOk);
+}
+
 TEST_P(StoreLossesTest, ADataDirectoryThatIsNotGivenAnyMoreIsALoss) {
   const std::string first = options_.directories.front();
   options_.directories.push_back(first + "2");
