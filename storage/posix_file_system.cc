@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "base/check.h"
+#include "storage/disk_watchdog.h"
 #include "storage/file_system.h"
 
 namespace carillon {
@@ -56,6 +57,7 @@ class PosixWritableFile final : public WritableFile {
   PosixWritableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
 
   Status WriteAt(std::uint64_t offset, std::span<const ByteSpan> pieces) override {
+    const WatchedCall call("write", path_);
     std::array<iovec, 1024> vectors;
     std::size_t next = 0;
     while (next < pieces.size()) {
@@ -71,11 +73,13 @@ class PosixWritableFile final : public WritableFile {
   }
 
   Status Sync() override {
+    const WatchedCall call("sync", path_);
     if (::fdatasync(fd_.get()) != 0) return ErrnoStatus("fdatasync", path_, errno);
     return OkStatus();
   }
 
   Status Allocate(std::uint64_t size) override {
+    const WatchedCall call("resize", path_);
     int result = 0;
     do {
       result = ::fallocate(fd_.get(), 0, 0, static_cast<off_t>(size));
@@ -89,6 +93,7 @@ class PosixWritableFile final : public WritableFile {
   }
 
   Status Truncate(std::uint64_t size) override {
+    const WatchedCall call("resize", path_);
     if (::ftruncate(fd_.get(), static_cast<off_t>(size)) != 0) {
       return ErrnoStatus("ftruncate", path_, errno);
     }
@@ -96,6 +101,7 @@ class PosixWritableFile final : public WritableFile {
   }
 
   Status PunchHole(std::uint64_t offset, std::uint64_t size) override {
+    const WatchedCall call("resize", path_);
     constexpr std::uint64_t kBlock = 4096;
     const std::uint64_t first = (offset + kBlock - 1) / kBlock * kBlock;
     const std::uint64_t limit = (offset + size) / kBlock * kBlock;
@@ -108,6 +114,7 @@ class PosixWritableFile final : public WritableFile {
   }
 
   Status Close() override {
+    const WatchedCall call("close", path_);
     if (::close(fd_.Release()) != 0) return ErrnoStatus("close", path_, errno);
     return OkStatus();
   }
@@ -143,6 +150,7 @@ class PosixReadableFile final : public ReadableFile {
   PosixReadableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
 
   StatusOr<std::size_t> ReadAt(std::uint64_t offset, std::size_t size, char* out) const override {
+    const WatchedCall call("read", path_);
     std::size_t got = 0;
     while (got < size) {
       const ssize_t read =
@@ -185,6 +193,7 @@ class PosixFileLock final : public FileLock {
 };
 
 StatusOr<int> Open(const std::string& path, int flags) {
+  const WatchedCall call("lookup", path);
   const int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
   if (fd < 0) return ErrnoStatus("open", path, errno);
   return fd;
@@ -208,16 +217,19 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Status Rename(const std::string& from, const std::string& to) override {
+    const WatchedCall call("rename", to);
     if (::rename(from.c_str(), to.c_str()) != 0) return ErrnoStatus("rename", from, errno);
     return OkStatus();
   }
 
   Status Remove(const std::string& path) override {
+    const WatchedCall call("removal", path);
     if (::remove(path.c_str()) != 0) return ErrnoStatus("remove", path, errno);
     return OkStatus();
   }
 
   Status MakeDirectory(const std::string& path) override {
+    const WatchedCall call("creation", path);
     for (std::size_t slash = path.find('/', 1);; slash = path.find('/', slash + 1)) {
       const std::string part = path.substr(0, slash);
       if (::mkdir(part.c_str(), 0755) != 0 && errno != EEXIST) {
@@ -228,6 +240,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Status SyncDirectory(const std::string& path) override {
+    const WatchedCall call("sync", path);
     ASSIGN_OR_RETURN(const int opened, Open(path, O_RDONLY | O_DIRECTORY));
     const Descriptor fd(opened);
     if (::fsync(fd.get()) != 0) return ErrnoStatus("fsync", path, errno);
@@ -235,6 +248,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   StatusOr<std::vector<std::string>> List(const std::string& path) override {
+    const WatchedCall call("listing", path);
     DIR* directory = ::opendir(path.c_str());
     if (directory == nullptr) return ErrnoStatus("list", path, errno);
     std::vector<std::string> names;
@@ -252,10 +266,12 @@ class PosixFileSystem final : public FileSystem {
   }
 
   bool Exists(const std::string& path) override {
+    const WatchedCall call("lookup", path);
     return ::access(path.c_str(), F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
   }
 
   StatusOr<DiskSpace> Space(const std::string& path) override {
+    const WatchedCall call("lookup", path);
     struct statvfs status;
     if (::statvfs(path.c_str(), &status) != 0) return ErrnoStatus("statvfs", path, errno);
     return DiskSpace{.total_bytes = status.f_blocks * status.f_frsize,

@@ -15,6 +15,7 @@
 #include <unordered_map>
 
 #include "storage/digest.h"
+#include "storage/rocksdb_env.h"
 
 namespace carillon {
 namespace {
@@ -234,6 +235,7 @@ class RocksdbFactory final : public KeyValueFactory {
  public:
   explicit RocksdbFactory(const RocksdbOptions& options)
       : cache_(rocksdb::NewLRUCache(options.cache_bytes, kCacheShardBits, false, 0.5)) {
+    db_options_.env = WatchedRocksdbEnv();
     db_options_.create_if_missing = true;
     db_options_.create_missing_column_families = true;
     db_options_.atomic_flush = true;

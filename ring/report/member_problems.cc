@@ -75,6 +75,33 @@ ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts)
   return problems;
 }
 
+ClusterProblems ProblemsOfStalls(const std::string& node, const std::vector<DiskStall>& stalls,
+                                 bool has_withdrawn) {
+  constexpr char kShowDisks[] = "dmesg and iostat -x 1, on its machine";
+  ClusterProblems problems;
+  for (const DiskStall& stall : stalls) {
+    const std::string disk =
+        fmt::format("the disk of {}{}{}", stall.directory, node.empty() ? "" : " on ", node);
+    if (stall.waited >= DiskStall::kSuspectAfter) {
+      const bool is_given_up = has_withdrawn || stall.waited >= DiskStall::kGiveUpAfter;
+      problems.push_back({.kind = "disk_hangs",
+                          .severity = is_given_up ? Severity::kCritical : Severity::kWarning,
+                          .node = node,
+                          .text = fmt::format("{} hangs: a {} has waited for {} s{}", disk,
+                                              stall.call, stall.waited / std::chrono::seconds(1),
+                                              has_withdrawn ? "; other replicas do its work" : ""),
+                          .next = kShowDisks,
+                          .stops_node = is_given_up});
+    } else if (stall.is_slow) {
+      problems.push_back({.kind = "disk_slow",
+                          .node = node,
+                          .text = disk + " is slow: its calls take more than a second",
+                          .next = kShowDisks});
+    }
+  }
+  return problems;
+}
+
 bool RefusesWrites(const ClusterProblem& problem) {
   return problem.kind == kDiskFull || problem.kind == kDiskFailed;
 }

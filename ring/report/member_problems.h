@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/model/disk_stall.h"
 #include "ring/report/problem.h"
 #include "ring/state/cluster_state.h"
 
@@ -29,6 +30,11 @@ struct DiskFacts {
 // its free share is below `facts.min_free`. It is nearly full when that share is below twice
 // `min_free`, and also below `min_free` plus 5 % of the disk.
 ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts);
+
+// Reports the disks that hang or are slow. `node` is empty for a collector. `has_withdrawn`: the
+// node leaves its work to other replicas.
+ClusterProblems ProblemsOfStalls(const std::string& node, const std::vector<DiskStall>& stalls,
+                                 bool has_withdrawn);
 
 // Whether `problem` means that its node refuses new data on at least one disk.
 bool RefusesWrites(const ClusterProblem& problem);
