@@ -41,6 +41,8 @@
 #include "collector/tenant_follower.h"
 #include "collector/user_agent_rules.h"
 #include "ring/report/advice.h"
+#include "ring/report/member_problems.h"
+#include "storage/disk_watchdog.h"
 
 namespace carillon {
 namespace {
@@ -126,9 +128,11 @@ class Collector {
         sizing_(SizeCollector(config, {.cores = UsableCores(), .memory_bytes = UsableMemory()})),
         file_(std::move(file)),
         metrics_(DialectNames()),
-        user_agents_(config.user_agent_rules) {}
+        user_agents_(config.user_agent_rules),
+        watchdog_({SpoolOf(config)}) {}
 
   ~Collector() {
+    watchdog_.Stop();
     if (agent_ != nullptr) agent_->Stop();
   }
 
@@ -179,6 +183,7 @@ class Collector {
         .mirror_per_million = static_cast<std::uint32_t>(config_.mirror_percent * 10'000),
         .metrics = &metrics_,
         .not_ready = [this] { return NotReady(); },
+        .check_spool = [this] { return CheckSpool(); },
         .status = StatusSource()});
     ASSIGN_OR_RETURN(server_, EdgeServer::Start({.address = config_.http,
                                                  .threads = sizing_.threads,
@@ -222,6 +227,10 @@ class Collector {
   // Until a signal to stop, or the pipeline's failure.
   Status Serve(const sigset_t& signals) {
     follower_->SetStatus(page_->Render(SystemClock().Now()));
+    watchdog_.Start([this](Duration waited) {
+      spool_hangs_ = waited >= DiskStall::kGiveUpAfter;
+      follower_->SetStatus(page_->Render(SystemClock().Now()));  // the loop below may hang too
+    });
     const timespec look_every{.tv_sec = 1, .tv_nsec = 0};
     constexpr std::uint64_t kReleaseEvery = 10;  // seconds; a large request leaves much free memory
     for (std::uint64_t turn = 1;; ++turn) {
@@ -250,6 +259,7 @@ class Collector {
 
   Status Stop() {
     const auto grace = std::chrono::seconds(config_.drain_seconds);
+    watchdog_.Stop();
     stopping_ = true;
     follower_->SetStatus(page_->Render(SystemClock().Now()));
     agent_->Stop();
@@ -364,7 +374,15 @@ class Collector {
     ClusterProblems problems = certificates_->Problems();
     if (auto problem = user_agents_.Problem()) problems.push_back(*std::move(problem));
     for (ClusterProblem& problem : agent_->Problems()) problems.push_back(std::move(problem));
+    for (ClusterProblem& problem :
+         ProblemsOfStalls("", watchdog_.stalls(), /*has_withdrawn=*/false)) {
+      problems.insert(problems.begin(), std::move(problem));  // nodes show only the first few
+    }
     return problems;
+  }
+
+  Status CheckSpool() const {
+    return spool_hangs_ ? Unavailable("the disk of the spool hangs") : OkStatus();
   }
 
   StatusOr<bool> ReloadNow() {
@@ -376,6 +394,7 @@ class Collector {
     const PipelineStats stats = pipeline_->stats();
     if (!stats.failure.ok()) return ToString(stats.failure);  // first: a failure is no goodbye
     if (stopping_) return kCollectorStopping;
+    if (const Status spool = CheckSpool(); !spool.ok()) return std::string(Message(spool));
     return stats.is_full ? "the spool is full" : "";
   }
 
@@ -462,6 +481,8 @@ class Collector {
   std::atomic<bool> stopping_{false};
   CollectorMetrics metrics_;
   UserAgentRules user_agents_;
+  DiskWatchdog watchdog_;
+  std::atomic<bool> spool_hangs_{false};
   std::unique_ptr<TenantDirectory> tenants_;
   std::unique_ptr<CollectorCertificates> certificates_;
   const TlsFiles* tls_ = nullptr;  // of certificates_; null: the ports have no TLS

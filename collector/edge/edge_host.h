@@ -36,6 +36,8 @@ struct EdgeHostOptions {
   CollectorMetrics* metrics = nullptr;
   // Why the collector is not ready to take events; empty: it is. Threads: any.
   std::function<std::string()> not_ready = [] { return std::string(); };
+  // An error while the spool's disk hangs: requests over HTTP then fail at once. Threads: any.
+  std::function<Status()> check_spool = [] { return OkStatus(); };
   // What GET /status says: a JSON object. Served where the metrics are; null: nowhere.
   std::function<std::string()> status;
 };

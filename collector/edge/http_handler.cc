@@ -244,6 +244,7 @@ bool HttpHandler::Admit(Exchange* exchange, const EventSource& source) {
   Admission admission;
   exchange->outcome = host_->options().reception->Admit(source, &admission);
   exchange->outcome.events = &exchange->events;
+  if (exchange->outcome.status.ok()) exchange->outcome.status = host_->options().check_spool();
   if (!exchange->outcome.status.ok()) return false;
   exchange->mirror_per_million =
       admission.snapshot->table->tenant(admission.tenant)
