@@ -42,7 +42,7 @@ class ChunkOwners {
   Shares SharesOf(const std::string& bucket) const;
 
   bool IsSelf(std::size_t member) const { return state_->members[member].node == self_; }
-  bool IsUp(std::size_t member) const { return up_[member] || IsSelf(member); }
+  bool IsUp(std::size_t member) const { return up_[member]; }
   std::size_t CountDown() const;
   const Member& MemberOf(std::size_t member) const { return state_->members[member]; }
 

@@ -59,12 +59,16 @@ void Node::RefreshScene(const NodeTime& time) {
 void Node::Step(const NodeTime& time, Input input, Effects* effects) {
   effects_ = effects;
   RefreshScene(time);
+  const std::size_t first_effect = effects->size();
+  const auto handle = [this](auto&& one) { Handle(std::move(one)); };
+  for (Input& failure : std::exchange(refused_, {})) std::visit(handle, std::move(failure));
   if (Holds(input)) {
     held_.push_back(std::move(input));
   } else {
-    std::visit([&](auto&& one) { Handle(std::move(one)); }, std::move(input));
+    std::visit(handle, std::move(input));
   }
   AfterStep();
+  ScreenDiskEffects(first_effect);
   INVARIANT(puts_.bytes() <= counters_.value_bytes_in_flight);  // a put is answered before it ends
 }
 
@@ -327,6 +331,7 @@ void Node::Handle(Completion completion) {
     if (pull != pulls_.end() && completion.more_damaged) pull->second.losses = 0;
   }
   if (owner->foreign && owner->numbering == operations_.numbering()) foreign_.Take(*owner->foreign);
+  if (owner->is_abandoned) return;
   if constexpr (kGoesByNumbers<Completion>) {
     if (IsOfOtherNumbers(*owner)) {
       // The hand-off has begun anew.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/node/membership/disk_health.h"
 #include "server/node/membership/member_clocks.h"
 #include "server/node/membership/plan_sizes.h"
 #include "server/node/membership/removed_members.h"
@@ -86,6 +87,7 @@ class Node {
   const NodeId& self() const { return options_.self; }
   const SyncSchedule& schedule() const { return schedule_; }
   const MemberClocks& clocks() const { return clocks_; }
+  const DiskHealth& disks() const { return disks_; }
   const BucketQuota& quota() const { return quota_; }
   const Losses& losses() const { return losses_; }
   const RemovedMembers& removed() const { return removed_; }
@@ -151,6 +153,12 @@ class Node {
   void HandleJoin(PeerRequest input);
   void Reply(RequestId request, Status status, PeerValue value);
   void ReplyStale(RequestId request);
+
+  // node_disks.cc: disks that hang.
+  void Handle(DiskStallInput input);
+  void AbandonDiskOperations();
+  void ScreenDiskEffects(std::size_t first);
+  bool AnsweredForDisks(const PeerRequest& input);
 
   // node_ring.cc: the ring and its upkeep.
   void Handle(CreateBucketInput input);
@@ -218,6 +226,7 @@ class Node {
   static constexpr RequestId kConflicts{kInternal | 2};
   static constexpr RequestId kClocks{kInternal | 3};
   static constexpr RequestId kRemovals{kInternal | 4};
+  static constexpr RequestId kDisks{kInternal | 5};
   static constexpr int kMaxConflictingPulls = 20;  // in a row, two seconds apart
 
   const NodeOptions options_;
@@ -230,6 +239,8 @@ class Node {
   ChangeLog changes_;
   Losses losses_;
   MemberClocks clocks_;
+  DiskHealth disks_;
+  std::vector<Input> refused_;  // the failures of disk operations that were not started
   BucketQuota quota_;
   AdmissionControl puts_;  // that have no answer yet
   SyncSchedule schedule_;
@@ -262,7 +273,7 @@ class Node {
   std::optional<std::uint32_t> store_bits_;   // what the store goes by; nullopt: not known
   std::optional<RenumberStore> renumbering_;  // under way
   std::optional<Instant> renumber_at_;        // it failed: when to try again
-  std::uint64_t next_internal_ = 5;
+  std::uint64_t next_internal_ = 6;
   NodeCounters counters_;
 };
 

@@ -191,6 +191,10 @@ void Node::Handle(PeerReplied replied) {
     return HandleAddressTold(*owner->peer, replied.reply, &ring);
   }
   if (owner->request == kRing) return ring_.Handle(replied, &ring);
+  if (owner->request == kDisks) {
+    disks_.Handle(replied, scene_);
+    return AbandonDiskOperations();
+  }
   if (owner->request == kClocks) {
     Outbox out = OutboxOf(kClocks);
     return clocks_.Handle(replied, &out);
@@ -251,7 +255,7 @@ FenceVerdict Node::VerdictOn(const PeerRequest& input) const {
 }
 
 void Node::Handle(PeerRequest input) {
-  if (RefusedAsACopy(input)) return;
+  if (RefusedAsACopy(input) || AnsweredForDisks(input)) return;
   switch (VerdictOn(input)) {
     case FenceVerdict::kStranger:
       return Reply(input.request,

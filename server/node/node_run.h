@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "server/node/node.h"
 
-// How the parts of Node (node.cc, node_peers.cc, node_ring.cc) run coordinators. For them alone.
+// How the parts of Node (node*.cc) run coordinators. For them alone.
 namespace carillon {
 
 template <typename Act>

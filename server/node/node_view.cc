@@ -25,7 +25,7 @@ MemberHealth HealthOf(const Member& member, const Node& node, Instant now) {
   MemberHealth health{.node = member.node};
   const Peer* peer = node.ring().swim().table().Find(member.node);
   if (peer == nullptr) {  // this node itself
-    if (node.ring().refused()) health.health = Health::kDegraded;
+    if (node.ring().refused() || node.disks().has_withdrawn()) health.health = Health::kDegraded;
     health.level = kNewestLevel;
     return health;
   }

@@ -91,6 +91,8 @@ class NodeLoop final : public PeerSink {
   void HandlePeer(PeerSender sender, PeerMessage message,
                   std::function<void(PeerReply)> done) override;
   void HandleGossip(GossipMessage message, std::string address) override;
+  // Takes the reports of the DiskWatchdog.
+  void HandleDiskStall(Duration waited) { PostCompletion(DiskStallInput{.waited = waited}); }
 
   // Every request begins with an id of its own, to be set in its input.
   RequestId NewRequest() { return NewRequests(1); }

@@ -11,6 +11,7 @@
 #include "server/shell/start_files.h"
 #include "server/shell/store_effects.h"
 #include "storage/data_directory.h"
+#include "storage/disk_watchdog.h"
 
 namespace carillon {
 namespace {
@@ -269,6 +270,7 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
       },
       peers);
   core->has_node_ = true;
+  core->WatchDisks(options.directories);
   RegisterNumbers(core->metrics_.get(), core->store_.get(), core->node_.get());
   RegisterDiskLoad(core->metrics_.get(), core->threads_.get());
   RegisterSpace(core->metrics_.get(), store);
@@ -285,6 +287,18 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
                           .audit = std::make_shared<AuditLog>(options.directories[open.directory]),
                           .requests = core->requests_.get()});
   return core;
+}
+
+ServerCore::ServerCore() = default;
+
+void ServerCore::WatchDisks(const std::vector<std::string>& directories) {
+  watchdog_ = std::make_unique<DiskWatchdog>(directories);
+  watchdog_->Start(std::bind_front(&NodeLoop::HandleDiskStall, node_.get()));
+  AddProblemSource([this](const std::string& name) {
+    bool has_withdrawn = false;
+    node_->Look([&](const Node& node) { has_withdrawn = node.disks().has_withdrawn(); });
+    return ProblemsOfStalls(name, watchdog_->stalls(), has_withdrawn);
+  });
 }
 
 void ServerCore::ApplyToStore(const ClusterState& state) {
@@ -363,6 +377,7 @@ bool ServerCore::ReachesMajority() const {
 Status ServerCore::Stop() {
   if (stopping_.exchange(true) || store_ == nullptr) return OkStatus();
   if (node_ != nullptr) node_->Stop(kStopGrace);
+  if (watchdog_ != nullptr) watchdog_->Stop();
   if (threads_ != nullptr) threads_->Stop();
   if (requests_ != nullptr) requests_->SetWaitsOf(nullptr);
   const Status closed = store_->Close();

@@ -23,6 +23,8 @@
 
 namespace carillon {
 
+class DiskWatchdog;
+
 struct ServerCoreOptions {
   std::vector<std::string> directories;  // the first of a new node also holds the cluster state
   std::string name = "node1";            // of this node, for people
@@ -86,8 +88,9 @@ class ServerCore {
   Status Stop();
 
  private:
-  ServerCore() = default;
+  ServerCore();
 
+  void WatchDisks(const std::vector<std::string>& directories);
   // Gives the store what it needs of a cluster state that has been saved.
   void ApplyToStore(const ClusterState& state);
   // True also while the node is being opened.
@@ -103,6 +106,7 @@ class ServerCore {
   std::unique_ptr<RingFiles> ring_files_;
   std::unique_ptr<StoreThreads> threads_;
   std::unique_ptr<NodeLoop> node_;
+  std::unique_ptr<DiskWatchdog> watchdog_;
   std::unique_ptr<AccessGate> gate_;
   mutable std::mutex sources_mutex_;
   std::vector<ProblemSource> problem_sources_;

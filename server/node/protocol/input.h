@@ -278,6 +278,10 @@ struct GossipReceived {
   GossipMessage message;
   std::string address = {};  // HOST:PORT it came from; empty: not known
 };
+// Comes every second while a disk call waits, and with 0 when none does any more.
+struct DiskStallInput {
+  Duration waited{};  // by the oldest call
+};
 struct StartInput {};  // the first of all: begins to gossip and to look after the ring
 struct TickInput {};   // Node::Deadline has come
 
@@ -288,6 +292,6 @@ using Input =
                  StatDone, ReadDone, ScanDone, DigestsDone, EntriesDone, ClaimsListed, HeldDone,
                  MeasuredDone, RemovalsDone, DropDone, RenumberDone, SavedDone, PeerReplied,
                  PeerRequest, GossipReceived, StartInput, TickInput, ListHoursInput,
-                 ListChangesInput, HoursDone>;
+                 ListChangesInput, HoursDone, DiskStallInput>;
 
 }  // namespace carillon

@@ -92,6 +92,17 @@ void Operations::Remember(const Owner& owner, Instant now) {
       {.request = owner.request, .peer = owner.peer, .began = owner.began, .ended = now});
 }
 
+std::map<OperationId, Operations::Owner> Operations::Abandon(Instant began_by) {
+  std::map<OperationId, Owner> marked;
+  for (auto& [operation, owner] : owners_) {
+    if (owner.make_failure == nullptr || owner.is_abandoned || owner.began > began_by) continue;
+    owner.is_abandoned = true;
+    marked.emplace(OperationId(operation), owner);
+  }
+  abandoned_ += marked.size();
+  return marked;
+}
+
 std::vector<LongWait> Operations::LongWaitsOf(RequestId first, RequestId last, Instant now) const {
   std::vector<LongWait> waits;
   for (const LongWait& one : long_) {

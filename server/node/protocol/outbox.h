@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -37,6 +38,9 @@ class Operations {
   static constexpr Duration kLong = std::chrono::milliseconds(10);
   static constexpr std::size_t kRemembered = 10'000;
 
+  // Makes the completion of a disk operation that has failed.
+  using MakeFailure = Input (*)(OperationId, const Status&);
+
   struct Owner {
     RequestId request;
     std::optional<NodeId> peer;  // asked of another node
@@ -44,6 +48,8 @@ class Operations {
     Instant began;
     std::uint64_t numbering = 0;
     std::optional<PartitionId> foreign = {};  // a write of a line that this node keeps for others
+    MakeFailure make_failure = nullptr;       // null: the operation cannot be abandoned
+    bool is_abandoned = false;  // it still runs, but its request was told that it failed
   };
 
   OperationId Begin(RequestId request, std::optional<NodeId> peer, AskedFor asked, Instant now) {
@@ -58,12 +64,20 @@ class Operations {
   void MarkForeign(OperationId operation, PartitionId partition) {
     owners_.at(operation.value()).foreign = partition;
   }
+  void MarkOnDisk(OperationId operation, MakeFailure make_failure) {
+    owners_.at(operation.value()).make_failure = make_failure;
+  }
+  // Marks the disk operations that began by `began_by` as abandoned, and returns the newly marked
+  // ones. Cost: a look at each operation under way.
+  std::map<OperationId, Owner> Abandon(Instant began_by);
+  std::size_t abandoned() const { return abandoned_; }  // that are still under way
   // The operation is over. nullopt: it was not under way.
   std::optional<Owner> End(OperationId operation, Instant now) {
     const auto found = owners_.find(operation.value());
     if (found == owners_.end()) return std::nullopt;
     const Owner owner = found->second;
     owners_.erase(found);
+    if (owner.is_abandoned) --abandoned_;
     if (now - owner.began >= kLong) Remember(owner, now);
     return owner;
   }
@@ -79,6 +93,7 @@ class Operations {
   void Remember(const Owner& owner, Instant now);
 
   std::uint64_t next_ = 1;
+  std::size_t abandoned_ = 0;
   std::uint64_t numbering_ = 0;
   std::unordered_map<std::uint64_t, Owner> owners_;  // no decision goes by its order
   std::deque<LongWait> long_;                        // the newest last

@@ -1,0 +1,108 @@
+// What a node does while one of its disks hangs. DiskHealth decides when.
+#include <algorithm>
+#include <cstddef>
+
+#include "ring/report/ring_summary.h"
+#include "server/node/node.h"
+#include "server/node/node_run.h"
+
+namespace carillon {
+namespace {
+
+template <typename Completion>
+Input FailedCompletion(OperationId operation, const Status& status) {
+  Completion completion;
+  completion.operation = operation;
+  completion.status = status;
+  return completion;
+}
+
+struct DiskOperation {
+  OperationId id = {};
+  Operations::MakeFailure make_failure = nullptr;  // null: the effect is none
+};
+
+// The disk operations for which clients wait. Those of repair and of the ring keep waiting: they
+// are few, and nobody else could do them.
+struct DiskOperationOf {
+  template <typename Completion>
+  static DiskOperation Of(OperationId id) {
+    return {.id = id, .make_failure = FailedCompletion<Completion>};
+  }
+  DiskOperation operator()(const StoreChunk& it) const { return Of<WriteDone>(it.operation); }
+  DiskOperation operator()(const StoreCommit& it) const { return Of<WriteDone>(it.operation); }
+  DiskOperation operator()(const StoreClaims& it) const { return Of<ClaimsDone>(it.operation); }
+  DiskOperation operator()(const StatChunks& it) const { return Of<StatDone>(it.operation); }
+  DiskOperation operator()(const ReadChunk& it) const { return Of<ReadDone>(it.operation); }
+  DiskOperation operator()(const ScanSeconds& it) const { return Of<ScanDone>(it.operation); }
+  DiskOperation operator()(const ListHourDigests& it) const { return Of<HoursDone>(it.operation); }
+  DiskOperation operator()(const MeasureHeld& it) const { return Of<MeasuredDone>(it.operation); }
+  DiskOperation operator()(const auto& /*other*/) const { return {}; }
+};
+
+}  // namespace
+
+void Node::Handle(DiskStallInput input) {
+  Outbox out = OutboxOf(kDisks);
+  disks_.HandleStall(input.waited, &out);
+  AbandonDiskOperations();
+}
+
+// To its request, an abandoned operation is like one at another node that has timed out. The node
+// still takes its completion, so that the change feed and the handoff learn of a late write.
+void Node::AbandonDiskOperations() {
+  if (!disks_.has_withdrawn() && !disks_.is_overdue()) return;
+  const Duration patience = disks_.has_withdrawn() ? Duration::zero() : DiskStall::kGiveUpAfter;
+  const Status error = DiskHangsError(NameOf(*state_, options_.self));
+  for (const auto& [operation, owner] : operations_.Abandon(scene_.time.now - patience)) {
+    const auto deliver = [&, request = owner.request](auto failure) {
+      if constexpr (requires { failure.status; }) Deliver(request, std::move(failure));
+    };
+    std::visit(deliver, owner.make_failure(operation, error));
+  }
+}
+
+// Notes the disk operations among the effects from `first` on, or takes them out. They then fail in
+// the next step, so that a machine that retries at once cannot loop within this one.
+void Node::ScreenDiskEffects(std::size_t first) {
+  constexpr Duration kFailAfter = std::chrono::milliseconds(1);
+  // Each abandoned operation stays in a queue of the disk.
+  const bool refuses = disks_.has_withdrawn() || operations_.abandoned() > options_.max_requests;
+  const auto is_refused = [&](const Effect& effect) {
+    const DiskOperation operation = std::visit(DiskOperationOf(), effect);
+    if (operation.make_failure == nullptr) return false;
+    if (refuses) {
+      refused_.push_back(
+          operation.make_failure(operation.id, DiskHangsError(NameOf(*state_, options_.self))));
+    } else {
+      operations_.MarkOnDisk(operation.id, operation.make_failure);
+    }
+    return refuses;
+  };
+  const auto begin = effects_->begin() + static_cast<std::ptrdiff_t>(first);
+  effects_->erase(std::remove_if(begin, effects_->end(), is_refused), effects_->end());
+  if (!refused_.empty()) alarms_.emplace(scene_.time.now + kFailAfter, kDisks);
+}
+
+// A reply without a version counts as none, so nodes of every release mark its sender as degraded.
+bool Node::AnsweredForDisks(const PeerRequest& input) {
+  if (input.sender.cluster != state_->cluster ||
+      std::holds_alternative<RegisterMessage>(input.message) ||
+      std::holds_alternative<JoinCluster>(input.message)) {
+    return false;
+  }
+  if (disks_.has_withdrawn()) {
+    effects_->emplace_back(AnswerPeer{
+        .request = input.request,
+        .reply = {.status = DiskHangsError(NameOf(*state_, options_.self)), .version = {}}});
+    return true;
+  }
+  const auto* echo = std::get_if<EchoRequest>(&input.message);
+  if (echo == nullptr || echo->payload != kDiskProbe || !disks_.IsHealthy(scene_.time.now)) {
+    return false;
+  }
+  Reply(input.request, OkStatus(), EchoReply{.payload = Bytes(kDisksHealthy)});
+  return true;
+}
+
+}  // namespace carillon
