@@ -60,6 +60,10 @@ TEST(ClusterSimTest, SucceedsInTimeWhileOneNodeIsAway) {
   ExpectClean("cluster-one-away", 35);
 }
 
+TEST(LargeClusterSimTest, ServesAndLosesNothingWhileDisksHang) {
+  ExpectClean("cluster-hangs", 8);
+}
+
 TEST(LargeClusterSimTest, MissesNothingInAListWhileRacksFailAndChange) {
   ExpectClean("cluster-racks", 12);
 }

@@ -22,6 +22,7 @@ ClusterFaults::ClusterFaults(ClusterShared* shared, const Nodes* nodes,
   add(settings.slow_disks, {Kind::kSlowDisks});
   add(settings.wipes, {Kind::kWipe});
   if (settings.loses_segments) kinds_.push_back(Kind::kLoseSegments);
+  if (settings.hanging_disks) kinds_.insert(kinds_.end(), 3, Kind::kHangDisk);
   if (settings.racks != 0) kinds_.insert(kinds_.end(), 2, Kind::kLoseRack);
   if (settings.cuts) kinds_.push_back(Kind::kHeal);
   if (kinds_.empty()) kinds_.push_back(Kind::kCrash);
@@ -88,6 +89,9 @@ void ClusterFaults::Do(Kind kind) {
     case Kind::kSlowDisks:
       shared_->slow_disks = !shared_->slow_disks;
       return;
+    case Kind::kHangDisk:
+      HangDisk();
+      return;
     case Kind::kWipe:
       return Wipe();
     case Kind::kLoseSegments:
@@ -97,6 +101,17 @@ void ClusterFaults::Do(Kind kind) {
       return SendRackAway(time, random.OneIn(2) && shared_->settings.crashes);
     }
   }
+}
+
+std::uint64_t ClusterFaults::HangDisk() {
+  Random& random = shared_->random;
+  ClusterNode* node = AnyNode();
+  const std::uint64_t time = (4 + random.Below(random.OneIn(3) ? 180 : 20)) * kSecond;
+  const std::uint64_t until = shared_->events.now() + time;
+  const std::uint64_t calls = random.Below(3);
+  shared_->Tell("the disk of node {} hangs for {} s", node->number(), time / kSecond);
+  node->HangDisk({.reads_until = calls == 0 ? 0 : until, .writes_until = calls == 1 ? 0 : until});
+  return time;
 }
 
 // So long that a node which believes its clock removes what it takes for expired.
@@ -121,6 +136,9 @@ void ClusterFaults::SendOneAway() {
     // Once the racks count, and for longer than a client tries.
     if (shared_->ring.newest()->racks.holds()) return SendRackAway(60 * kSecond, /*crashes=*/true);
     return shared_->events.After(kSecond, [this] { SendOneAway(); });
+  }
+  if (shared_->settings.hanging_disks) {
+    return shared_->events.After(HangDisk() + 15 * kSecond, [this] { SendOneAway(); });
   }
   Random& random = shared_->random;
   const std::uint64_t time = kSecond + random.Below(6 * kSecond);
@@ -221,6 +239,7 @@ void ClusterFaults::Stop() {
   shared_->network.StopFaults();
   for (const auto& node : *nodes_) {
     node->PauseUntil(0);
+    node->HangDisk({});
     node->machine()->clock.offset = {};
     node->machine()->files.ClearFaults();
     if (!node->is_up() && node->has_cluster() && !node->is_lost()) node->Start();

@@ -33,6 +33,7 @@ class ClusterFaults {
     kHeal,
     kClock,
     kSlowDisks,
+    kHangDisk,
     kWipe,
     kLoseSegments,
     kLoseRack
@@ -46,6 +47,7 @@ class ClusterFaults {
   void SendRackAway(std::uint64_t time, bool crashes);
   void CrashFor(ClusterNode* node, std::uint64_t time);
   void HealAfter(std::uint64_t time);
+  std::uint64_t HangDisk();  // returns for how long
   void PutClockOff();
   void Wipe();
   void LoseSegments();

@@ -86,6 +86,9 @@ void ClusterNode::Crash() {
   tick_at_ = 0;
   spins_ = 0;
   paused_until_ = 0;
+  hang_ = {};
+  hung_calls_.clear();
+  hung_for_ = {};
   peer_asks_.clear();
   static constexpr CrashManner kManners[] = {CrashManner::kKeepNothing, CrashManner::kKeepAll,
                                              CrashManner::kKeepSome};
@@ -230,7 +233,8 @@ requires requires(const StoreEffects& store, const Read& read) {
   store.Do(read);
 }
 void ClusterNode::Do(Read effect) {
-  After(DiskDelay(), [this, effect = std::move(effect)] { Step(machine_->effects().Do(effect)); });
+  AfterDisk(DiskDelay(), &hang_.reads_until,
+            [this, effect = std::move(effect)] { Step(machine_->effects().Do(effect)); });
 }
 
 void ClusterNode::Queue(Work work) {
@@ -248,8 +252,9 @@ void ClusterNode::StartBatch() {
   if (!writing_) return;
   const std::uint64_t slow = shared_->settings.slow_writes_ms * kMillisecond;
   const bool is_slow = slow != 0 && shared_->storm && shared_->random.OneIn(4);
-  After(DiskDelay() + std::exchange(slow_write_, 0) + (is_slow ? shared_->random.Below(slow) : 0),
-        [this] { CarryOutBatch(); });
+  AfterDisk(
+      DiskDelay() + std::exchange(slow_write_, 0) + (is_slow ? shared_->random.Below(slow) : 0),
+      &hang_.writes_until, [this] { CarryOutBatch(); });
 }
 
 // Whether the machine may stop in the middle of a write.
@@ -320,7 +325,24 @@ void ClusterNode::EndBatch(std::vector<Input> completions) {
   });
 }
 
+void ClusterNode::AfterDisk(std::uint64_t delay, const std::uint64_t* hangs_until,
+                            EventQueue::Act act) {
+  After(delay, [this, hangs_until, act = std::move(act)]() mutable {
+    if (shared_->events.now() >= *hangs_until) return act();
+    hung_calls_.emplace_back(hangs_until, std::move(act));
+  });
+}
+
+// Stands in for the DiskWatchdog, and lets the hanging calls try again.
+void ClusterNode::WatchDisk() {
+  if (hung_calls_.empty() && hung_for_ == Duration::zero()) return;
+  hung_for_ = hung_calls_.empty() ? Duration::zero() : hung_for_ + std::chrono::seconds(1);
+  for (auto& [until, act] : std::exchange(hung_calls_, {})) AfterDisk(0, until, std::move(act));
+  After(0, [this] { Step(DiskStallInput{.waited = hung_for_}); });
+}
+
 void ClusterNode::Maintain() {
+  WatchDisk();
   machine_->store->Maintain(0);
   After(kSecond, [this] { Maintain(); });
 }
@@ -354,7 +376,7 @@ void ClusterNode::Do(RenumberStore effect) {
 void ClusterNode::Do(SaveRing effect) {
   if (saving_) shared_->Complain(fmt::format("node {} saves twice at once", number_));
   saving_ = std::move(effect);
-  After(100 + DiskDelay(), [this] {
+  AfterDisk(100 + DiskDelay(), &hang_.writes_until, [this] {
     const OperationId operation = saving_->operation;
     EndSave();
     Step(SavedDone{.operation = operation, .status = OkStatus()});

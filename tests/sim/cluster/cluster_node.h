@@ -36,6 +36,12 @@ class ClusterNode {
   void Crash();
   // Nothing reaches it until then, and it does not know.
   void PauseUntil(std::uint64_t time) { paused_until_ = time; }
+  // The disk completes no reads, or no writes, before these times. A crash ends that.
+  struct DiskHang {
+    std::uint64_t reads_until = 0;
+    std::uint64_t writes_until = 0;
+  };
+  void HangDisk(DiskHang hang) { hang_ = hang; }
 
   // From clients. The answer is called back at once with UNAVAILABLE if it is down or crashes.
   void Ask(RequestId request, Input input, AnswerDone done);
@@ -109,6 +115,9 @@ class ClusterNode {
   void HandleOutcome(const Work& work, bool is_claims, WriteOutcome outcome,
                      std::vector<Input>* completions);
   void EndBatch(std::vector<Input> completions);
+  // As After, and then waits for as long as the disk hangs.
+  void AfterDisk(std::uint64_t delay, const std::uint64_t* hangs_until, EventQueue::Act act);
+  void WatchDisk();
   void Maintain();
   void Expire();
   bool MayStopWithin() const;
@@ -123,6 +132,9 @@ class ClusterNode {
   std::unique_ptr<Node> node_;
   std::uint64_t incarnation_ = 0;
   std::uint64_t paused_until_ = 0;
+  DiskHang hang_;
+  std::vector<std::pair<const std::uint64_t*, EventQueue::Act>> hung_calls_;  // of AfterDisk
+  Duration hung_for_{};
   std::uint64_t last_request_ = 0;
   std::uint64_t tick_at_ = 0;  // 0: none is due
   std::uint64_t spins_ = 0;    // ticks in a row that came due at once

@@ -350,6 +350,22 @@ SimResult RunOneAway(std::uint64_t seed, const SimOptions& options) {
                    .one_away = true});
 }
 
+// Either one disk hangs at a time, and all succeeds; or several do, among the other faults.
+SimResult RunHangs(std::uint64_t seed, const SimOptions& options) {
+  const bool faults = seed % 2 == 0;
+  return RunWorld(seed, options,
+                  {.storm_seconds = seed % 8 < 6 ? 45u : 200u,
+                   .writes_per_second = 3,
+                   .claims_per_second = seed % 6 == 2 ? 3u : 0u,
+                   .removals_per_second = seed % 6 == 4 ? 3u : 0u,
+                   .fault_every_ms = 6000,
+                   .admin_every_ms = seed % 4 == 0 ? 4000u : 0u,
+                   .cuts = faults,
+                   .hanging_disks = true,
+                   .clock_jumps = false,
+                   .one_away = !faults});
+}
+
 // A hundred nodes or more, each with a disk of its own; one is away at any time.
 ClusterSettings Many(std::uint64_t nodes, std::uint32_t partition_bits, std::uint64_t writes) {
   return {.nodes_least = nodes,
@@ -551,6 +567,7 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-feed", .help = "deletions, late events, all followers", .run = RunFeed},
       {.name = "cluster-jobs", .help = "nodes run the deletions as jobs", .run = RunJobs},
       {.name = "cluster-one-away", .help = "one node away: all succeeds", .run = RunOneAway},
+      {.name = "cluster-hangs", .help = "disks that hang, and complete late", .run = RunHangs},
       {.name = "cluster-racks", .help = "racks that fail and change", .run = RunRacks},
       {.name = "cluster-rack-changes", .help = "racks that begin to count", .run = RunRackChanges},
       {.name = "cluster-rack-script", .help = "a rack is cut off mid-change", .run = RunRackScript},

@@ -45,6 +45,7 @@ struct ClusterSettings {
   bool pauses = true;
   bool cuts = true;  // of the network, and what else it does to messages
   bool slow_disks = true;
+  bool hanging_disks = false;  // for up to minutes; with `one_away` it is the only fault
   bool clock_jumps = true;
   bool clocks_off = false;            // one at a time, by more than any ttl, for a long time
   bool wipes = false;                 // one node loses its disk for good
