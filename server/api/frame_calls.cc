@@ -126,8 +126,7 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
                              [pending](StatusOr<Rope> reply) { pending.Answer(std::move(reply)); });
   }
   if (method == CallMethod::kCancelCompute && queries_ != nullptr) {
-    queries_->CancelCompute(message.view());
-    return pending.Answer(Rope());
+    return pending.Answer(Rope(queries_->CancelCompute(message.view())));
   }
   if (method == CallMethod::kFetchCounts && queries_ != nullptr) {
     StatusOr<Bytes> counts = queries_->counts()->AnswerFetch(message.view());

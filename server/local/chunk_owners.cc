@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/coding.h"
+#include "base/contains.h"
 #include "base/hash.h"
 #include "ring/placement/hash_ring.h"
 #include "ring/placement/preference_list.h"
@@ -36,6 +37,20 @@ std::size_t ChunkOwners::Of(const std::string& bucket, const ChunkKey& key,
     if (IsUp(member) && !avoided.contains(member)) return member;
   }
   return kNobody;
+}
+
+bool ChunkOwners::HasReplicasBesides(const std::string& bucket, std::size_t member,
+                                     const std::set<std::size_t>& avoided) const {
+  const std::uint32_t n_val = RulesOf(*state_, bucket).now.n_val;
+  const auto can_take_over = [&](std::size_t other) {
+    return other != member && IsUp(other) && !avoided.contains(other);
+  };
+  return std::ranges::all_of(state_->placement, [&](const PartitionHomes& partition) {
+    std::vector<MemberIndex> homes = ReadOrderOf(partition, n_val);
+    if (homes.size() > n_val) homes.resize(n_val);
+    return !Contains(homes, static_cast<MemberIndex>(member)) ||
+           std::ranges::any_of(homes, can_take_over);
+  });
 }
 
 std::size_t ChunkOwners::PrimaryOf(const std::string& bucket, const ChunkKey& key) const {

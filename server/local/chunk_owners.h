@@ -32,6 +32,10 @@ class ChunkOwners {
   // Whether this node is the chunk's first live replica, as chosen by Of(). False if there is no
   // such bucket.
   bool IsOurs(const std::string& bucket, const ChunkKey& key) const;
+  // Whether each partition of `member` has another replica that is up and not `avoided`. Requires:
+  // the bucket exists. Cost: O(partitions).
+  bool HasReplicasBesides(const std::string& bucket, std::size_t member,
+                          const std::set<std::size_t>& avoided) const;
 
   // The index of the chunk's primary in ClusterState::members, even while that node is down. The
   // primary keeps the column files that are built from the chunk.

@@ -274,10 +274,12 @@ void QueryService::Compute(const SharedBytes& request, std::function<bool()> kee
                   reply);
 }
 
-void QueryService::CancelCompute(ByteSpan id) {
+Bytes QueryService::CancelCompute(ByteSpan id) {
+  const bool waits = computer_.WaitsForDisk();
   const std::lock_guard lock(mutex_);
   const auto [first, limit] = shares_.equal_range(id);
   for (auto share = first; share != limit; ++share) *share->second = true;
+  return waits ? Bytes(kWaitsForDiskReply) : Bytes();
 }
 
 void QueryService::StartBackgroundWork() {
@@ -307,9 +309,7 @@ ClusterProblems QueryService::ColumnProblems(const std::string& node) const {
 }
 
 std::uint64_t QueryService::column_bytes() const {
-  std::uint64_t bytes = 0;
-  for (const auto& [hour, size] : columns_->List()) bytes += size;
-  return bytes;
+  return columns_->TotalBytes();
 }
 
 void QueryService::Stop() {

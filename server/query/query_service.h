@@ -160,7 +160,8 @@ class QueryService {
   void Compute(const SharedBytes& request, std::function<bool()> keep_alive,
                std::function<void(StatusOr<Rope>)> done);
   // Cancels the work that Compute does for another node's query. `id`: ComputeIdOf its request.
-  void CancelCompute(ByteSpan id);
+  // Returns the reply to that call.
+  Bytes CancelCompute(ByteSpan id);
 
   // Starts building column files and the stored event counts that answer counting queries.
   // Requires: the node has started.

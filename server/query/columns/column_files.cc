@@ -63,6 +63,7 @@ ColumnFiles::ColumnFiles(FileSystem* files, std::vector<std::string> directories
                          std::size_t cache_bytes)
     : files_(files), directories_(std::move(directories)), cache_bytes_(cache_bytes) {
   for (const std::string& directory : directories_) Know(FolderOf(directory));
+  (void)TotalBytes();  // the first sum
 }
 
 void ColumnFiles::SaveUsedFields() {
@@ -225,6 +226,16 @@ std::map<HourName, std::uint64_t> ColumnFiles::List() const {
     for (const auto& [number, file] : files) size += file.size;
   }
   return sizes;
+}
+
+std::uint64_t ColumnFiles::TotalBytes() const {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (!lock.owns_lock()) return total_bytes_;
+  std::uint64_t bytes = 0;
+  for (const auto& [hour, files] : known_) {
+    for (const auto& [number, file] : files) bytes += file.size;
+  }
+  return total_bytes_ = bytes;
 }
 
 std::uint64_t ColumnFiles::UsedOn(const std::string& directory) const {

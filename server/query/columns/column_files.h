@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <list>
 #include <map>
@@ -64,6 +65,8 @@ class ColumnFiles {
 
   // The bytes of each hour's files.
   std::map<HourName, std::uint64_t> List() const;
+  // Their sum. It never waits for a disk: while another call runs, it returns the last sum.
+  std::uint64_t TotalBytes() const;
   // The bytes that all column files together may take: at most `percent` of the disks, and few
   // enough to leave the fraction `min_free` of each disk free, below which the node refuses new
   // data.
@@ -119,6 +122,7 @@ class ColumnFiles {
   const std::vector<std::string> directories_;
   const std::size_t cache_bytes_;
   UsedFields used_fields_;
+  mutable std::atomic<std::uint64_t> total_bytes_{0};
   mutable std::mutex mutex_;
   std::map<HourName, Files> known_;
   std::list<Entry> open_;  // the last used first

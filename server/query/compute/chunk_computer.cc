@@ -95,7 +95,8 @@ class ChunkComputer::Job {
   void CutPieces() {
     const auto find = [this](std::uint64_t hour) -> std::shared_ptr<const HourColumns> {
       if (computer_->columns_ == nullptr) return nullptr;
-      return computer_->columns_->Find({.bucket = task_.bucket, .hour = hour});
+      return ReadWatch::During(
+          [&] { return computer_->columns_->Find({.bucket = task_.bucket, .hour = hour}); });
     };
     pieces_ = CutChunks(task_.chunks, source_.times, task_.now_us, find);
     const auto now = static_cast<std::uint64_t>(task_.now_us / kSecondUs);
@@ -280,7 +281,7 @@ class ChunkComputer::Job {
       into->counts.bytes += part.size;
       read_bytes += part.size;
       RETURN_IF_ERROR(lease.Cover(memory + (read_bytes - scan->freed_bytes()) * kExpansion));
-      return file.Read(part);
+      return ReadWatch::During([&] { return file.Read(part); });
     };
     sql::ColumnScan& columns = scan.emplace(&source_, into->partial.get(), read);
     std::vector<std::uint32_t> asked = piece.in_block;
@@ -356,8 +357,10 @@ class ChunkComputer::Job {
   // False: the chunk is not intact on this node.
   StatusOr<bool> AddChunk(const ChunkInfo& chunk, sql::Scan* scan, ComputeCounts* counts) {
     RETURN_IF_ERROR(Poll());
-    const StatusOr<StoredChunk> stored =
-        computer_->store_->ReadChunk({.partition = {}, .bucket = task_.bucket, .key = chunk.key});
+    const StatusOr<StoredChunk> stored = ReadWatch::During([&] {
+      return computer_->store_->ReadChunk(
+          {.partition = {}, .bucket = task_.bucket, .key = chunk.key});
+    });
     if (!stored.ok() || stored->value_crc != chunk.value_crc) return false;
     const StatusOr<Bytes> events =
         computer_->opener_.Open(task_.bucket, chunk.key, stored->value.view());
@@ -446,6 +449,7 @@ void ChunkComputer::Start(ComputeTask task, Done done) {
 }
 
 void ChunkComputer::Loop() {
+  reads_.AddThisThread();
   std::unique_lock lock(mutex_);
   while (true) {
     wake_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });

@@ -16,6 +16,7 @@
 #include "query/compute.h"
 #include "server/query/compute/compute_messages.h"
 #include "server/query/compute/partial_cache.h"
+#include "server/query/compute/read_watch.h"
 #include "server/shell/node_loop.h"
 #include "storage/store.h"
 
@@ -69,6 +70,9 @@ class ChunkComputer {
   // Ends running tasks soon, and refuses later ones.
   void Stop();
 
+  // Whether a slow read holds up a task at this moment.
+  bool WaitsForDisk() const { return reads_.IsWaiting(); }
+
   // The limiter of how many threads compute at once. Other CPU-bound bulk work uses it too,
   // and so shares the processors with this object's tasks in time slices.
   ComputeTurns* turns() const { return ComputeTurns::OfProcess(); }
@@ -87,6 +91,7 @@ class ChunkComputer {
   const std::size_t width_;
   ChunkOpener opener_;
   PartialCache cache_;
+  ReadWatch reads_;
   std::atomic<bool> stopping_{false};
   std::mutex mutex_;
   std::condition_variable wake_;

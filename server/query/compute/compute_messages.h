@@ -86,4 +86,7 @@ Bytes Encode(const ComputeReply& reply);
 // DATA_LOSS: malformed.
 StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes);
 
+// The reply to CallMethod::kCancelCompute while ChunkComputer::WaitsForDisk; otherwise it is empty.
+inline constexpr std::string_view kWaitsForDiskReply = "disk";
+
 }  // namespace carillon

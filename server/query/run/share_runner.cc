@@ -6,6 +6,7 @@
 #include "base/process/mailbox_thread.h"
 #include "net/frames/call.h"
 #include "query/plan/versions.h"
+#include "server/node/node.h"
 #include "server/query/run/silence_watch.h"
 
 namespace carillon {
@@ -42,10 +43,10 @@ struct ShareRunner::Share {
   std::uint64_t partitions = 0;         // as of ChunkOwners::Shares, if there are hours
   std::set<std::size_t> replaced = {};  // the members that had these chunks before
   Instant began = {};
-  Bytes id = {};                           // at another node: ComputeIdOf
-  bool may_be_older = false;               // its member may refuse valid SQL
-  std::optional<SilenceWatch> watch = {};  // at another node
-  Flag probe = {};                         // set when the running probe is answered
+  Bytes id = {};              // at another node: ComputeIdOf
+  bool may_be_older = false;  // its member may refuse valid SQL
+  std::optional<SilenceWatch> watch = {};
+  SharedProbe probe = {};  // the running one
   CancelFlag cancelled = std::make_shared<std::atomic<bool>>(false);
   std::optional<Reply> reply = {};
   Shares substitutes = {};
@@ -67,15 +68,25 @@ struct ShareRunner::Round {
   Instant report_at;
   std::vector<ChunkInfo> to_fetch = {};
   MembersByHour hours = {};
+  Status failure = {};  // ends the wait for all shares
 };
 
 ShareRunner::ShareRunner(const NodeContext* node, QueryState* state, ChunkOwners owners, Work work)
     : node_(node), state_(state), work_(std::move(work)), owners_(std::move(owners)) {}
 
 std::set<std::size_t> ShareRunner::SilentMembers() const {
-  std::set<std::size_t> members;
-  for (const auto& [member, is_answered] : overdue_probes_) {
-    if (!*is_answered) members.insert(member);
+  std::set<std::size_t> members = stalled_;
+  for (const auto& [member, probe] : overdue_probes_) {
+    if (*probe == ProbeState::kOpen) members.insert(member);
+  }
+  return members;
+}
+
+// The members that would do no better than a stalled one.
+std::set<std::size_t> ShareRunner::SlowMembers() const {
+  std::set<std::size_t> members = SilentMembers();
+  for (const auto& [member, has_waited] : has_waited_) {
+    if (has_waited) members.insert(member);
   }
   return members;
 }
@@ -148,6 +159,7 @@ Status ShareRunner::Await(const Share& share, Shares* all, Round* round) {
       if (!*answered->cancelled) answered->reply = std::move(reply);
     }
     for (Share& one : *all) Watch(&one, round);
+    RETURN_IF_ERROR(round->failure);
     if (const Instant now = node_->clock->Now(); now >= round->report_at) {
       state_->ReportProgress();
       round->report_at = now + kReportEvery;
@@ -164,6 +176,7 @@ void ShareRunner::Start(Share* share, Round* round) {
   }
   const Member& member = owners_.MemberOf(share->member);
   if (state_->request->waits) state_->request->waits(member.name, share->began, std::nullopt);
+  share->watch.emplace(share->began);
   if (owners_.IsSelf(share->member)) return StartHere(share, round);
   const sql::SqlVersion version = sql::VersionNeededBy(*work_.query);
   share->may_be_older = node_->node->state()->level < version;
@@ -175,7 +188,6 @@ void ShareRunner::Start(Share* share, Round* round) {
                                               .hours = share->hours,
                                               .share = share->partitions});
   share->id = ComputeIdOf(request);
-  share->watch.emplace(share->began);
   const auto done = [share, replies = round->replies, clock = node_->clock,
                      budget = node_->limits.budget](const StatusOr<SharedBytes>& body) {
     Lease memory(budget);
@@ -220,23 +232,37 @@ void ShareRunner::StartHere(Share* share, Round* round) {
                          done);
 }
 
-// Probes the member of a running share, and starts substitutes if the member is gone or silent.
+// Probes the member of a running share. True: it is gone or silent, or others would be faster.
+bool ShareRunner::NeedsSubstitutes(Share* share, Round* round) {
+  const bool is_here = owners_.IsSelf(share->member);
+  if (share->reply) return !is_here && IsMemberGone(share->reply->result.status());
+  SilenceWatch& watch = *share->watch;
+  const Instant now = node_->clock->Now();
+  if (watch.StartProbe(now)) Probe(share);
+  if (!share->probe) return false;
+  if (*share->probe == ProbeState::kOpen) {
+    if (watch.IsSilent(now)) overdue_probes_[share->member] = share->probe;
+    return watch.IsSilent(now);
+  }
+  watch.HandleProbeReply(now, *std::exchange(share->probe, nullptr) == ProbeState::kWaitsForDisk);
+  has_waited_[share->member] = watch.HasWaitedLately();
+  if (!watch.IsStalled(now)) return false;
+  if (owners_.HasReplicasBesides(state_->source->bucket, share->member, SlowMembers())) {
+    stalled_.insert(share->member);
+    return true;
+  }
+  if (!is_here || now - share->began < DiskStall::kGiveUpAfter) return false;
+  node_->node->Look([&](const Node& node) {
+    if (!node.disks().is_overdue()) return;
+    round->failure = DiskHangsError(owners_.MemberOf(share->member).name);
+  });
+  return false;
+}
+
 void ShareRunner::Watch(Share* share, Round* round) {
   if (*share->cancelled || share->IsAnswered()) return;
   for (Share& substitute : share->substitutes) Watch(&substitute, round);
-  if (!share->watch || !share->substitutes.empty()) return;
-  if (share->reply) {
-    if (!IsMemberGone(share->reply->result.status())) return;
-  } else {
-    const Instant now = node_->clock->Now();
-    if (share->probe && share->probe->load()) {
-      share->probe.reset();
-      share->watch->HandleProbeReply(now);
-    }
-    if (share->watch->StartProbe(now)) Probe(share);
-    if (!share->watch->IsSilent(now)) return;
-    overdue_probes_[share->member] = share->probe;
-  }
+  if (!share->substitutes.empty() || !NeedsSubstitutes(share, round)) return;
   if (share->chunks.empty()) return Cancel(share);
   std::set<std::size_t> avoided = share->replaced;
   avoided.insert(share->member);
@@ -246,9 +272,13 @@ void ShareRunner::Watch(Share* share, Round* round) {
 
 // Cancels a share that does not exist. Every version answers at once, if only with a refusal.
 void ShareRunner::Probe(Share* share) {
-  share->probe = std::make_shared<std::atomic<bool>>(false);
-  const auto done = [is_answered = share->probe](const StatusOr<SharedBytes>& reply) {
-    *is_answered = !IsMemberGone(reply.status());
+  share->probe = std::make_shared<std::atomic<ProbeState>>(ProbeState::kOpen);
+  const auto answer = [probe = share->probe](bool waits) {
+    *probe = waits ? ProbeState::kWaitsForDisk : ProbeState::kComputes;
+  };
+  if (owners_.IsSelf(share->member)) return answer(node_->computer->WaitsForDisk());
+  const auto done = [answer](const StatusOr<SharedBytes>& reply) {
+    if (!IsMemberGone(reply.status())) answer(reply.ok() && reply->view() == kWaitsForDiskReply);
   };
   const Member& member = owners_.MemberOf(share->member);
   node_->links->Ask(member.address, kLaneOfProbes, FrameKind::kCall,

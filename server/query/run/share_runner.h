@@ -15,7 +15,8 @@ namespace carillon {
 
 // Has each node run a query on its share of the chunks, and merges the replies into the QueryState.
 //
-// If a node is unreachable or hangs (SilenceWatch), its chunks go to their next replicas. The first
+// If a node is unreachable or hangs (SilenceWatch), its chunks go to their next replicas. So do
+// those of a node whose disk stalls, this one included, unless the others are slow too. The first
 // complete answer counts: either that node's, or those of all its substitutes. Chunks that no
 // replica processes are fetched and processed here. One caller at a time; calls wait for the nodes.
 class ShareRunner {
@@ -42,7 +43,7 @@ class ShareRunner {
   StatusOr<MembersByHour> ComputeHours(const std::vector<AskedHour>& hours,
                                        const ChunkOwners::Shares& members);
 
-  // The nodes that seem to hang: their reply to a liveness probe of this query is overdue.
+  // The nodes that seem to hang: a probe of this query is overdue, or a stall cost them a share.
   std::set<std::size_t> SilentMembers() const;
 
  private:
@@ -50,7 +51,8 @@ class ShareRunner {
   struct Reply;
   struct Round;
   using Shares = std::list<Share>;
-  using Flag = std::shared_ptr<std::atomic<bool>>;
+  enum class ProbeState : std::uint8_t { kOpen, kComputes, kWaitsForDisk };
+  using SharedProbe = std::shared_ptr<std::atomic<ProbeState>>;
 
   Shares Assign(std::vector<ChunkInfo> chunks, const std::set<std::size_t>& avoided) const;
   StatusOr<MembersByHour> Run(Shares shares);
@@ -58,6 +60,8 @@ class ShareRunner {
   void Start(Share* share, Round* round);
   void StartHere(Share* share, Round* round);
   void Watch(Share* share, Round* round);
+  bool NeedsSubstitutes(Share* share, Round* round);
+  std::set<std::size_t> SlowMembers() const;
   void Probe(Share* share);
   Status Take(Share* share, Round* round);
   void Cancel(Share* share);
@@ -67,7 +71,10 @@ class ShareRunner {
   QueryState* const state_;
   const Work work_;
   const ChunkOwners owners_;
-  std::map<std::size_t, Flag> overdue_probes_;  // by member; set when the reply comes
+  // These are by member.
+  std::map<std::size_t, SharedProbe> overdue_probes_;
+  std::map<std::size_t, bool> has_waited_;  // for its disk, as of its last probe
+  std::set<std::size_t> stalled_;           // and replaced for that
 };
 
 }  // namespace carillon

@@ -46,5 +46,29 @@ TEST(SilenceWatchTest, HasMorePatienceWithALongShareUpToALimit) {
   EXPECT_TRUE(watch.IsSilent(AfterMs(62'200)));
 }
 
+// When the share counts as stalled if `waiting` of five replies report a wait. 0: not in a minute.
+int StalledAfterMs(int waiting) {
+  SilenceWatch watch(AfterMs(0));
+  int replies = 0;
+  for (int ms = 0; ms < 60'000; ms += 25) {
+    if (watch.StartProbe(AfterMs(ms))) watch.HandleProbeReply(AfterMs(ms), replies++ % 5 < waiting);
+    if (watch.IsStalled(AfterMs(ms))) return ms;
+  }
+  return 0;
+}
+
+TEST(SilenceWatchTest, CallsAShareStalledOnlyIfItMostlyWaitsForTheDisk) {
+  EXPECT_NEAR(StalledAfterMs(5), 1500, 500);
+  EXPECT_NEAR(StalledAfterMs(3), 3000, 2000);
+  EXPECT_EQ(StalledAfterMs(1), 0);
+}
+
+TEST(SilenceWatchTest, TakesNoSuspensionForAStall) {
+  SilenceWatch watch(AfterMs(0));
+  ASSERT_TRUE(watch.StartProbe(AfterMs(100)));
+  watch.HandleProbeReply(AfterMs(600'000), /*waits_for_disk=*/true);
+  EXPECT_FALSE(watch.IsStalled(AfterMs(600'000)));
+}
+
 }  // namespace
 }  // namespace carillon
