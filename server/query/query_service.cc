@@ -29,6 +29,7 @@ namespace {
 constexpr std::size_t kMaxReplyBytes = std::size_t{512} << 20;
 constexpr std::size_t kMaxPartialBytes = std::size_t{240} << 20;  // a connection queues 256 MiB
 constexpr std::size_t kMaxScanThreads = 32;
+constexpr std::size_t kPlacesOfAlerts = 8;  // beyond max_queries, which clients can fill
 
 std::size_t ThreadsOf(const QueryOptions& options) {
   if (options.scan_threads != 0) return options.scan_threads;
@@ -149,7 +150,9 @@ QueryService::~QueryService() {
 CancelFlag QueryService::Ask(QueryRequest request, Progress progress, Done done) {
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   std::unique_lock lock(mutex_);
-  if (stopping_ || running_ + waiting_.size() >= options_.max_queries) {
+  const std::size_t places =
+      options_.max_queries + (KindOfThread() == WorkKind::kFollowers ? kPlacesOfAlerts : 0);
+  if (stopping_ || running_ + waiting_.size() >= places) {
     const Status refusal =
         stopping_
             ? Unavailable("the node is shutting down")
@@ -163,11 +166,18 @@ CancelFlag QueryService::Ask(QueryRequest request, Progress progress, Done done)
                       .progress = std::move(progress),
                       .done = std::move(done)});
   // Threads start on demand, because most nodes get few queries.
-  if (running_ + waiting_.size() > threads_.size() && threads_.size() < options_.max_queries) {
+  if (running_ + waiting_.size() > threads_.size()) {
     threads_.push_back(StartThread(WorkKind::kQueries, "query", [this] { Loop(); }));
   }
   wake_.notify_one();
   return cancelled;
+}
+
+// Whether other queries hold so much memory that a second attempt would only add to the overload.
+bool QueryService::IsFull() const {
+  const std::lock_guard lock(mutex_);
+  const bool has_others = running_ > 1 || !shares_.empty();
+  return has_others && options_.limits.budget != nullptr && options_.limits.budget->is_short();
 }
 
 StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
@@ -178,7 +188,7 @@ StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
       QueryRun(parts_, request, query.cancelled, query.progress).Answer();
   // The replies of the nodes count in the memory of all queries.
   const bool lacks_memory = HasReason(answer.status(), ErrorReason::kQueryTooLarge) ||
-                            answer.status().code() == StatusCode::kResourceExhausted;
+                            (answer.status().code() == StatusCode::kResourceExhausted && !IsFull());
   if (sql::NeedsStages(answer.status())) {
     answer = AnswerInStages(parts_, request, query.cancelled, query.progress);
   } else if (lacks_memory && !query.cancelled->load()) {

@@ -184,6 +184,7 @@ class QueryService {
     Progress progress;
     Done done;
   };
+  bool IsFull() const;
   void Loop();
   StatusOr<QueryAnswer> Answer(const Waiting& query) const;
 
@@ -201,7 +202,7 @@ class QueryService {
   const std::unique_ptr<ColumnKeeper> column_keeper_;
   const std::unique_ptr<CountKeeper> count_keeper_;
 
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<Waiting> waiting_;
   std::size_t running_ = 0;
