@@ -132,7 +132,7 @@ const Key kKeys[] = {
     {"anti_entropy_seconds",
      "How often a replica compares its data with the other replicas (seconds).",
      Number{&ServerConfig::anti_entropy_seconds, 1, 86'400}},
-    {"read_threads", "Threads that read from the disks.",
+    {"read_threads", "Threads that read recent data from the disks. As many read older data.",
      Number{&ServerConfig::read_threads, 1, 256}},
     {"scrub_mib_per_second",
      "How fast old data is read and verified, per disk (MiB/s); 0: never. While more than an hour\n"

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <map>
 
+#include "base/process/work.h"
 #include "ring/report/member_problems.h"
+#include "server/access/request_log.h"
 #include "server/feed/follower_problems.h"
 #include "storage/stored_ttl.h"
 
@@ -83,7 +85,14 @@ void RegisterStatus(const StatusParts& parts) {
   parts.core->AddProblemSource([parts](const std::string& /*node*/) {
     return parts.members->collectors()->Problems(SystemClock().Now());
   });
+  parts.core->AddProblemSource([core = parts.core](const std::string& node) {
+    // An older node would pass this advice on as a failure.
+    const bool may_report = core->requests() != nullptr && core->node()->state()->level >= kLevel7;
+    return may_report ? core->requests()->Problems(node) : ClusterProblems();
+  });
   Metrics* const metrics = parts.core->metrics();
+  metrics->AddCounters("cpu_seconds_total", "CPU time of the node, by kind of work.", "work",
+                       CpuSecondsByWork);
   metrics->AddSamples(
       "problems", "The problems that `carillon ring status` lists, by kind, severity, and node.",
       [parts] { return SamplesOf(parts.members->KnownProblems()); });

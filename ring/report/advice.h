@@ -18,6 +18,14 @@ inline constexpr std::chrono::seconds kCollectorSilence{45};
 // `not_ready` in the status of a collector that was told to stop: its goodbye.
 inline constexpr char kCollectorStopping[] = "stopping";
 
+// The kind of problem that says that a node's writes succeed, but stay slow.
+inline constexpr char kOverloaded[] = "overloaded";
+
+// Clients of version 0.6 and older take this kind for a failure, so ProblemList has it apart.
+inline bool IsAboutLoad(const ClusterProblem& problem) {
+  return problem.kind == kOverloaded;
+}
+
 inline bool IsAboutSenders(const ClusterProblem& problem) {
   return problem.kind == kCollectorSilent || problem.kind == kSourceUnreadable;
 }
@@ -28,10 +36,12 @@ inline bool IsAboutSendersOrFollowers(const ClusterProblem& problem) {
 }
 
 // Whether a problem is only advice: gossip has no key, a clock error is small enough for the nodes
-// to compensate, the problem is a sender's, or a follower has missed expired events. No restart or
-// repair of a node ends such a problem, so a script must not wait for its end.
+// to compensate, the problem is a sender's, writes are slow, or a follower has missed expired
+// events. No restart or repair of a node ends such a problem, so a script must not wait for its
+// end.
 inline bool IsAdvice(const ClusterProblem& problem) {
-  return problem.kind == "gossip_key" || IsAboutSendersOrFollowers(problem) ||
+  return problem.kind == "gossip_key" || IsAboutLoad(problem) ||
+         IsAboutSendersOrFollowers(problem) ||
          (problem.kind == "clock" && IsSmallClockError(problem.text));
 }
 

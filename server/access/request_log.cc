@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 
 #include "base/process/log.h"
+#include "base/text/units.h"
+#include "ring/report/advice.h"
 
 namespace carillon {
 namespace {
@@ -80,13 +82,55 @@ void RequestLog::Count(const RequestTrace& trace, bool is_over, Instant now,
 
 void RequestLog::End(const RequestTrace& trace) {
   const Instant now = options_.clock->Now();
+  const Duration took = now - trace.began_;
+  bool is_example = false;
   {
     const std::lock_guard lock(mutex_);
     (trace.older_ == nullptr ? oldest_ : trace.older_->newer_) = trace.newer_;
     (trace.newer_ == nullptr ? newest_ : trace.newer_->older_) = trace.older_;
     Count(trace, true, now, &uses_);
+    if (StoresEvents(trace.call_) && !trace.is_open_ended_) {
+      SlowWrites& spell = writes_[trace.call_].spell;
+      if (IsSlow(took)) {
+        is_example = spell.AddSlow(took, now);
+      } else {
+        spell.AddFast(now);
+      }
+    }
   }
+  if (is_example) KeepExample(trace, now);
   LogIfSlow(trace, now);
+}
+
+void RequestLog::KeepExample(const RequestTrace& trace, Instant now) {
+  RequestReport report = ReportOf(trace, now);
+  AddWaits(trace.work_, &report);
+  const CpuDemand demand = CpuDemandOfWrites();
+  const std::lock_guard lock(mutex_);
+  WriteCall& call = writes_[trace.call_];
+  const Duration waited = demand.waited - call.demand.waited;
+  call.lacks_cpu = waited > std::max(demand.ran - call.demand.ran, report.took / 2);
+  call.demand = demand;
+  call.example = std::move(report);
+}
+
+ClusterProblems RequestLog::Problems(const std::string& node) const {
+  const auto text_of = [](Duration time) {
+    return FormatSeconds(std::chrono::duration<double>(time).count());
+  };
+  const std::lock_guard lock(mutex_);
+  for (const auto& [name, call] : writes_) {
+    const std::optional<Duration> spell = call.spell.LastingFor(options_.clock->Now());
+    if (!spell) continue;
+    return {{.kind = kOverloaded,
+             .node = node,
+             .text = fmt::format("writes to {} have been slow for {}{}; a recent one took {}: {}",
+                                 node, text_of(*spell),
+                                 call.lacks_cpu ? ", and its threads wait for the CPU" : "",
+                                 text_of(call.example.took), WaitsText(call.example)),
+             .next = "carillon top"}};
+  }
+  return {};
 }
 
 RequestLog::Activity RequestLog::Look(std::size_t most) const {
@@ -111,7 +155,7 @@ RequestLog::Activity RequestLog::Look(std::size_t most) const {
 }
 
 void RequestLog::LogIfSlow(const RequestTrace& trace, Instant now) {
-  if (options_.slow == Duration::zero() || now - trace.began_ < options_.slow) return;
+  if (!IsSlow(now - trace.began_)) return;
   RequestReport report = ReportOf(trace, now);
   if (report.is_open_ended) {
     AddWaits(trace.work_, &report);

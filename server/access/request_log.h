@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -10,9 +11,12 @@
 #include <vector>
 
 #include "base/process/log_pace.h"
+#include "base/process/work.h"
 #include "base/time/clock.h"
+#include "ring/report/problem.h"
 #include "server/access/request_trace.h"
 #include "server/access/request_uses.h"
+#include "server/access/slow_writes.h"
 
 namespace carillon {
 // Tracks the client requests of a node: those in progress, and totals since the start. Logs each
@@ -37,6 +41,8 @@ class RequestLog {
   std::shared_ptr<RequestTrace> Begin(const Visit& visit);
 
   std::uint64_t slow_requests() const { return slow_requests_; }
+  // The advice kOverloaded, while the writes to this node, which is called `node`, stay slow.
+  ClusterProblems Problems(const std::string& node) const;
 
   struct Activity {
     std::vector<RequestReport> requests;  // under way, the oldest first
@@ -51,6 +57,16 @@ class RequestLog {
   friend class RequestTrace;
 
   using Work = RequestTrace::Work;
+  struct WriteCall {
+    SlowWrites spell;
+    RequestReport example;   // a recent slow request
+    CpuDemand demand;        // when `example` ended
+    bool lacks_cpu = false;  // between the last two examples
+  };
+  bool IsSlow(Duration took) const {
+    return options_.slow != Duration::zero() && took >= options_.slow;
+  }
+  void KeepExample(const RequestTrace& trace, Instant now);
   void End(const RequestTrace& trace);
   void LogIfSlow(const RequestTrace& trace, Instant now);
   void Count(const RequestTrace& trace, bool is_over, Instant now, RequestUses* uses) const;
@@ -67,6 +83,7 @@ class RequestLog {
   RequestTrace* oldest_ = nullptr;
   RequestTrace* newest_ = nullptr;
   RequestUses uses_;
+  std::map<std::string_view, WriteCall> writes_;  // by call
 };
 
 }  // namespace carillon

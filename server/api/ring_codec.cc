@@ -167,8 +167,9 @@ void ToProto(const ClusterView& view, v1::GetClusterViewResponse* message) {
 
 void ToProto(const ClusterProblems& problems, v1::ProblemList* message) {
   for (const ClusterProblem& problem : problems) {
-    v1::ClusterProblem* one =
-        IsAboutSendersOrFollowers(problem) ? message->add_advice() : message->add_problems();
+    v1::ClusterProblem* one = IsAboutLoad(problem)                 ? message->add_load_advice()
+                              : IsAboutSendersOrFollowers(problem) ? message->add_advice()
+                                                                   : message->add_problems();
     one->set_kind(problem.kind);
     one->set_severity(std::string(ToString(problem.severity)));
     one->set_node(problem.node);

@@ -2,6 +2,7 @@
 
 #include <simdjson.h>
 
+#include "base/process/work.h"
 #include "base/text/json_writer.h"
 #include "server/access/request_log.h"
 #include "server/members/process_use.h"
@@ -60,6 +61,12 @@ std::string ActivityJson(ServerCore* core, const std::string& name,
   json.BeginObject().Field("name", name);
   json.Field("up_us", Microseconds(SystemClock().Now().time_since_epoch()));
   json.Field("cpu_us", Microseconds(std::chrono::duration_cast<Duration>(cpu)));
+  json.Key("work").BeginArray();
+  for (const auto& [kind, seconds] : CpuSecondsByWork()) {
+    json.BeginObject().Field("kind", kind);
+    json.Field("cpu_us", static_cast<std::uint64_t>(seconds * 1e6)).EndObject();
+  }
+  json.EndArray();
   json.Field("disk_us", Microseconds(disk.busy)).Field("disks", core->store().disks());
   json.Field("disk_waiting_bytes", disk.waiting_bytes);
   json.Field("disk_free_bytes", space.free_bytes).Field("disk_bytes", space.bytes);

@@ -25,10 +25,10 @@ class AskedNumbers final : public prometheus::Collectable {
     const std::lock_guard lock(mutex_);
     numbers_.push_back({name, help, type, std::move(read), {}});
   }
-  void Add(const std::string& name, const std::string& help,
+  void Add(const std::string& name, const std::string& help, prometheus::MetricType type,
            std::function<std::vector<Metrics::Sample>()> read) {
     const std::lock_guard lock(mutex_);
-    numbers_.push_back({name, help, prometheus::MetricType::Gauge, {}, std::move(read)});
+    numbers_.push_back({name, help, type, {}, std::move(read)});
   }
 
   std::vector<prometheus::MetricFamily> Collect() const override {
@@ -63,7 +63,8 @@ class AskedNumbers final : public prometheus::Collectable {
     for (const Metrics::Sample& sample : number.read_all()) {
       prometheus::ClientMetric& metric = metrics.emplace_back();
       for (const auto& [label, value] : sample.labels) metric.label.push_back({label, value});
-      metric.gauge.value = sample.value;
+      const bool is_counter = number.type == prometheus::MetricType::Counter;
+      (is_counter ? metric.counter.value : metric.gauge.value) = sample.value;
     }
     return metrics;
   }
@@ -71,6 +72,17 @@ class AskedNumbers final : public prometheus::Collectable {
   mutable std::mutex mutex_;
   std::vector<Number> numbers_;
 };
+
+std::function<std::vector<Metrics::Sample>()> WithLabel(const std::string& label,
+                                                        std::function<Metrics::Numbers()> read) {
+  return [label, read = std::move(read)] {
+    std::vector<Metrics::Sample> samples;
+    for (const auto& [value, number] : read()) {
+      samples.push_back({.labels = {{label, value}}, .value = number});
+    }
+    return samples;
+  };
+}
 
 }  // namespace
 
@@ -198,18 +210,18 @@ void Metrics::AddCounter(const std::string& name, const std::string& help,
 
 void Metrics::AddGauges(const std::string& name, const std::string& help, const std::string& label,
                         std::function<Numbers()> read) {
-  AddSamples(name, help, [label, read = std::move(read)] {
-    std::vector<Sample> samples;
-    for (const auto& [value, number] : read()) {
-      samples.push_back({.labels = {{label, value}}, .value = number});
-    }
-    return samples;
-  });
+  AddSamples(name, help, WithLabel(label, std::move(read)));
+}
+
+void Metrics::AddCounters(const std::string& name, const std::string& help,
+                          const std::string& label, std::function<Numbers()> read) {
+  families_->asked.Add("carillon_" + name, help, prometheus::MetricType::Counter,
+                       WithLabel(label, std::move(read)));
 }
 
 void Metrics::AddSamples(const std::string& name, const std::string& help,
                          std::function<std::vector<Sample>()> read) {
-  families_->asked.Add("carillon_" + name, help, std::move(read));
+  families_->asked.Add("carillon_" + name, help, prometheus::MetricType::Gauge, std::move(read));
 }
 
 std::string Metrics::Render() const {

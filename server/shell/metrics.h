@@ -46,6 +46,8 @@ class Metrics {
   using Numbers = std::map<std::string, double>;
   void AddGauges(const std::string& name, const std::string& help, const std::string& label,
                  std::function<Numbers()> read);
+  void AddCounters(const std::string& name, const std::string& help, const std::string& label,
+                   std::function<Numbers()> read);
   // Several of one name that come and go. The number of label values must have a limit.
   struct Sample {
     std::map<std::string, std::string> labels;

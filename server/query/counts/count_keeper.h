@@ -16,8 +16,7 @@ namespace carillon {
 
 // Builds or fetches the event counts of a CountIndex in the background, before a query needs them,
 // and saves them in one file for each bucket and day. A lost or damaged file is rebuilt by listing
-// the manifests of its day. Threads: any, at once. It works at low priority, and pauses between the
-// pages of a listing.
+// the manifests of its day. Threads: any, at once.
 class CountKeeper {
  public:
   using SizesDone = std::function<void(const BucketSizes&)>;

@@ -22,7 +22,7 @@ LOSS = re.compile(r"DATA_LOSS|[Uu]nreadable|nobody stores")
 # Copies and followers are behind after every pause, and `copies` checks them.
 PROBLEMS_OF_COPIES = {"follower_lags", "export_near_ttl", "columns_behind", "collector",
                       "follower_missed", "collector_silent", "copy_behind", "copy_failing",
-                      "copy_silent", "copy_deletions"}
+                      "copy_silent", "copy_deletions", "overloaded"}
 SECONDS_OF_UNIT = {"s": 1, "m": 60, "h": HOUR, "d": DAY, "w": 7 * DAY}
 
 

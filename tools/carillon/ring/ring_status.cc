@@ -122,7 +122,7 @@ std::string SummaryText(const ClusterView& view, const ClusterProblems& problems
                         bool for_terminal) {
   const ClusterState& state = *view.state;
   std::string text = ClusterLine(state, for_terminal);
-  if (IsClusterWell(problems)) {
+  if (IsClusterWell(problems) && std::ranges::none_of(problems, IsAboutLoad)) {
     text +=
         std::ranges::any_of(problems, IsAboutSenders) ? "the nodes are well\n" : "all is well\n";
   }

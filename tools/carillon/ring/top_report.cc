@@ -59,6 +59,9 @@ MemberActivity MemberOf(const dom::object& one) {
                         .disk_full = IsTrue(one, "disk_full"),
                         .disk_failed = IsTrue(one, "disk_failed"),
                         .requests_under_way = NumberOf(one, "requests_under_way")};
+  ForEach(one, "work", [&](const dom::object& work) {
+    member.cpu_seconds_by_work[TextOf(work, "kind")] = NumberOf(work, "cpu_us") / kMicroseconds;
+  });
   ForEach(one, "uses", [&](const dom::object& use) {
     member.uses[{TextOf(use, "who"), TextOf(use, "call"), TextOf(use, "object")}] = {
         .requests = static_cast<std::uint64_t>(NumberOf(use, "requests")),
@@ -101,6 +104,7 @@ struct MemberRow {
   double cpu_percent = 0;   // of one core
   double disk_percent = 0;  // of the time, disks were writing
   Rates all;
+  std::vector<std::pair<double, std::string>> work;  // percent of one core, the largest first
 };
 
 struct Top {
@@ -122,6 +126,12 @@ MemberRow RowOf(const MemberActivity& now, const MemberActivity* before, RatesBy
   const double time = now.up_seconds - before->up_seconds;
   row.cpu_percent = 100 * (now.cpu_seconds - before->cpu_seconds) / time;
   row.disk_percent = 100 * (now.disk_seconds - before->disk_seconds) / time / now.disks;
+  for (const auto& [kind, seconds] : now.cpu_seconds_by_work) {
+    const auto old = before->cpu_seconds_by_work.find(kind);
+    if (old == before->cpu_seconds_by_work.end()) continue;
+    row.work.emplace_back(100 * std::max(0.0, seconds - old->second) / time, kind);
+  }
+  std::sort(row.work.rbegin(), row.work.rend());
   for (const auto& [name, use] : now.uses) {
     // What was not there before had been forgotten, or is new: the next look tells.
     const auto known = before->uses.find(name);
@@ -232,6 +242,24 @@ std::string MembersTable(const Top& top) {
   return table.Render() + silent;
 }
 
+// The largest kinds of work of the busiest nodes, after an empty line. Nothing if all are idle.
+std::string CpuByWorkText(std::vector<MemberRow> members, std::size_t max_members) {
+  constexpr std::size_t kMaxKinds = 4;
+  std::ranges::stable_sort(members, std::greater<>(), &MemberRow::cpu_percent);
+  members.resize(std::min(members.size(), max_members));
+  std::string text;
+  for (const MemberRow& row : members) {
+    std::string kinds;
+    for (std::size_t i = 0; i < std::min(row.work.size(), kMaxKinds); ++i) {
+      const auto& [percent, kind] = row.work[i];
+      if (percent < 1) break;
+      kinds += fmt::format("{}{} {:.0f}%", i == 0 ? "" : ", ", Printable(kind), percent);
+    }
+    if (!kinds.empty()) text += fmt::format("cpu of {}: {}\n", row.member->name, kinds);
+  }
+  return text.empty() ? text : "\n" + text;
+}
+
 // At most `most` bytes of `text`, and no part of a character.
 std::string Cut(std::string text, std::size_t most) {
   if (text.size() <= most) return text;
@@ -309,9 +337,10 @@ std::string TopText(const TopView& view, const Screen& screen) {
   const std::size_t lines = screen.lines;
   const Top top = Compare(view);
   std::string text = ProblemLines(view.problems) + MembersTable(top);
+  const std::string work = CpuByWorkText(top.members, lines == 0 ? kMaxRows : lines / 8);
   // What is slow takes what it needs, who is busy the rest.
   constexpr std::size_t kTitles = 2;  // and the empty line before them
-  const auto used = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n'));
+  const auto used = static_cast<std::size_t>(std::ranges::count(text + work, '\n'));
   const std::size_t left = lines > used + 2 * kTitles + 2 ? lines - used - 2 * kTitles - 1 : 2;
   const std::size_t slow = std::min(top.requests.size(), lines == 0 ? kMaxRows : left / 2);
   const std::size_t busy = std::min(top.uses.size(), lines == 0 ? kMaxRows : left - slow);
@@ -333,7 +362,7 @@ std::string TopText(const TopView& view, const Screen& screen) {
   text += uses.rows() > 0 ? "\n" + uses.Render() : "\nno client requests\n";
   const std::string slowest = SlowestText(top, slow, screen.columns);
   if (!slowest.empty()) text += "\n" + slowest;
-  return FitTo(screen, text);
+  return FitTo(screen, text + work);
 }
 
 std::string TopJson(const TopView& view) {
@@ -365,6 +394,11 @@ std::string TopJson(const TopView& view) {
     json.Key("disk_waiting_bytes").Decimal(member.disk_waiting_bytes);
     json.Key("requests_under_way").Decimal(member.requests_under_way);
     add(row.all);
+    if (!row.work.empty()) {
+      json.Key("cpu_percent_by_work").BeginObject();
+      for (const auto& [percent, kind] : row.work) json.Key(kind).Decimal(percent);
+      json.EndObject();
+    }
     json.EndObject();
   }
   json.EndArray().Key("uses").BeginArray();

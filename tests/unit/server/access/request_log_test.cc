@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "ring/report/advice.h"
 #include "server/access/access_gate.h"
 #include "tests/unit/server/access/set_clock.h"
 
@@ -52,6 +53,24 @@ TEST_F(RequestLogTest, SaysWhoAskedWhatAndWhereTheTimeWent) {
                                   "from 10.0.0.5:4242 took 2.1 s: 2.0 s for node2, without an "
                                   "answer, 30 ms for the disk"));
   EXPECT_EQ(log_.slow_requests(), 1u);
+}
+
+TEST_F(RequestLogTest, AdvisesOfWritesThatStaySlow) {
+  for (const char* call : {"Query", "CommitSecond"}) {
+    EXPECT_THAT(log_.Problems("node1"), IsEmpty());
+    for (int i = 0; i < 20; ++i) {
+      const Visit visit = Enter(call, "events");
+      for (int put = 0; put < 10; ++put) (void)Enter("PutChunk", "events");  // these are fast
+      const Instant began = clock_.Now();
+      clock_.passed += seconds(2);
+      visit.trace->AddWait({.what = "node2", .began = began, .ended = clock_.Now()});
+    }
+  }
+  const ClusterProblems problems = log_.Problems("node1");
+  ASSERT_THAT(problems, SizeIs(1));
+  EXPECT_THAT(problems[0].text, testing::StartsWith("writes to node1 have been slow for 38"));
+  EXPECT_THAT(problems[0].text, testing::EndsWith("took 2.0 s: 2.0 s for node2"));
+  EXPECT_TRUE(IsClusterWell(problems));
 }
 
 TEST_F(RequestLogTest, SaysNothingOfQuickOnes) {

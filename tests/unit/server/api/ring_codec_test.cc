@@ -12,6 +12,7 @@ namespace {
 TEST(RingCodecTest, NewKindsOfAdviceReachOnlyClientsThatKnowThem) {
   const ClusterProblems problems = {
       {.kind = "disk_full", .severity = Severity::kCritical, .text = "a", .next = ""},
+      {.kind = kOverloaded, .text = "f", .next = ""},
       {.kind = kCollectorSilent, .text = "b", .next = ""},
       {.kind = kSourceUnreadable, .text = "c", .next = ""},
       {.kind = "follower_missed", .text = "d", .next = ""},
@@ -21,6 +22,7 @@ TEST(RingCodecTest, NewKindsOfAdviceReachOnlyClientsThatKnowThem) {
   ASSERT_EQ(message.problems_size(), 2);
   EXPECT_EQ(message.problems(0).kind(), "disk_full");
   EXPECT_EQ(message.problems(1).kind(), "gossip_key");
+  EXPECT_EQ(message.load_advice_size(), 1);  // version 0.6 judges `advice` by kind too
   EXPECT_EQ(FromMessage(message), problems);
 }
 

@@ -57,6 +57,14 @@ TEST(TopReportTest, ShowsWhoKeepsTheRingBusyAndWhatIsSlow) {
       << text;
 }
 
+TEST(TopReportTest, EndsWithTheLargestKindsOfWork) {
+  TopView view = SampleView();
+  view.before[0].cpu_seconds_by_work = {{"jobs", 1}, {"queries", 0}, {"scrub", 5}};
+  view.now[0].cpu_seconds_by_work = {{"jobs", 1.2}, {"queries", 0.8}, {"scrub", 5}};
+  EXPECT_EQ(LinesOf(TopText(view, {})).back(), "cpu of n1: queries 40%, jobs 10%");
+  EXPECT_THAT(TopJson(view), HasSubstr(R"("cpu_percent_by_work":{"queries":40)"));
+}
+
 TEST(TopReportTest, BeginsWithWhatIsWrong) {
   TopView view = SampleView();
   view.problems = {{.kind = "away", .text = "n2 is dead", .next = "carillon ring replace n2 NEW"}};
