@@ -66,6 +66,7 @@ StatusOr<ClusterState> WithAccountsImported(const ClusterState& state, const Use
   }
   ClusterState next = NextVersionOf(state, "");
   RETURN_IF_ERROR(ImportUsers(users, &next));
+  UpdateUserGenerations(state, &next);
   RETURN_IF_ERROR(ImportTenants(tenants, &next));
   next.note = fmt::format("{} users and {} tenants imported",
                           next.users.users.size() - state.users.users.size(),

@@ -52,6 +52,7 @@ StatusOr<ClusterState> WithUsersChanged(const ClusterState& state, std::string n
   ClusterState next = NextVersionOf(state, std::move(note));
   next.users.changed = next.version;
   RETURN_IF_ERROR(change(&next.users.users));
+  UpdateUserGenerations(state, &next);
   RETURN_IF_ERROR(CheckChangedUsers(next));
   return next;
 }
@@ -70,6 +71,20 @@ StatusOr<ClusterState> NextOf(const ClusterState& state, const std::string& name
 }
 
 }  // namespace
+
+StateVersion GenerationOfUser(const ClusterState& state, const std::string& name) {
+  const auto found = state.user_generations.find(name);
+  return found == state.user_generations.end() ? StateVersion() : found->second;
+}
+
+void UpdateUserGenerations(const ClusterState& before, ClusterState* next) {
+  if (next->level < kLevel7) return;
+  std::erase_if(next->user_generations,
+                [next](const auto& one) { return !next->users.users.contains(one.first); });
+  for (const auto& [name, user] : next->users.users) {
+    if (!before.users.users.contains(name)) next->user_generations[name] = next->version;
+  }
+}
 
 Status CheckChangedUsers(const ClusterState& next) {
   RETURN_IF_ERROR(CheckLevelOfUsers(next));

@@ -40,4 +40,10 @@ StatusOr<ClusterState> WithTokenAdded(const ClusterState& state, const std::stri
 StatusOr<ClusterState> WithTokenRemoved(const ClusterState& state, const std::string& name,
                                         std::string_view id);
 
+// The version that created a user, which tells it from earlier users of its name. 0: there is no
+// such user, or it was created before kLevel7.
+StateVersion GenerationOfUser(const ClusterState& state, const std::string& name);
+// Gives the users that `next` adds their generation, and forgets those of removed users.
+void UpdateUserGenerations(const ClusterState& before, ClusterState* next);
+
 }  // namespace carillon

@@ -159,6 +159,8 @@ struct ClusterState {
   // The version that created a bucket, which tells it from earlier buckets of its name. Only of
   // buckets that were added from kLevel4 on; see GenerationOfBucket.
   std::map<std::string, StateVersion> bucket_generations = {};
+  // The same for the users that were added from kLevel7 on; see GenerationOfUser.
+  std::map<std::string, StateVersion> user_generations = {};
   TtlChanges ttl_changes = {};  // empty before kLevel5
   // When the cluster reached kLevel6, from which on `ttl_changes` has every change. 0: it began so.
   std::uint64_t ttls_known_since = 0;

@@ -2,6 +2,7 @@
 #include "base/coding.h"
 #include "base/model/chunk_key.h"
 #include "ring/changes/bucket_change.h"
+#include "ring/changes/user_change.h"
 #include "ring/state/cluster_state.h"
 
 namespace carillon {
@@ -246,6 +247,10 @@ void PutTail(Bytes* out, const ClusterState& state, std::uint16_t format) {
   if (state.level >= kLevel5) PutTtlChanges(out, state.ttl_changes, state.level);
   if (state.level >= kLevel6) PutVarint(out, state.ttls_known_since);
   if (format == kWithUsers) PutString(out, EncodeUserSection(state.users));
+  if (state.level < kLevel7) return;
+  for (const auto& [name, user] : state.users.users) {
+    PutVarint(out, GenerationOfUser(state, name).value());
+  }
 }
 
 Status TakeTail(Reader* reader, std::uint16_t format, ClusterState* state) {
@@ -264,6 +269,11 @@ Status TakeTail(Reader* reader, std::uint16_t format, ClusterState* state) {
     ASSIGN_OR_RETURN(state->users, DecodeUserSection(reader->Text()));
     if (state->users.changed.value() == 0)
       return DataLoss("malformed cluster state: its users have version 0");
+  }
+  if (state->level < kLevel7) return OkStatus();
+  for (const auto& [name, user] : state->users.users) {
+    const std::uint64_t generation = reader->Number(kAny64);
+    if (generation != 0) state->user_generations[name] = StateVersion(generation);
   }
   return OkStatus();
 }

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text/json_writer.h"
+#include "ring/changes/user_change.h"
 #include "server/http/bucket_json.h"
 #include "server/http/problem_json.h"
 #include "server/http/query_string.h"
@@ -26,7 +27,7 @@ HttpResponse BucketResponse(const Answer& answer, int http_status,
   return response;
 }
 
-// The members "user" and "admin": the caller's name, and the buckets of which it is an admin.
+// The caller's name and generation, and the buckets of which it is an admin.
 std::string CallerMembers(const AccessGate& gate, const Caller& caller, const ClusterState& state) {
   // A node that is cut off refuses changes for a while, but the caller has the permission.
   const auto has = [&](Need need, const std::string& bucket) {
@@ -41,8 +42,10 @@ std::string CallerMembers(const AccessGate& gate, const Caller& caller, const Cl
       if (has(Need::kAdmin, bucket.first)) names.push_back(JsonString(bucket.first));
     }
   }
-  return fmt::format(R"("user":{},"admin":[{}])",
-                     caller.name.empty() ? "null" : JsonString(caller.name), fmt::join(names, ","));
+  const std::uint64_t generation = GenerationOfUser(state, caller.name).value();
+  return fmt::format(R"("user":{},"admin":[{}]{})",
+                     caller.name.empty() ? "null" : JsonString(caller.name), fmt::join(names, ","),
+                     generation == 0 ? "" : fmt::format(R"(,"user_generation":{})", generation));
 }
 
 }  // namespace

@@ -43,6 +43,19 @@ class UserChangeTest : public testing::Test {
   ClusterState state_ = *WithLevel(RingOf(3), kLevel2);
 };
 
+TEST_F(UserChangeTest, AUserThatIsCreatedAgainHasAnotherGeneration) {
+  ASSERT_TRUE(Apply(WithUserCreated(state_, "ann", Admin())).ok());
+  ASSERT_TRUE(Apply(WithLevel(state_, kLevel7)).ok());
+  ASSERT_TRUE(Apply(WithUserCreated(state_, "bob", Admin())).ok());
+  const StateVersion first = state_.version;
+  ASSERT_TRUE(Apply(WithPassword(state_, "bob", "")).ok());
+  EXPECT_EQ(GenerationOfUser(state_, "bob"), first);
+  ASSERT_TRUE(Apply(WithUserRemoved(state_, "bob")).ok());
+  ASSERT_TRUE(Apply(WithUserCreated(state_, "bob", Admin())).ok());
+  EXPECT_GT(GenerationOfUser(state_, "bob"), first);
+  EXPECT_EQ(GenerationOfUser(state_, "ann"), StateVersion());
+}
+
 TEST_F(UserChangeTest, AStateWithoutUsersHasTheBytesOfBefore) {
   EXPECT_EQ(EncodeClusterState(state_).substr(0, 2), Bytes("\6\0", 2));
   ASSERT_TRUE(Apply(WithUserCreated(state_, "ann", Admin())).ok());
