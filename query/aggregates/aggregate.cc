@@ -120,6 +120,13 @@ Value ResultOfTally(const Aggregate& aggregate, const Tally& tally, Scratch* scr
   return sum.Result(plain, scratch);
 }
 
+Value ResultOfFields(const FieldCounts& fields, Scratch* scratch) {
+  const std::size_t texts = scratch->size();
+  std::string* const json = scratch->New();
+  fields.AppendJson(json);
+  return scratch->Admit(texts) ? Value::Json(*json) : Value::Null();
+}
+
 }  // namespace
 
 Kind KindOf(const Aggregate& aggregate) {
@@ -137,6 +144,7 @@ Kind KindOf(const Aggregate& aggregate) {
     case AggregateKind::kJoined:
       return Kind::kText;
     case AggregateKind::kArray:
+    case AggregateKind::kFieldTypes:
       return Kind::kJson;
     case AggregateKind::kDistinctSum:
     case AggregateKind::kDistinctAverage:
@@ -270,6 +278,10 @@ bool AggregateState::Add(AggregateKind kind, const Value& value) {
     if (kind >= AggregateKind::kDistinctSum && !is_summable) return false;
     ++count_;
     tally()->Add(value);
+  } else if (kind == AggregateKind::kFieldTypes) {
+    if (value.kind != Kind::kJson) return true;  // it has no fields
+    ++count_;
+    fields()->Add(value.text);
   } else if (!value.is_number()) {
     return false;
   } else if (kind == AggregateKind::kQuantile) {
@@ -299,6 +311,7 @@ void AggregateState::Merge(AggregateKind kind, const AggregateState& other) {
   if (kind == AggregateKind::kSketchedDistinct) Shrink();
   if (other.more_->quantiles) quantiles()->Merge(*other.more_->quantiles);
   if (other.more_->tally) tally()->Merge(*other.more_->tally);
+  if (other.more_->fields) fields()->Merge(*other.more_->fields);
   if (other.more_->pairs == nullptr) return;
   for (const auto sum : kPairSums) (pairs()->*sum).Merge(*other.more_->pairs.*sum);
 }
@@ -348,6 +361,8 @@ Value AggregateState::Result(const Aggregate& aggregate, Scratch* scratch) const
     case AggregateKind::kDistinctSum:
     case AggregateKind::kDistinctAverage:
       return count_ == 0 ? Value::Null() : ResultOfTally(aggregate, *more_->tally, scratch);
+    case AggregateKind::kFieldTypes:
+      return count_ == 0 ? Value::Null() : ResultOfFields(*more_->fields, scratch);
     case AggregateKind::kSum:
       return count_ == 0 ? Value::Null() : SumOf(scratch);
     case AggregateKind::kAverage: {
@@ -381,6 +396,7 @@ void AggregateState::Encode(AggregateKind kind, Encoding encoding, Bytes* out) c
   if (kind == AggregateKind::kCount || count_ == 0) return;
   if (IsExtreme(kind)) return PutString(out, more_->extreme);
   if (NeedsAllValues(kind)) return more_->tally->Encode(out);
+  if (kind == AggregateKind::kFieldTypes) return more_->fields->Encode(out);
   if (IsOfPairs(kind)) {
     for (const auto sum : kPairSums) (*more_->pairs.*sum).Encode(out);
     return;
@@ -402,6 +418,7 @@ void AggregateState::Decode(AggregateKind kind, Encoding encoding, Decoder* deco
     return;
   }
   if (NeedsAllValues(kind)) return tally()->Decode(decoder);
+  if (kind == AggregateKind::kFieldTypes) return fields()->Decode(decoder);
   if (IsOfPairs(kind)) {
     for (const auto sum : kPairSums) (pairs()->*sum).Decode(decoder);
     return;
@@ -420,7 +437,8 @@ std::size_t AggregateState::memory() const {
       more_->quantiles ? sizeof(Quantiles) + more_->quantiles->memory() : 0;
   const std::size_t values = more_->tally ? sizeof(Tally) + more_->tally->memory() : 0;
   return sizeof(More) + more_->distinct.memory() + quantiles + more_->extreme.capacity() + values +
-         (more_->pairs ? sizeof(PairSums) : 0);
+         (more_->pairs ? sizeof(PairSums) : 0) +
+         (more_->fields ? sizeof(FieldCounts) + more_->fields->memory() : 0);
 }
 
 }  // namespace carillon::sql

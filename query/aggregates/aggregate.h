@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "query/aggregates/field_counts.h"
 #include "query/aggregates/sketches.h"
 #include "query/aggregates/tally.h"
 #include "query/functions/expression.h"
@@ -43,8 +44,9 @@ enum class AggregateKind : std::uint8_t {
   kDiscreteQuantile,
   kDistinctSum,
   kDistinctAverage,
+  kFieldTypes,
 };
-inline constexpr AggregateKind kLastAggregateKind = AggregateKind::kDistinctAverage;
+inline constexpr AggregateKind kLastAggregateKind = AggregateKind::kFieldTypes;
 
 // How a partial result is written. Bytes: docs/FORMATS.md, "Partial results".
 enum class Encoding : std::uint8_t {
@@ -58,7 +60,7 @@ inline bool IsDistinct(AggregateKind kind) {
 }
 // Whether the aggregate's state keeps every distinct value.
 inline bool NeedsAllValues(AggregateKind kind) {
-  return kind >= AggregateKind::kArray;
+  return kind >= AggregateKind::kArray && kind <= AggregateKind::kDistinctAverage;
 }
 // Whether the aggregate's state has a sketch (sketches.h), whose size depends on the values.
 inline bool HasSketch(AggregateKind kind) {
@@ -116,6 +118,11 @@ class AggregateState {
   // Adds `count` numbers at once to the state of sum() or avg(). `integers` is the sum of the
   // integers among them, and `doubles` the sum of the others; null if all are integers.
   void AddSums(std::uint64_t count, Int128 integers, const LongSum* doubles);
+  // Adds the fields of `count` objects at once to the state of field_types().
+  void AddFields(std::uint64_t count, const FieldCounts& counts) {
+    count_ += count;
+    fields()->Merge(counts);
+  }
   // Returns the count and the total of a sum or an average. nullopt: doubles or intervals were
   // added.
   std::optional<std::pair<std::uint64_t, Int128>> AsIntegers() const {
@@ -150,7 +157,12 @@ class AggregateState {
     Bytes extreme;  // encoded
     std::unique_ptr<PairSums> pairs;
     std::unique_ptr<Tally> tally;
+    std::unique_ptr<FieldCounts> fields;
   };
+  FieldCounts* fields() {
+    if (more()->fields == nullptr) more_->fields = std::make_unique<FieldCounts>();
+    return more_->fields.get();
+  }
   PairSums* pairs() {
     if (more()->pairs == nullptr) more_->pairs = std::make_unique<PairSums>();
     return more_->pairs.get();

@@ -10,6 +10,7 @@
 #include "base/time/event_time.h"
 #include "query/columns/block_columns.h"
 #include "query/columns/block_evaluator.h"
+#include "query/columns/block_field_counts.h"
 #include "query/columns/block_filters.h"
 #include "query/columns/block_top.h"
 #include "query/columns/event_search.h"
@@ -129,6 +130,8 @@ class BlockScan {
   StatusOr<std::vector<std::uint32_t>> SelectChunks(std::span<const std::uint32_t> asked);
   Status SelectTimes(std::span<const std::uint32_t> chunks);
   Status Select(const Expression& condition);
+  template <typename Walk>
+  auto WalkFields(const Walk& walk);
   StatusOr<EventMatches> SearchRows(const EventPattern& pattern);
   StatusOr<std::vector<std::uint32_t>> Search(const Expression& expression);
   std::vector<std::uint32_t> TakeUndecidedChunks();
@@ -136,6 +139,7 @@ class BlockScan {
   Status AddEachRow();
   Status AddToGroups(std::span<const std::uint32_t> left);
   StatusOr<std::optional<RowBatch>> ComputeBatch(RowSpan rows);
+  Status ComputeFieldTypes(RowSpan rows, RowBatch* batch);
   using Weighings = std::map<const ColumnValues*, std::shared_ptr<const WeightedRows>>;
   StatusOr<bool> ComputeWeighted(const Aggregate& aggregate, RowSpan rows, Weighings* known,
                                  RowBatch* batch, std::size_t* room);
@@ -187,9 +191,10 @@ StatusOr<std::vector<std::uint32_t>> BlockScan::Run(std::span<const std::uint32_
   for (const Expression* one : ExpressionsBehindWhere(query_)) {
     RETURN_IF_ERROR(columns_.Derive(*one, rows_));
   }
-  if (!are_rows_exact || !std::ranges::all_of(ExpressionsBehindWhere(query_), [&](const auto* one) {
-        return columns_.Has(*one);
-      })) {
+  const bool has_inputs = CanCountFields(query_, stored_) ||
+                          std::ranges::all_of(ExpressionsBehindWhere(query_),
+                                              [&](const auto* one) { return columns_.Has(*one); });
+  if (!are_rows_exact || !has_inputs) {
     left = UnionOfRows(left, ChunksOf(rows_));
   } else {
     for (const Expression* one : ExpressionsBehindWhere(query_)) {
@@ -276,14 +281,9 @@ Status BlockScan::Select(const Expression& condition) {
   return OkStatus();
 }
 
-StatusOr<EventMatches> BlockScan::SearchRows(const EventPattern& pattern) {
-  // To read a smaller part of the block's events costs less than to search its columns.
-  constexpr std::size_t kOneIn = 16;
-  if (rows_.size() * kOneIn < block_.events()) {
-    std::size_t events = 0;
-    for (const std::uint32_t chunk : ChunksOf(rows_)) events += block_.chunks[chunk].events;
-    if (events * kOneIn < block_.events()) return EventMatches{.matching = {}, .undecided = rows_};
-  }
+// Calls `walk(block, after_field)`, which reads all columns, and frees each before the next.
+template <typename Walk>
+auto BlockScan::WalkFields(const Walk& walk) {
   std::uint64_t held_bytes = 0;
   const ReadPart read = [&](const FilePart& part) {
     held_bytes += part.size;
@@ -293,8 +293,20 @@ StatusOr<EventMatches> BlockScan::SearchRows(const EventPattern& pattern) {
     *freed_bytes_ += std::exchange(held_bytes, 0);
     return partial_->Poll();
   };
-  return SearchEvents({.block = &block_, .fields = stored_.fields, .read = &read}, pattern, rows_,
-                      after_field);
+  return walk(StoredBlock{.block = &block_, .fields = stored_.fields, .read = &read}, after_field);
+}
+
+StatusOr<EventMatches> BlockScan::SearchRows(const EventPattern& pattern) {
+  // To read a smaller part of the block's events costs less than to search its columns.
+  constexpr std::size_t kOneIn = 16;
+  if (rows_.size() * kOneIn < block_.events()) {
+    std::size_t events = 0;
+    for (const std::uint32_t chunk : ChunksOf(rows_)) events += block_.chunks[chunk].events;
+    if (events * kOneIn < block_.events()) return EventMatches{.matching = {}, .undecided = rows_};
+  }
+  return WalkFields([&](const StoredBlock& stored, const auto& after_field) {
+    return SearchEvents(stored, pattern, rows_, after_field);
+  });
 }
 
 // Derives the columns of the patterns in `expression`. Returns the rows in which one is undecided.
@@ -407,6 +419,32 @@ StatusOr<bool> BlockScan::ComputeWeighted(const Aggregate& aggregate, RowSpan ro
   return true;
 }
 
+// Sets the last input of `batch`. The rows of one of the block's names have the same keys.
+Status BlockScan::ComputeFieldTypes(RowSpan rows, RowBatch* batch) {
+  columns_.LoadChunks();
+  std::vector<std::uint32_t> names(rows.size());
+  std::vector<std::uint32_t> classes(block_.names.size());
+  std::vector<std::uint32_t> events(block_.names.size());
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    names[i] = block_.chunks[columns_.ChunkOf(rows[i])].name;
+    classes[names[i]] = batch->classes.of_rows[i];
+    ++events[names[i]];
+  }
+  const auto count = [&](const StoredBlock& stored, const auto& after_field) {
+    return CountFields(stored, rows, names, after_field);
+  };
+  ASSIGN_OR_RETURN(const std::vector<FieldCounts> counts, WalkFields(count));
+  for (std::size_t name = 0; name < counts.size(); ++name) {
+    if (events[name] == 0) continue;
+    AggregateState state;
+    state.AddFields(events[name], counts[name]);
+    Bytes encoded;
+    state.Encode(AggregateKind::kFieldTypes, Encoding::kFull, &encoded);
+    batch->aggregates.back().states.emplace_back(classes[name], std::move(encoded));
+  }
+  return OkStatus();
+}
+
 // nullopt: the rows are too many.
 StatusOr<std::optional<RowBatch>> BlockScan::ComputeBatch(RowSpan rows) {
   std::size_t room = BlockEvaluator::kRoom;
@@ -429,7 +467,11 @@ StatusOr<std::optional<RowBatch>> BlockScan::ComputeBatch(RowSpan rows) {
   batch.classes = ClassesOfKeys(deciding, rows.size());
   Weighings weighings;
   for (const Aggregate& aggregate : query_.aggregates) {
-    auto& [passed, argument, weighted] = batch.aggregates.emplace_back();
+    auto& [passed, argument, weighted, states] = batch.aggregates.emplace_back();
+    if (aggregate.kind == AggregateKind::kFieldTypes && CanCountFields(query_, stored_)) {
+      RETURN_IF_ERROR(ComputeFieldTypes(rows, &batch));
+      continue;
+    }
     ASSIGN_OR_RETURN(const bool is_done,
                      ComputeWeighted(aggregate, rows, &weighings, &batch, &room));
     if (is_done) continue;

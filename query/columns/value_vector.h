@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "query/columns/column_values.h"
@@ -68,6 +69,8 @@ struct RowBatch {
     std::optional<std::vector<std::uint32_t>> passed;  // the rows to add; none: all
     std::optional<ValueVector> argument;               // in these rows; none: count(*)
     std::shared_ptr<const WeightedRows> weighted;      // set: these are the rows to add
+    // Not empty: these encoded states, each with its class, stand for all rows.
+    std::vector<std::pair<std::uint32_t, Bytes>> states = {};
   };
   std::vector<ValueVector> keys;
   RowClasses classes;  // the rows of a class have equal keys

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <cstdint>
 
 #include "base/text/ascii.h"
@@ -26,24 +27,6 @@ std::string CutName(std::string name) {
   return name;
 }
 
-std::string_view KindOfJson(std::string_view json) {
-  switch (json.front()) {
-    case '"':
-      return "text";
-    case 't':
-    case 'f':
-      return "boolean";
-    case '[':
-      return "list";
-    case '{':
-      return "object";
-    case 'n':
-      return "null";
-    default:
-      return "number";
-  }
-}
-
 std::string ExampleOf(std::string_view json) {
   std::string text(json.size() + simdjson::SIMDJSON_PADDING, ' ');
   std::size_t size = 0;
@@ -55,32 +38,9 @@ std::string ExampleOf(std::string_view json) {
   return text.substr(0, cut) + "...";
 }
 
-void NoteText(std::string_view text, FieldSurvey::Field* field) {
-  if (!TimeOfText(text)) {
-    field->has_other_text = true;
-  } else if (text.find(':') == std::string_view::npos) {
-    field->has_date = true;
-  } else {
-    const bool has_zone =
-        text.find_first_not_of("0123456789:.,", text.find(':')) != std::string::npos;
-    (has_zone ? field->has_instant : field->has_local_time) = true;
-  }
-}
-
 void NoteValue(std::string_view json, FieldSurvey::Field* field) {
-  const std::string_view kind = KindOfJson(json);
-  field->kinds.emplace(kind);
-  if (kind == "text") {
-    std::string text;
-    AppendUnescaped(json.substr(1, json.size() - 2), &text);
-    NoteText(text, field);
-  } else if (kind == "number" && json.find_first_of(".eE") != std::string_view::npos) {
-    field->has_fraction = true;
-  } else if (std::int64_t integer = 0; kind == "number") {
-    const auto parsed = std::from_chars(json.data(), json.data() + json.size(), integer);
-    if (parsed.ec == std::errc::result_out_of_range) field->has_large_integer = true;
-  }
-  if (field->events++ == 0) field->example = ExampleOf(json);
+  if (field->events == 0) field->example = ExampleOf(json);
+  field->Note(FieldTypeOfJson(json), 1);
 }
 
 // Of repeated names the first counts, as in SQL. False: `text` is no object with members.
@@ -135,6 +95,79 @@ std::string PlainName(std::string_view name) {
   }
   if (plain.empty() || IsDigit(plain[0])) plain.insert(plain.begin(), '_');
   return CutName(std::move(plain));
+}
+
+FieldType FieldTypeOfFloat(double number) {
+  return number == std::trunc(number) && std::abs(number) < 0x1p63 ? kWholeFloatField : kFloatField;
+}
+
+FieldType FieldTypeOfString(std::string_view unescaped) {
+  if (unescaped.empty() || !IsDigit(unescaped[0]) || !TimeOfText(unescaped)) return kStringField;
+  const std::size_t colon = unescaped.find(':');
+  if (colon == std::string_view::npos) return kDateField;
+  const bool has_zone = unescaped.find_first_not_of("0123456789:.,", colon) != std::string::npos;
+  return has_zone ? kInstantField : kLocalTimeField;
+}
+
+FieldType FieldTypeOfJson(std::string_view json) {
+  switch (json.empty() ? 'n' : json.front()) {
+    case '"': {
+      const std::string_view inside = json.substr(1, json.size() - 2);
+      if (inside.find('\\') == std::string_view::npos) return FieldTypeOfString(inside);
+      std::string text;
+      AppendUnescaped(inside, &text);
+      return FieldTypeOfString(text);
+    }
+    case 't':
+    case 'f':
+      return kBooleanField;
+    case '[':
+      return kArrayField;
+    case '{':
+      return kObjectField;
+    case 'n':
+      return kNullField;
+    default:
+      break;
+  }
+  std::int64_t integer = 0;
+  const auto parsed = std::from_chars(json.data(), json.data() + json.size(), integer);
+  if (parsed.ptr != json.data() + json.size()) {
+    double number = HUGE_VAL;  // stays if it is out of range
+    std::from_chars(json.data(), json.data() + json.size(), number);
+    return FieldTypeOfFloat(number);
+  }
+  return parsed.ec == std::errc() ? kIntegerField : kLargeIntegerField;
+}
+
+void FieldSurvey::Field::Note(FieldType type, std::uint64_t count) {
+  static constexpr std::array<std::string_view, kFieldTypeNames.size()> kKindsOfTypes = {
+      "null", "boolean", "number", "number", "number", "number",
+      "text", "text",    "text",   "text",   "list",   "object"};
+  if (count == 0) return;
+  if (counts[type] == 0) kinds.emplace(kKindsOfTypes[type]);
+  counts[type] += count;
+  events += count;
+  has_fraction = counts[kFloatField] > 0 || counts[kWholeFloatField] > 0;
+  has_large_integer = counts[kLargeIntegerField] > 0;
+  has_date = counts[kDateField] > 0;
+  has_local_time = counts[kLocalTimeField] > 0;
+  has_instant = counts[kInstantField] > 0;
+  has_other_text = counts[kStringField] > 0;
+}
+
+bool FieldSurvey::AddFieldTypes(std::string_view json) {
+  simdjson::dom::parser parser;
+  simdjson::dom::object all;
+  if (parser.parse(json.data(), json.size()).get(all) != simdjson::SUCCESS) return false;
+  for (const simdjson::dom::key_value_pair& one : all) {
+    for (std::size_t type = 0; type < kFieldTypeNames.size(); ++type) {
+      std::uint64_t count = 0;
+      if (one.value[kFieldTypeNames[type]].get(count) != simdjson::SUCCESS) continue;
+      fields_[std::string(one.key)].Note(static_cast<FieldType>(type), count);
+    }
+  }
+  return all[kOmittedFields].error() != simdjson::SUCCESS;
 }
 
 void FieldSurvey::Add(std::string_view event) {

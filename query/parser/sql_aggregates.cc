@@ -4,6 +4,7 @@
 #include "base/time/event_time.h"
 #include "query/functions/functions.h"
 #include "query/parser/sql_reader.h"
+#include "query/plan/versions.h"
 #include "query/values/compound.h"
 
 namespace carillon::sql {
@@ -59,6 +60,7 @@ constexpr NamedAggregate kAggregates[] = {
     {"covar_pop", AggregateKind::kPopulationCovariance},
     {"regr_slope", AggregateKind::kSlope},
     {"regr_intercept", AggregateKind::kIntercept},
+    {"field_types", AggregateKind::kFieldTypes},
 };
 
 const NamedAggregate* FindAggregate(std::string_view name) {
@@ -311,6 +313,7 @@ StatusOr<Expression> ExpressionReader::ReadAggregate(std::string name, const Nod
   }
   AggregateCall call{.name = std::move(name), .node = node};
   call.aggregate.kind = FindAggregate(call.name)->kind;
+  query_->Require(VersionOfFunction(call.name));
   bool& is_inside = is_window ? in_window_ : in_aggregate_;
   is_inside = true;
   const Status status = ReadParts(&call);

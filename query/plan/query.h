@@ -75,7 +75,7 @@ enum class Explain : std::uint8_t { kNo, kPlan, kAnalyze };
 // The N of release 0.N, which is also its ring level. See query/plan/versions.h.
 using SqlVersion = std::uint8_t;
 inline constexpr SqlVersion kOldestSqlVersion = 4;  // what older nodes lack is not tracked
-inline constexpr SqlVersion kNewestSqlVersion = 6;
+inline constexpr SqlVersion kNewestSqlVersion = 7;
 
 inline constexpr SqlVersion kVersionOfTop = 6;  // the first whose nodes know Query::top
 

@@ -42,6 +42,7 @@ constexpr auto kNewFunctions = std::to_array<NewName>({
     {"row_to_json", 6},
     {kBucketFunction, 6},
     {kBetweenFunction, 6},
+    {"field_types", 7},
 });
 
 // Earlier versions take these names for ordinary fields.
@@ -159,12 +160,20 @@ SqlVersion VersionNeededBy(const Query& query) {
   SqlVersion version =
       std::max<SqlVersion>(query.needs_version, query.top.rows > 0 ? kVersionOfTop : 0);
   for (const Column& column : query.columns) version = std::max(version, VersionOfColumn(column));
+  const auto note_aggregate = [&](AggregateKind kind) {
+    if (kind == AggregateKind::kFieldTypes) {
+      version = std::max(version, VersionOfFunction("field_types"));
+    }
+  };
+  for (const Aggregate& aggregate : query.aggregates) note_aggregate(aggregate.kind);
   ForEachPartOfSource(query, [&](const Expression& part) {
     if (part.function != nullptr)
       version = std::max(version, VersionOfFunction(part.function->name));
     if (part.op == Op::kAnyElement && part.arguments.size() > 2)
       version = std::max<SqlVersion>(version, 5);
-    if (part.op == Op::kFoldElements) version = std::max<SqlVersion>(version, 6);
+    if (part.op != Op::kFoldElements) return;
+    version = std::max<SqlVersion>(version, 6);
+    note_aggregate(static_cast<AggregateKind>(part.slot % kFoldsDistinct));
   });
   return version;
 }

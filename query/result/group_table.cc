@@ -95,7 +95,13 @@ Status GroupTable::Add(const RowBatch& batch, const Skip& skip, const Checkpoint
                    GroupsOf(batch.keys, classes.examples, checkpoint));
   std::vector<std::uint32_t> of_passed;
   for (std::size_t i = 0; i < columns_.size(); ++i) {
-    const auto& [passed, argument, weighted] = batch.aggregates[i];
+    const auto& [passed, argument, weighted, states] = batch.aggregates[i];
+    for (const auto& [of_class, state] : states) {
+      Decoder decoder(state);
+      columns_[i]->MergeEncoded(groups[of_class], Encoding::kFull, &decoder);
+      RETURN_IF_ERROR(checkpoint());
+    }
+    if (!states.empty()) continue;
     if (weighted) {
       RETURN_IF_ERROR(AddWeighted(i, batch.aggregates[i], groups, skip, checkpoint));
       continue;
