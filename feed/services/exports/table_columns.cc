@@ -14,7 +14,6 @@
 namespace carillon {
 namespace {
 
-constexpr std::size_t kMaxProposedColumns = 100;
 constexpr std::size_t kMaxVersionBytes = std::size_t{1} << 20;
 
 std::vector<std::string> TextsOfColumns(const std::vector<DatedColumn>& columns) {

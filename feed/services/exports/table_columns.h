@@ -37,6 +37,7 @@ struct TableVersion {
 // would take for syntax.
 StatusOr<std::vector<ExportColumn>> ParseTableColumns(const std::vector<std::string>& texts);
 
+inline constexpr std::size_t kMaxProposedColumns = 100;
 // Proposes columns, sorted by name, for the 100 most frequent fields that at least `min_events`
 // events have. Arrays get none. Nor do fields whose names ParseTableColumns refuses, or that a
 // query engine would confuse with another field's; `left_out` gets the fields that are skipped

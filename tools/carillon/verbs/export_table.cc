@@ -53,6 +53,25 @@ Status WidenForFractions(Client* client, const RangeQuery& range,
   return OkStatus();
 }
 
+// Adds the columns of fields that the newest events lack. Does nothing in a range that could take
+// long to read.
+Status AddEarlierFields(Client* client, const RangeQuery& range, std::size_t min_events,
+                        std::vector<ExportColumn>* columns) {
+  constexpr std::int64_t kMaxExaminedEvents = 5'000'000;
+  ASSIGN_OR_RETURN(const SqlAnswer count, client->Query(AskEvents("count(*)", range, "")));
+  if (count.rows.empty() || count.rows[0][0].integer > kMaxExaminedEvents) return OkStatus();
+  ASSIGN_OR_RETURN(const SqlAnswer all, client->Query(AskEvents("field_types(event)", range, "")));
+  FieldSurvey survey;
+  for (const std::vector<SqlValue>& row : all.rows) survey.AddFieldTypes(row[0].text);
+  std::vector<std::string> left_out;
+  for (const ExportColumn& column : ProposeColumns(survey, min_events, &left_out)) {
+    const bool is_new = std::ranges::count(*columns, column.field, &ExportColumn::field) == 0;
+    if (is_new && columns->size() < kMaxProposedColumns) columns->push_back(column);
+  }
+  std::ranges::sort(*columns, {}, &ExportColumn::Text);
+  return OkStatus();
+}
+
 }  // namespace
 
 StatusOr<std::vector<ExportColumn>> ProposeColumnsOfBucket(Client* client,
@@ -84,6 +103,7 @@ StatusOr<std::vector<ExportColumn>> ProposeColumnsOfBucket(Client* client,
                     "query that checks all events failed: {}",
                     Message(checked)));
   }
+  (void)AddEarlierFields(client, range, one_percent, &columns);  // nodes before 0.7.0 refuse it
   return columns;
 }
 

@@ -12,8 +12,9 @@
 namespace carillon {
 
 // Proposes the columns of an exported table. It samples the newest events of each frequent type in
-// `seconds`, or in the whole bucket if that range is empty. A field becomes an integer column only
-// if none of its values in that range has a fraction. FAILED_PRECONDITION: there are no events.
+// `seconds`, or in the whole bucket if that range is empty. In a range of up to 5 million events,
+// it adds the fields that only other events have. A field becomes an integer column only if none of
+// its values in that range has a fraction. FAILED_PRECONDITION: there are no events.
 StatusOr<std::vector<ExportColumn>> ProposeColumnsOfBucket(Client* client,
                                                            const std::string& bucket,
                                                            const std::string& types,
