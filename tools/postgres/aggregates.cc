@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "tools/postgres/options.h"
 #include "tools/postgres/settings.h"
 
 extern "C" {
@@ -89,6 +90,11 @@ bool AppendNear(NodeSql* sql, const Aggref* aggregate) {
                           ArgumentOf(aggregate, 0));
 }
 
+bool IsWidenedColumn(const NodeSql& sql, const Expr* expression) {
+  return IsA(expression, Var) &&
+         IsWidened(sql.table, reinterpret_cast<const Var*>(expression)->varattno);
+}
+
 bool Append(NodeSql* sql, const Aggref* aggregate, Shape* shape) {
   *shape = Shape::kValue;
   const char* name = get_func_name(aggregate->aggfnoid);
@@ -104,7 +110,8 @@ bool Append(NodeSql* sql, const Aggref* aggregate, Shape* shape) {
     return AppendCall(sql, "count", aggregate);
   }
   const Oid type = exprType(reinterpret_cast<Node*>(ArgumentOf(aggregate, 0)));
-  if (!IsSendable(type) || type == INTERVALOID || type == NUMERICOID) return false;
+  if (!IsSendable(type) || type == INTERVALOID) return false;
+  if (type == NUMERICOID && !IsWidenedColumn(*sql, ArgumentOf(aggregate, 0))) return false;
   if (type == TEXTOID && !IsBytewise(aggregate->inputcollid)) return false;
   if (aggregate->aggtype != NUMERICOID || std::string_view(name) != "avg") {
     return AppendCall(sql, name, aggregate);

@@ -25,23 +25,22 @@ const KnownColumn* FindKnown(std::string_view name) {
   return nullptr;
 }
 
+// No cast rounds: the nodes' float8 keeps integers exact, and 5 is not the string of a boolean.
 const char* CastTo(Oid type) {
   switch (type) {
     case INT2OID:
     case INT4OID:
     case INT8OID:
-      return "::int8";
     case FLOAT4OID:
     case FLOAT8OID:
     case NUMERICOID:
       return "::float8";
     case BOOLOID:
-      return "::bool";
+      return "::text::bool";
     case TIMESTAMPTZOID:
     case TIMESTAMPOID:
-      return "::timestamptz";
     case DATEOID:
-      return "::date";
+      return "::timestamptz";
     case JSONOID:
     case JSONBOID:
       return "";
@@ -50,15 +49,19 @@ const char* CastTo(Oid type) {
   }
 }
 
-void AppendQuoted(StringInfo sql, char c) {
-  if (c == '"') appendStringInfoChar(sql, '"');
+void AppendQuoted(StringInfo sql, char c, char quote = '"') {
+  if (c == quote) appendStringInfoChar(sql, quote);
   appendStringInfoChar(sql, c);
 }
 
 // `path`: tuning."wall.clock"; each part is exact, with and without quotes.
 void AppendPath(StringInfo sql, const char* path) {
+  // An identifier cannot be empty, so such a path takes arrows.
+  const bool has_empty_name = strstr(psprintf(".%s.", path), ".\"\".") != nullptr;
+  const char quote = has_empty_name ? '\'' : '"';
+  appendStringInfoString(sql, has_empty_name ? "(\"event\"" : "\"event\"");
   while (*path != '\0') {
-    appendStringInfoString(sql, ".\"");
+    appendStringInfo(sql, "%s%c", has_empty_name ? "->" : ".", quote);
     const bool is_quoted = *path == '"';
     if (is_quoted) ++path;
     for (; *path != '\0' && (is_quoted || *path != '.'); ++path) {
@@ -66,11 +69,12 @@ void AppendPath(StringInfo sql, const char* path) {
         ++path;
         if (*path != '"') break;
       }
-      AppendQuoted(sql, *path);
+      AppendQuoted(sql, *path, quote);
     }
-    appendStringInfoChar(sql, '"');
+    appendStringInfoChar(sql, quote);
     if (*path == '.') ++path;
   }
+  if (has_empty_name) appendStringInfoChar(sql, ')');
 }
 
 bool IsKnown(Oid table, AttrNumber column, std::string_view name) {
@@ -103,14 +107,13 @@ void AppendColumn(StringInfo sql, Oid table, AttrNumber column) {
   const KnownColumn* known = field == nullptr ? FindKnown(name) : nullptr;
   if (known != nullptr) {
     appendStringInfoString(sql, name);
-    if (known->type != type) appendStringInfoString(sql, CastTo(type));
+    if (known->type != type) appendStringInfoString(sql, type == DATEOID ? "::date" : CastTo(type));
     return;
   }
   const char* path = field == nullptr ? quote_identifier(name) : field;
   if (carillon::sql::IsLogColumnName(path)) {
     appendStringInfoString(sql, path);
   } else {
-    appendStringInfoString(sql, "\"event\"");
     AppendPath(sql, path);
   }
   appendStringInfoString(sql, CastTo(type));
@@ -118,6 +121,10 @@ void AppendColumn(StringInfo sql, Oid table, AttrNumber column) {
 
 bool IsTime(Oid table, AttrNumber column) {
   return IsKnown(table, column, "time");
+}
+
+bool IsEpoch(Oid table, AttrNumber column) {
+  return IsKnown(table, column, "epoch");
 }
 
 bool IsEvent(Oid table, AttrNumber column) {

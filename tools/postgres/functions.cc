@@ -191,7 +191,14 @@ bool AppendPart(NodeSql* sql, const FuncExpr* call) {
 }
 
 // floor(extract(epoch FROM time) / 300), by which Grafana groups.
-bool AppendFloor(NodeSql* sql, const FuncExpr* call) {
+struct TimeGroup {
+  Expr* time = nullptr;
+  Expr* seconds = nullptr;  // a positive constant
+};
+
+bool MatchTimeGroup(const Expr* expression, TimeGroup* group) {
+  const auto* call = reinterpret_cast<const FuncExpr*>(expression);
+  if (!IsA(expression, FuncExpr) || call->funcid != F_FLOOR_NUMERIC) return false;
   Expr* inside = Argument(call->args, 0);
   if (!IsA(inside, OpExpr)) return false;
   const auto* quotient = reinterpret_cast<const OpExpr*>(inside);
@@ -207,16 +214,45 @@ bool AppendFloor(NodeSql* sql, const FuncExpr* call) {
   }
   const Datum sign = DirectFunctionCall1(numeric_sign, constant->constvalue);
   if (DatumGetInt32(DirectFunctionCall1(numeric_int4, sign)) <= 0) return false;
-  return Append(sql, "floor(extract(epoch FROM ", Argument(part->args, 1), ") / ") &&
-         Append(sql, "", by, ")");
+  *group = {.time = Argument(part->args, 1), .seconds = by};
+  return true;
 }
 
 bool IsWhole(const Expr* expression) {
+  if (IsA(expression, OpExpr)) {
+    const auto* product = reinterpret_cast<const OpExpr*>(expression);
+    return product->opfuncid != F_NUMERIC_MUL || IsWhole(Argument(product->args, 1));
+  }
   if (!IsA(expression, Const)) return true;  // whatever else is translated is
   const auto* constant = reinterpret_cast<const Const*>(expression);
   if (constant->constisnull) return false;
   const Datum floor = DirectFunctionCall1(numeric_floor, constant->constvalue);
   return DatumGetBool(DirectFunctionCall2(numeric_eq, floor, constant->constvalue));
+}
+
+// The start of a group of whole milliseconds, in seconds. A division of doubles would put some
+// times into the group before.
+bool AppendStartOfGroup(NodeSql* sql, const TimeGroup& group) {
+  constexpr double kMaxMs = 1e9;
+  const Datum product =
+      DirectFunctionCall2(numeric_mul, reinterpret_cast<const Const*>(group.seconds)->constvalue,
+                          NumericGetDatum(int64_to_numeric(1000)));
+  const double ms = DatumGetFloat8(DirectFunctionCall1(numeric_float8_no_overflow, product));
+  if (ms < 1 || ms > kMaxMs || ms != static_cast<int>(ms)) return false;
+  appendStringInfo(&sql->text, "extract(epoch FROM date_bin(interval '%d ms', ",
+                   static_cast<int>(ms));
+  return Append(sql, "", group.time, ", '1970-01-01'::timestamptz))");
+}
+
+bool AppendFloor(NodeSql* sql, const FuncExpr* call) {
+  TimeGroup group;
+  if (!MatchTimeGroup(&call->xpr, &group)) return false;
+  if (IsWhole(group.seconds)) {
+    return Append(sql, "floor(extract(epoch FROM ", group.time, ") / ") &&
+           Append(sql, "", group.seconds, ")");
+  }
+  appendStringInfoString(&sql->text, "round(");
+  return AppendStartOfGroup(sql, group) && Append(sql, " / ", group.seconds, ")");
 }
 
 bool AppendNumericOperator(NodeSql* sql, const OpExpr* operation) {
@@ -243,6 +279,10 @@ bool AppendNumericOperator(NodeSql* sql, const OpExpr* operation) {
   }
   Expr* left = Argument(operation->args, 0);
   Expr* right = Argument(operation->args, 1);
+  if (TimeGroup group; operation->opfuncid == F_NUMERIC_MUL && MatchTimeGroup(left, &group) &&
+                       equal(group.seconds, right) && !IsWhole(right)) {
+    return AppendStartOfGroup(sql, group);
+  }
   if (sign != nullptr && (!IsWhole(left) || !IsWhole(right))) return false;
   if (sign != nullptr && HasNumericColumn(reinterpret_cast<Node*>(operation->args), nullptr))
     return false;

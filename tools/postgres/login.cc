@@ -7,6 +7,7 @@
 
 #include "tools/postgres/rows/answer_text.h"
 #include "tools/postgres/rows/http_exchange.h"
+#include "tools/postgres/rows/role_name.h"
 // After the headers of C++
 #include "tools/postgres/protected.h"
 #include "tools/postgres/waiting.h"
@@ -29,11 +30,12 @@ struct Login {
   explicit Login(const NodeEndpoint& credentials) : exchange(credentials) {}
   HttpExchange exchange;
   NodeUser user;
+  std::string role;
   std::string error;
 };
 
 NodeEndpoint session_login;  // without nodes until the user has logged in
-List* session_buckets = NIL;
+uint64 session_generation = 0;
 
 const char* Variable(const char* name) {
   const char* value = std::getenv(name);
@@ -54,7 +56,7 @@ const char* AskForPassword(Port* port) {
   return MemoryContextStrdup(TopMemoryContext, message.data);
 }
 
-// Logs the session in if a node takes these credentials for those of the user `name`.
+// Logs the session in if a node takes these credentials for those of the role `name`.
 bool TryLogin(const NodeEndpoint& credentials, const char* name) {
   MemoryContext memory =
       AllocSetContextCreate(CurrentMemoryContext, "carillon login", ALLOCSET_SMALL_SIZES);
@@ -64,19 +66,22 @@ bool TryLogin(const NodeEndpoint& credentials, const char* name) {
     ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW),
             errmsg("cannot check the login: %s", login->error.c_str()));
   }
-  Protected([&] { login->user = UserOfBucketList(*login->exchange.received()); });
+  Protected([&] {
+    login->user = UserOfBucketList(*login->exchange.received());
+    login->role = RoleOfUser(login->user.name);
+  });
   if (status == kOk && login->user.name.empty()) {
     ereport(FATAL, errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),
             errmsg("the cluster has no users"), errhint("Create one with carillon user create."));
   }
-  const bool is_right = status == kOk && login->user.name == name;
+  const bool is_right = status == kOk && login->role == name;
   if (is_right) {
     session_login = credentials;
-    MemoryContext before = MemoryContextSwitchTo(TopMemoryContext);
-    for (const std::string& bucket : login->user.buckets) {
-      session_buckets = lappend(session_buckets, pstrdup(bucket.c_str()));
-    }
-    MemoryContextSwitchTo(before);
+    session_generation = login->user.generation;
+  } else if (status == kOk && strncmp(login->user.name.c_str(), name, NAMEDATALEN - 1) == 0) {
+    ereport(FATAL, errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),
+            errmsg("PostgreSQL does not allow this name: use \"%s\" as the user and the database",
+                   login->role.c_str()));
   }
   MemoryContextDelete(memory);
   return is_right;
@@ -84,9 +89,11 @@ bool TryLogin(const NodeEndpoint& credentials, const char* name) {
 
 // Runs admit-user, which creates the role and the database. PostgreSQL looks for them afterwards.
 void Admit(const char* name, const char* secret) {
+  const char* generation = psprintf(UINT64_FORMAT, session_generation);
   FILE* script = OpenPipeStream("exec \"$CARILLON_PSQL_ADMIT\"", "w");
   if (script != nullptr) {
-    for (const char* field : {name, secret}) std::fwrite(field, 1, strlen(field) + 1, script);
+    for (const char* field : {name, secret, generation})
+      std::fwrite(field, 1, strlen(field) + 1, script);
     if (ClosePipeStream(script) == 0) return;
   }
   ereport(FATAL, errcode(ERRCODE_CANNOT_CONNECT_NOW),
@@ -104,7 +111,7 @@ void CheckLogin(Port* port, int status) {
                                  .certs = Variable("CARILLON_PSQL_AUTHORITY"),
                                  .token = secret};
   NodeEndpoint by_password = by_token;
-  by_password.user = name;
+  by_password.user = UserOfRole(name);
   // A password may begin like a token.
   if (!(by_token.token.starts_with("ct_") && TryLogin(by_token, name)) &&
       !TryLogin(by_password, name)) {
@@ -133,9 +140,15 @@ PG_FUNCTION_INFO_V1(carillon_buckets);
 Datum carillon_buckets(PG_FUNCTION_ARGS) {
   InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
   auto* result = reinterpret_cast<ReturnSetInfo*>(fcinfo->resultinfo);
-  ListCell* cell = nullptr;
-  foreach (cell, session_buckets) {
-    Datum name = CStringGetTextDatum(static_cast<const char*>(lfirst(cell)));
+  if (SessionLogin() == nullptr) elog(ERROR, "carillon: the session has no login");
+  Login* login = NewIn(CurrentMemoryContext, [] { return new Login(session_login); });
+  if (AwaitGet(&login->exchange, "/v1/buckets", &login->error) != kOk) {
+    ereport(ERROR, errcode(ERRCODE_FDW_ERROR),
+            errmsg("cannot list buckets: %s", login->error.c_str()));
+  }
+  Protected([&] { login->user = UserOfBucketList(*login->exchange.received()); });
+  for (const std::string& bucket : login->user.buckets) {
+    Datum name = CStringGetTextDatum(bucket.c_str());
     bool is_null = false;
     tuplestore_putvalues(result->setResult, result->setDesc, &name, &is_null);
   }

@@ -113,6 +113,19 @@ bool IsOneOf(std::string_view sign, std::string_view signs) {
   return false;
 }
 
+// The nodes read integer columns as any number (AppendColumn), and would keep the remainder.
+bool AppendIntegerDivision(NodeSql* sql, void* left, void* right) {
+  if (IsA(left, Var) && IsEpoch(sql->table, static_cast<Var*>(left)->varattno)) {
+    return AppendPair(sql, left, "/", right);
+  }
+  appendStringInfoString(&sql->text, "(trunc(");
+  if (!AppendExpression(sql, static_cast<Expr*>(left))) return false;
+  appendStringInfoString(&sql->text, ")::int8 / ");
+  if (!AppendExpression(sql, static_cast<Expr*>(right))) return false;
+  appendStringInfoChar(&sql->text, ')');
+  return true;
+}
+
 bool AppendOperator(NodeSql* sql, const OpExpr* operation) {
   if (list_length(operation->args) != 2 || operation->opno >= FirstGenbkiObjectId) return false;
   const char* sign = get_opname(operation->opno);
@@ -145,6 +158,9 @@ bool AppendOperator(NodeSql* sql, const OpExpr* operation) {
       is_number && IsOneOf(sign, "/ %") && IsConstant(right) &&
       (family == Family::kFloat ? DatumGetFloat8(static_cast<Const*>(right)->constvalue) != 0
                                 : static_cast<Const*>(right)->constvalue != 0);
+  if (divides && family == Family::kInteger && *sign == '/') {
+    return AppendIntegerDivision(sql, left, right);
+  }
   return divides && AppendPair(sql, left, sign, right);
 }
 

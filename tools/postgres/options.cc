@@ -20,7 +20,7 @@ constexpr Option kOptions[] = {
     {"user", UserMappingRelationId},    {"password_file", UserMappingRelationId},
     {"certs", UserMappingRelationId},   {"bucket", ForeignTableRelationId},
     {"type", ForeignTableRelationId},   {"view", ForeignTableRelationId},
-    {"field", AttributeRelationId},
+    {"field", AttributeRelationId},     {"widened", AttributeRelationId},
 };
 
 const char* Find(List* options, std::string_view name) {
@@ -50,7 +50,7 @@ void Check(const DefElem* option, Oid catalog) {
             errmsg("invalid option \"%s\"", option->defname),
             errhint("Valid options are nodes, bucket, certs, and session_mapping for a server; "
                     "token, token_file, user, password_file, and certs for a user mapping; "
-                    "bucket, type, and view for a table; and field for a column."));
+                    "bucket, type, and view for a table; and field and widened for a column."));
   }
   // A role may define its own mapping, and must not use the server's files or another role's.
   const bool names_file = name == "certs" || name.ends_with("_file");
@@ -58,7 +58,9 @@ void Check(const DefElem* option, Oid catalog) {
     ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
             errmsg("only a superuser may set \"%s\" in a user mapping", option->defname));
   }
-  if (name == "session_mapping") defGetBoolean(const_cast<DefElem*>(option));  // or an error
+  if (name == "session_mapping" || name == "widened") {
+    defGetBoolean(const_cast<DefElem*>(option));  // or an error
+  }
   if (name == "nodes" && !AreNodes(defGetString(const_cast<DefElem*>(option)))) {
     ereport(ERROR, errcode(ERRCODE_FDW_INVALID_ATTRIBUTE_VALUE),
             errmsg("option \"nodes\" must be a comma-separated list of HOST:PORT"));
@@ -71,11 +73,11 @@ bool HasMapping(Oid server, Oid user) {
          SearchSysCacheExists2(USERMAPPINGUSERSERVER, ObjectIdGetDatum(InvalidOid), of_server);
 }
 
-bool UsesSessionMapping(Oid server) {
+bool IsOn(List* options, std::string_view name) {
   ListCell* cell = nullptr;
-  foreach (cell, GetForeignServer(server)->options) {
+  foreach (cell, options) {
     auto* option = static_cast<DefElem*>(lfirst(cell));
-    if (std::string_view(option->defname) == "session_mapping") return defGetBoolean(option);
+    if (name == option->defname) return defGetBoolean(option);
   }
   return false;
 }
@@ -83,7 +85,7 @@ bool UsesSessionMapping(Oid server) {
 // NIL: there is no mapping.
 List* MappingOptions(Oid server, Oid view_owner) {
   Oid user = OidIsValid(view_owner) && HasMapping(server, view_owner) ? view_owner : GetUserId();
-  if (UsesSessionMapping(server)) user = GetSessionUserId();
+  if (IsOn(GetForeignServer(server)->options, "session_mapping")) user = GetSessionUserId();
   return HasMapping(server, user) ? GetUserMapping(user, server)->options : NIL;
 }
 
@@ -120,6 +122,10 @@ const char* BucketOfServer(Oid server) {
 
 const char* FieldOfColumn(Oid table, AttrNumber column) {
   return Find(GetForeignColumnOptions(table, column), "field");
+}
+
+bool IsWidened(Oid table, AttrNumber column) {
+  return IsOn(GetForeignColumnOptions(table, column), "widened");
 }
 
 extern "C" {

@@ -25,5 +25,7 @@ const char* BucketOfServer(Oid server);
 // "tuning"."wallclock". nullptr: the option is not set, so the column is a built-in one such as
 // `time`, or reads the field with the column's name.
 const char* FieldOfColumn(Oid table, AttrNumber column);
+// Whether a numeric column was a bigint, whose aggregates the nodes still compute.
+bool IsWidened(Oid table, AttrNumber column);
 
 }  // namespace carillon::postgres

@@ -79,6 +79,7 @@ bool AppendFromWhere(NodeSql* sql, const TablePlan& plan) {
   // Any name but `events` could also be that of an event type.
   appendStringInfo(&sql->text, " FROM %s%s", strcmp(name, "events") == 0 ? "" : "bucket.",
                    quote_identifier(name));
+  if (strcmp(name, "event") == 0) appendStringInfoString(&sql->text, " AS events");  // a column
   const char* word = " WHERE ";
   if (options.type != nullptr) {
     sql->parameters =

@@ -118,7 +118,7 @@ NodeRows::State TryNext(ForeignScanState* node) {
   std::string_view row;
   const NodeRows::State state = PollRow(&scan->source->rows, &row);
   while (const char* warning = scan->source->rows.NextWarning()) {
-    ereport(NOTICE, errcode(ERRCODE_WARNING), errmsg("%s", warning));
+    ReportWarning(NOTICE, warning);
   }
   if (state == NodeRows::State::kFailed) Report(scan->source->rows);
   if (state == NodeRows::State::kRow) Fill(scan, row, slot);
@@ -147,6 +147,7 @@ void BeginScan(ForeignScanState* node, int flags) {
     const int column = scan->is_grouped ? i : list_nth_int(scan->plan.columns, i) - 1;
     const FormData_pg_attribute* attribute = TupleDescAttr(row, column);
     scan->types[i] = ColumnTypeOf(attribute->atttypid, attribute->atttypmod);
+    if (!scan->is_grouped) scan->types[i].name = NameStr(attribute->attname);
   }
 }
 

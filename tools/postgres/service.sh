@@ -4,11 +4,13 @@
 #
 # Besides the variables of `run`, it takes CARILLON_PSQL_TLS_CERTIFICATE and CARILLON_PSQL_TLS_KEY.
 
-# Starts anew unless the data was made by the same programs, and for the same default bucket.
+# Starts anew unless the data was made by the same PostgreSQL, and for the same default bucket.
 make_service_data() {
-  local origin
-  origin="$version $CARILLON_PSQL_BUCKET $(cat "$here"/*.sql | sha256sum)"
-  [ "$(cat "$folder/data/origin" 2>/dev/null)" != "$origin" ] || return 0
+  local origin="$version $CARILLON_PSQL_BUCKET"
+  if [ "$(cut -d ' ' -f 1,2 "$folder/data/origin" 2>/dev/null)" = "$origin" ]; then
+    echo "$origin" >"$folder/data/origin"  # without its checksum, release 0.6.0 starts anew
+    return
+  fi
   rm -rf "$folder/data"
   copy_prepared
   {
@@ -48,6 +50,7 @@ serve() {
   aim_at_server
   install -m 755 "$module" "$folder/carillon.so"
   install -m 755 "$here/admit-user" "$folder/"
+  print_sql carillon--1.0--1.1.sql user.sql | keep_private "$folder/user.sql"
   await_server_end
   make_service_data
   chmod 700 "$folder/data"  # Kubernetes may have opened the volume to its group
@@ -63,6 +66,7 @@ serve() {
     -c dynamic_library_path="$folder:\$libdir" -c shared_preload_libraries=carillon \
     -c hba_file="$folder/hba.conf" -c ssl=on -c ssl_cert_file="$folder/tls.crt" \
     -c ssl_key_file="$folder/tls.key" -c timezone=UTC -c jit=off -c shared_buffers=32MB \
+    -c search_path=public -c max_connections=250 \
     -c synchronous_commit=off -c temp_file_limit=1GB -c log_checkpoints=off </dev/null &
   server=$!
   trap 'stop_server; wait "$server" || true; exit 0' INT TERM HUP

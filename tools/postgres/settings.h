@@ -13,5 +13,10 @@ bool PushesDown();
 // The setting carillon.approximate: whether nodes may also compute aggregates that they can only
 // estimate: percentile_cont, and count(DISTINCT x) of many values.
 bool AllowsNear();
+// The setting carillon.strict: whether the warnings of nodes are errors.
+bool IsStrict();
+// The setting carillon.survey_timeout: how long a refresh searches a bucket for fields before it
+// takes a sample. 0: no limit.
+int SurveyTimeoutMs();
 
 }  // namespace carillon::postgres

@@ -83,22 +83,38 @@ Datum Null(bool* is_null) {
   return 0;
 }
 
-Datum IntegerOf(std::string_view digits, Oid type, bool* is_null) {
-  std::int64_t number = 0;
-  if (!Parse(digits, &number)) return Null(is_null);
-  if (type == INT8OID) return Int64GetDatum(number);
-  if (type == INT4OID) {
-    return number == static_cast<int32>(number) ? Int32GetDatum(static_cast<int32>(number))
-                                                : Null(is_null);
-  }
-  return number == static_cast<int16>(number) ? Int16GetDatum(static_cast<int16>(number))
-                                              : Null(is_null);
+// The advice is in the message, because dashboards show no hints.
+[[noreturn]] void ReportMisfit(std::string_view value, const ColumnType& type) {
+  constexpr int kMaxShownBytes = 100;
+  ereport(ERROR, errcode(ERRCODE_DATA_EXCEPTION),
+          errmsg("the value %.*s does not fit the type %s%s: run SELECT carillon_refresh()",
+                 pg_mbcliplen(value.data(), static_cast<int>(value.size()), kMaxShownBytes),
+                 value.data(), format_type_be(type.type),
+                 type.name == nullptr ? "" : psprintf(" of the column %s", type.name)),
+          errhint("A refresh widens the column, or adds another one if a view uses the column. "
+                  "For older events, pass since => '7 days'."));
 }
 
-Datum FloatOf(std::string_view digits, bool* is_null) {
+double FloatOf(std::string_view digits, const ColumnType& type) {
   double number = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  return error == std::errc() ? Float8GetDatum(number) : Null(is_null);
+  if (error != std::errc()) ReportMisfit(digits, type);
+  return number;
+}
+
+Datum IntegerOf(std::string_view digits, const ColumnType& type) {
+  std::int64_t number = 0;
+  if (!Parse(digits, &number)) {
+    const double whole = FloatOf(digits, type);  // such as 1e+18
+    if (whole != std::trunc(whole) || std::abs(whole) >= 0x1p63) ReportMisfit(digits, type);
+    number = static_cast<std::int64_t>(whole);
+  }
+  if (type.type == INT8OID) return Int64GetDatum(number);
+  if (type.type == INT4OID && number == static_cast<int32>(number)) {
+    return Int32GetDatum(static_cast<int32>(number));
+  }
+  if (number != static_cast<int16>(number)) ReportMisfit(digits, type);
+  return Int16GetDatum(static_cast<int16>(number));
 }
 
 }  // namespace
@@ -148,17 +164,18 @@ Datum ValueOf(const Cell& cell, ColumnType* type, bool* is_null) {
     case INT2OID:
     case INT4OID:
     case INT8OID:
-      return IntegerOf(text, type->type, is_null);
+      return IntegerOf(text, *type);
     case FLOAT8OID:
-      return FloatOf(text, is_null);
+      return Float8GetDatum(FloatOf(text, *type));
     case BOOLOID:
       return BoolGetDatum(text == "true");
     case TIMESTAMPTZOID:
     case TIMESTAMPOID:
-      return ParseTime(text, &time) ? TimestampGetDatum(time) : Null(is_null);
+      if (!ParseTime(text, &time)) ReportMisfit(text, *type);
+      return TimestampGetDatum(time);
     case DATEOID:
-      return ParseTime(text, &time) ? DateADTGetDatum(static_cast<DateADT>(time / USECS_PER_DAY))
-                                    : Null(is_null);
+      if (!ParseTime(text, &time) || time % USECS_PER_DAY != 0) ReportMisfit(text, *type);
+      return DateADTGetDatum(static_cast<DateADT>(time / USECS_PER_DAY));
     case TEXTOID:
       return PointerGetDatum(cstring_to_text_with_len(text.data(), static_cast<int>(text.size())));
     default:

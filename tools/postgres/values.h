@@ -15,11 +15,13 @@ struct ColumnType {
   int32 modifier = -1;
   FmgrInfo input;  // the type's input function
   Oid input_argument = InvalidOid;
+  const char* name = nullptr;  // null: a computed value
 };
 ColumnType ColumnTypeOf(Oid type, int32 modifier);
 
 // Converts a value from a node's answer to the column's PostgreSQL type. The result is allocated in
-// the current memory context. A value that does not fit the type becomes null.
+// the current memory context. A value that the type cannot hold, such as a fraction in an integer,
+// is an error.
 Datum ValueOf(const Cell& cell, ColumnType* type, bool* is_null);
 
 // The average of whole numbers from their sum and their count.

@@ -3,12 +3,14 @@
 #include "base/model/partial_warning.h"
 #include "tools/postgres/protected.h"
 #include "tools/postgres/rows/answer_text.h"
+#include "tools/postgres/settings.h"
 
 namespace carillon::postgres {
 
-void WaitFor(int descriptor) {
-  WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_SOCKET_READABLE | WL_EXIT_ON_PM_DEATH, descriptor, 0,
-                    PG_WAIT_EXTENSION);
+void WaitFor(int descriptor, long timeout_ms) {
+  const int timer = timeout_ms == kNoTimeout ? 0 : WL_TIMEOUT;
+  WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_SOCKET_READABLE | WL_EXIT_ON_PM_DEATH | timer,
+                    descriptor, timeout_ms, PG_WAIT_EXTENSION);
   ResetLatch(MyLatch);
   CHECK_FOR_INTERRUPTS();  // an error closes the connection, and the node gives up
 }
@@ -31,10 +33,17 @@ void Report(const NodeRows& rows) {
           errmsg("%s", rows.error().c_str()));
 }
 
+void ReportWarning(int level, const char* warning) {
+  if (IsStrict()) {
+    ereport(ERROR, errcode(ERRCODE_DATA_EXCEPTION), errmsg("%s (carillon.strict is on)", warning));
+  }
+  ereport(level, errcode(ERRCODE_WARNING), errmsg("%s", warning));
+}
+
 NodeRows::State PollRow(NodeRows* rows, std::string_view* row) {
   const NodeRows::State state = Protected([&] { return rows->Next(row); });
   if (rows->TakePartialMark()) {
-    ereport(WARNING, errcode(ERRCODE_WARNING), errmsg("%s", kPartialWarning));
+    ReportWarning(WARNING, kPartialWarning);
   }
   return state;
 }

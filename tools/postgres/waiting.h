@@ -9,8 +9,9 @@
 
 namespace carillon::postgres {
 
-// Waits until the descriptor is readable, or the statement is cancelled.
-void WaitFor(int descriptor);
+// Waits until the descriptor is readable, the time is over, or the statement is cancelled.
+inline constexpr long kNoTimeout = -1;
+void WaitFor(int descriptor, long timeout_ms = kNoTimeout);
 
 // Sends a GET, and waits for the response. Returns its HTTP status, or 0 if there is none. Unless
 // the status is 200, `error` has the reason.
@@ -18,6 +19,9 @@ long AwaitGet(HttpExchange* exchange, const char* path, std::string* error);
 
 // Raises the error with which a query has failed.
 [[noreturn]] void Report(const NodeRows& rows);
+
+// Raises a warning of the nodes at `level`, or as an error if carillon.strict is on.
+void ReportWarning(int level, const char* warning);
 
 // Calls NodeRows::Next, and raises a PostgreSQL WARNING if the answer is partial. The extension
 // must not call Next directly.

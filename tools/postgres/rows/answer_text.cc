@@ -131,6 +131,7 @@ NodeUser UserOfBucketList(std::string_view body) {
   std::string_view name;
   if (list["user"].get(name) != simdjson::SUCCESS) return {};
   NodeUser user{.name = std::string(name), .buckets = NamesIn(list["buckets"])};
+  if (list["user_generation"].get(user.generation) != simdjson::SUCCESS) user.generation = 0;
   std::erase_if(user.buckets, [](const std::string& bucket) { return IsSystemBucket(bucket); });
   return user;
 }

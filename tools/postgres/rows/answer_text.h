@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,7 @@ std::vector<std::string> ViewNamesOf(std::string_view body);
 struct NodeUser {
   std::string name;                  // empty: the caller is anonymous
   std::vector<std::string> buckets;  // those that it may see, without the cluster's own
+  std::uint64_t generation = 0;      // tells it from earlier users of its name; 0: unknown
 };
 
 // The caller in the response to GET /v1/buckets.

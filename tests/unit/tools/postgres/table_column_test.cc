@@ -1,5 +1,6 @@
 #include "tools/postgres/rows/table_column.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 namespace carillon::postgres {
@@ -41,6 +42,20 @@ TEST(TableColumnTest, GivesTimesAndLargeIntegersTheirTypes) {
   EXPECT_EQ(type("day"), "date");
   EXPECT_EQ(type("note"), "text");
   EXPECT_EQ(type("trace"), "numeric");
+}
+
+TEST(TableColumnTest, AStrayValueGetsASecondColumn) {
+  FieldSurvey survey;
+  survey.AddFieldTypes(R"({"ms":{"integer":5000,"string":1},"id":{"integer":9,"string":1},)"
+                       R"("price":{"integer":3,"float":1},"n":{"whole_float":1}})");
+  std::vector<std::string> columns;
+  for (const TableColumn& one : TableColumnsOf(survey)) {
+    if (one.name.starts_with('_')) continue;
+    columns.push_back(fmt::format("{} {}/{}", one.name, one.type, one.bigint_becomes));
+  }
+  EXPECT_EQ(columns, (std::vector<std::string>{"ms bigint/bigint", "ms text/bigint",
+                                               "id text/bigint", "price double precision/numeric",
+                                               "n double precision/bigint"}));
 }
 
 }  // namespace
