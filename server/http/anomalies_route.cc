@@ -178,7 +178,7 @@ void HandleAnomalies(const RouteContext& context, HttpRequest request, Reply rep
     if (only_lateness) {
       ASSIGN_OR_RETURN(const std::uint64_t seconds,
                        FindLateSeconds(wanted, call.store()->NowSeconds(), call.run_query, caller));
-      *body = fmt::format("{{\"late_seconds\":{}}}\n", seconds);
+      *body = fmt::format(R"({{"changes":[],"series":[],"late_seconds":{}}})", seconds) + "\n";
       return OkStatus();
     }
     ASSIGN_OR_RETURN(const AnomalyReport report,
