@@ -1,9 +1,11 @@
 #include "server/shell/node_loop.h"
 
 #include <algorithm>
+#include <charconv>
 #include <future>
 #include <utility>
 
+#include "base/model/system_buckets.h"
 #include "base/process/log.h"
 #include "base/process/work.h"
 #include "server/node/node.h"
@@ -103,12 +105,38 @@ void NodeLoop::Ask(RequestId request, Input input, std::function<void(Answer)> d
     return;
   }
   if (trace != nullptr) Tell(trace.get(), request, input);
-  Post({.input = std::move(input),
-        .done = std::move(done),
-        .receiver = {},
-        .peer = {},
-        .request = request,
-        .trace = std::move(trace)});
+  Admit({.input = std::move(input),
+         .done = std::move(done),
+         .receiver = {},
+         .peer = {},
+         .request = request,
+         .trace = std::move(trace)});
+}
+
+// Posts a request, unless it is a put of an old second that has to wait.
+void NodeLoop::Admit(Posted posted) {
+  constexpr std::size_t kOverheadOfPut = 4096;  // limits the number of small ones
+  const auto* put = std::get_if<PutChunkInput>(&posted.input);
+  if (put == nullptr || IsSystemBucket(put->bucket)) return Post(std::move(posted));
+  const bool is_live = !IsBulk(KindOfKey(put->bucket, put->key));
+  const std::size_t bytes = put->value.size() + kOverheadOfPut;
+  const Instant now = clock_->Now();
+  std::unique_lock lock(backfill_mutex_);
+  if (is_live) backfill_.NoteLivePut(now);
+  if (is_live || !backfill_.IsNeeded(now)) {
+    lock.unlock();
+    return Post(std::move(posted));
+  }
+  posted.done = [this, bytes, done = std::move(posted.done)](Answer answer) {
+    std::unique_lock finishing(backfill_mutex_);
+    std::vector<Posted> next = backfill_.Finish(bytes, clock_->Now());
+    finishing.unlock();
+    for (Posted& one : next) Post(std::move(one));
+    done(std::move(answer));
+  };
+  std::vector<Posted> released = backfill_.Add(std::move(posted), bytes, now);
+  lock.unlock();
+  for (Posted& one : released) Post(std::move(one));
 }
 
 void NodeLoop::Open(RequestId request, Input input, std::shared_ptr<StreamReceiver> receiver,
@@ -137,9 +165,7 @@ void NodeLoop::Open(RequestId request, Input input, std::shared_ptr<StreamReceiv
 
 void NodeLoop::GetOne(GetChunksInput get, std::shared_ptr<StreamReceiver> receiver,
                       TraceRef trace) {
-  const StatusOr<ChunkKey> key = ParseChunkKey(get.keys.front());
-  const WorkKind kind = key.ok() ? KindOfGet(get.bucket, key->epoch, WallSeconds(clock_->WallNow()))
-                                 : WorkKind::kReads;
+  const WorkKind kind = KindOfKey(get.bucket, get.keys.front());
   auto open = [this, get = std::move(get), receiver = std::move(receiver),
                trace = std::move(trace)]() mutable {
     const RequestId request = get.request;
@@ -147,6 +173,12 @@ void NodeLoop::GetOne(GetChunksInput get, std::shared_ptr<StreamReceiver> receiv
   };
   if (!IsBulk(kind)) return open();
   store_->Read(std::move(open), kind);
+}
+
+WorkKind NodeLoop::KindOfKey(std::string_view bucket, std::string_view key) const {
+  std::uint64_t epoch = 0;
+  (void)std::from_chars(key.data(), key.data() + key.size(), epoch);  // the node checks the key
+  return KindOfGet(bucket, Epoch(epoch), WallSeconds(clock_->WallNow()));
 }
 
 WorkKind NodeLoop::KindOf(const ReadChunk& effect) const {

@@ -19,6 +19,7 @@
 #include "server/access/request_trace.h"
 #include "server/node/protocol/effects.h"
 #include "server/node/protocol/input.h"
+#include "server/shell/backfill_gate.h"
 #include "server/shell/node_clock.h"
 #include "server/shell/peer_sink.h"
 #include "server/shell/peer_transport.h"
@@ -147,6 +148,7 @@ class NodeLoop final : public PeerSink {
     std::shared_ptr<StreamReceiver> receiver;
     TraceRef trace;
   };
+  void Admit(Posted posted);
   void Post(Posted posted);
   void PostCompletion(Input input) {
     Post({.input = std::move(input), .done = {}, .receiver = {}, .peer = {}, .request = {}});
@@ -188,6 +190,7 @@ class NodeLoop final : public PeerSink {
     const WorkKind kind = KindOf(effect);
     store_->Read([this, effect = std::move(effect)] { PostCompletion(effects_.Do(effect)); }, kind);
   }
+  WorkKind KindOfKey(std::string_view bucket, std::string_view key) const;
   WorkKind KindOf(const ReadChunk& effect) const;
   WorkKind KindOf(const ScanSeconds& effect) const;
   WorkKind KindOf(const ListHourDigests& /*effect*/) const { return WorkKind::kLists; }
@@ -205,6 +208,9 @@ class NodeLoop final : public PeerSink {
   std::atomic<std::uint64_t> next_request_{1};
   std::function<Status(const PutChunkInput&)> check_put_;
   const std::shared_ptr<Flushable> run_later_ = FlushableOf([this] { Run(); });
+
+  std::mutex backfill_mutex_;
+  BackfillGate<Posted> backfill_;
 
   std::mutex queue_mutex_;
   std::condition_variable idle_;

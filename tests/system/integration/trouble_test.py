@@ -1,7 +1,9 @@
 """What people see of trouble: `carillon top`, and the log of slow requests."""
 
+import contextlib
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -65,6 +67,34 @@ class TroubleTest(support.NodeTest):
         self.assertEqual((busy["who"], busy["call"], busy["object"]),
                          ("127.0.0.1", "put_chunk", "events"))
         self.assertGreater(busy["bytes_in_per_second"], 0)
+
+    def test_queries_run_below_the_priority_of_writes_and_count_as_queries(self):
+        node = self.start()
+        self.assert_done(node.cli("load", "-", stdin=b'{"type":"WEB","n":1}\n'))
+        self.assert_done(node.cli("sql", QUESTION))
+        nice = {}
+        for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
+            with contextlib.suppress(OSError):  # the thread has ended
+                name = (task / "comm").read_text().strip()
+                nice[name] = os.getpriority(os.PRIO_PROCESS, int(task.name))
+        live = os.getpriority(os.PRIO_PROCESS, node.process.pid)
+        self.assertEqual((nice["disk-write"], nice["core-deputy"], nice["query"]),
+                         (live, live, min(live + 6, 19)))
+        work = {one["kind"]: one["cpu_us"] for one in activity(node).popitem()[1]["work"]}
+        self.assertGreater(min(work["requests"], work["writes"], work["queries"]), 0)
+        self.assertEqual(work["jobs"], 0)
+        with node.client() as client:
+            self.assertIn(b'carillon_cpu_seconds_total{work="jobs"} 0', client.get("/metrics").body)
+
+    def test_a_backfill_beside_new_events_is_stored_completely(self):
+        node = self.start()
+        now = int(time.time())
+        events = "".join(f'{{"type":"T{i % 50}","n":1,"time":{now - i // 50 * 100}}}\n'
+                         for i in range(1000))
+        with node.client() as client:
+            client.put_chunk(f"{now}:1:cell0:WEB:app:chunk0", b"x")
+            self.assertEqual(client.request("POST", "/v1/events", events.encode()).status, 200)
+        self.assertRegex(node.output("sql", QUESTION), b"1,?000")
 
 
 if __name__ == "__main__":
