@@ -15,9 +15,9 @@ namespace {
 constexpr auto kRingTimeout = std::chrono::minutes(3);
 constexpr auto kAskInterval = std::chrono::milliseconds(100);
 
-Status AwaitRing(const ClientOptions& connection) {
+Status AwaitRing(const ClientOptions& connection, Duration timeout = kRingTimeout) {
   ASSIGN_OR_RETURN(const auto admin, ClusterAdmin::Connect(connection));
-  const Instant deadline = SystemClock().Now() + kRingTimeout;
+  const Instant deadline = SystemClock().Now() + timeout;
   StateVersion committed;
   Status why = OkStatus();
   while (SystemClock().Now() < deadline) {
@@ -42,27 +42,33 @@ StatusOr<std::unique_ptr<LocalCluster>> LocalCluster::Start(std::size_t nodes,
     return Unavailable("cannot write {}", config);
   }
   cluster->tls_ = options.tls;
-  if (options.tls) RETURN_IF_ERROR(cluster->MakeCertificates(nodes));
-  for (std::size_t i = 0; i < nodes; ++i) {
-    RETURN_IF_ERROR(cluster->StartNode(i, "127.0.0.1:0"));
-    cluster->endpoints_.push_back(cluster->nodes_.back()->address());
-  }
+  for (std::size_t i = 0; i < nodes; ++i) RETURN_IF_ERROR(cluster->AddNode());
   RETURN_IF_ERROR(AwaitRing(cluster->connection()));
   return cluster;
 }
 
-Status LocalCluster::MakeCertificates(std::size_t nodes) const {
+Status LocalCluster::AddNode() {
+  if (tls_) RETURN_IF_ERROR(MakeCertificate(nodes_.size()));
+  RETURN_IF_ERROR(StartNode(nodes_.size(), "127.0.0.1:0"));
+  endpoints_.push_back(nodes_.back()->address());
+  return OkStatus();
+}
+
+Status LocalCluster::Grow() {
+  RETURN_IF_ERROR(AddNode());
+  return AwaitRing(connection(), std::chrono::hours(1));
+}
+
+Status LocalCluster::MakeCertificate(std::size_t node) const {
   const std::string program = ProgramDirectory() + "/carillon";
   const std::string certs = directory_->path() + "/certs";
   const std::string log = certs + ".log";
-  RETURN_IF_ERROR(RunProgram({program, "certs", "init", "--dir", certs}, log).status());
-  for (std::size_t i = 0; i < nodes; ++i) {
-    RETURN_IF_ERROR(RunProgram({program, "certs", "node", fmt::format("node{}", i + 1), "--host",
-                                "127.0.0.1", "--dir", certs},
-                               log)
-                        .status());
+  if (node == 0) {
+    RETURN_IF_ERROR(RunProgram({program, "certs", "init", "--dir", certs}, log).status());
   }
-  return OkStatus();
+  const std::string name = fmt::format("node{}", node + 1);
+  return RunProgram({program, "certs", "node", name, "--host", "127.0.0.1", "--dir", certs}, log)
+      .status();
 }
 
 Status LocalCluster::StartNode(std::size_t node, const std::string& listen) {
@@ -95,6 +101,12 @@ ClientOptions LocalCluster::connection() const {
 
 std::string LocalCluster::DataOf(std::size_t node) const {
   return fmt::format("{}/node{}", directory_->path(), node + 1);
+}
+
+std::vector<std::string> LocalCluster::DataOfAll() const {
+  std::vector<std::string> all;
+  for (std::size_t i = 0; i < endpoints_.size(); ++i) all.push_back(DataOf(i));
+  return all;
 }
 
 std::vector<int> LocalCluster::pids() const {

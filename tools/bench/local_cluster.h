@@ -31,16 +31,20 @@ class LocalCluster {
   void Stop();
   // Starts them again on the same ports. Returns the longest time that one took until it served.
   StatusOr<Duration> Restart();
+  // Starts another node, and waits until it has received its partitions.
+  Status Grow();
 
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   // The endpoints, and the administrator's certificate if there is TLS.
   ClientOptions connection() const;
   std::string DataOf(std::size_t node) const;
+  std::vector<std::string> DataOfAll() const;
   std::vector<int> pids() const;
 
  private:
   LocalCluster() = default;
-  Status MakeCertificates(std::size_t nodes) const;
+  Status MakeCertificate(std::size_t node) const;
+  Status AddNode();
   Status StartNode(std::size_t node, const std::string& listen);
 
   std::unique_ptr<TemporaryDirectory> directory_;  // goes after the nodes

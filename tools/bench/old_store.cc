@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <future>
 #include <thread>
 
@@ -17,9 +18,8 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kHistorySegmentSeconds = 30;
-constexpr std::uint64_t kNodeStartSeconds = 3;
-// Chunks of the history that a node counts and builds columns of, before the load begins.
-constexpr std::uint64_t kPreparedPerSecond = 80'000;
+constexpr std::uint64_t kNodeStartSeconds = 6;
+constexpr std::uint64_t kSecondsOfDay = 86'400;
 
 // Seconds whose chunks all have one value.
 struct PastSeconds {
@@ -28,14 +28,37 @@ struct PastSeconds {
   std::uint64_t segment_seconds = 0;
   std::uint64_t ttl_seconds = 0;
   SharedBytes value;
+  std::string bucket = kSteadyBucket;
+  std::uint64_t stride = 1;  // from one written second to the next
 };
 
+std::uint64_t CurrentSecond() {
+  return WallSeconds(SystemClock().WallNow());
+}
+
+PastSeconds HistoryOf(std::uint64_t first, std::uint64_t limit) {
+  return {.first = first,
+          .limit = limit,
+          .segment_seconds = kHistorySegmentSeconds,
+          .ttl_seconds = limit - first + (30 * kSecondsOfDay),
+          .value = SharedBytes(EncodeChunkValue("{\"page\":\"home\",\"ms\":1}\n"))};
+}
+
+PastSeconds ExpiringOf(const SteadyOptions& options, std::uint64_t first, std::uint64_t limit) {
+  const std::uint64_t chunks = options.expire_every_seconds * kSteadyChunksPerSecond;
+  return {.first = first,
+          .limit = limit,
+          .segment_seconds = options.expire_every_seconds,
+          .ttl_seconds = 1,
+          .value = SharedBytes(RandomBytes(options.segment_bytes / chunks, 1))};
+}
+
 std::vector<WriteRequest> WritesOfSecond(Epoch epoch, const PastSeconds& past, std::uint32_t crc) {
-  const Commit commit =
-      SteadySecond(epoch, {.events = 1,
-                           .raw_bytes = past.value.size(),
-                           .value_bytes = static_cast<std::uint32_t>(past.value.size()),
-                           .value_crc = crc});
+  Commit commit = SteadySecond(epoch, {.events = 1,
+                                       .raw_bytes = past.value.size(),
+                                       .value_bytes = static_cast<std::uint32_t>(past.value.size()),
+                                       .value_crc = crc});
+  commit.bucket = past.bucket;
   std::vector<WriteRequest> writes;
   for (const ChunkInfo& chunk : commit.chunks) {
     writes.push_back(
@@ -79,15 +102,20 @@ class StoppedStores {
   StatusOr<Duration> Write(const PastSeconds& past) {
     const std::uint32_t crc = Crc32c(past.value.view());
     return OnEach([&](Store* store) -> Status {
-      for (std::uint64_t second = past.first; second < past.limit; ++second) {
+      std::uint64_t written = 0;
+      for (std::uint64_t second = past.first; second < past.limit; second += past.stride) {
         for (const auto& outcome : store->Write(0, WritesOfSecond(Epoch(second), past, crc))) {
           RETURN_IF_ERROR(outcome.status);
         }
-        const std::uint64_t written = second + 1 - past.first;
-        if (written % past.segment_seconds == 0 || second + 1 == past.limit) store->Maintain(0);
+        if (++written % past.segment_seconds == 0) store->Maintain(0);
       }
+      store->Maintain(0);
       return OkStatus();
     });
+  }
+
+  Status Close() {
+    return OnEach([](Store* store) { return store->Close(); }).status();
   }
 
  private:
@@ -129,22 +157,78 @@ void AwaitCompactions() {
   }
 }
 
-}  // namespace
-
-StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
-                                const std::vector<std::string>& directories) {
-  const auto now = [] { return WallSeconds(SystemClock().WallNow()); };
+Status WriteAndSettle(const PastSeconds& past, const std::vector<std::string>& directories) {
   StoppedStores stores;
   RETURN_IF_ERROR(stores.Open(directories));
-  const std::uint64_t span = options.chunks / kSteadyChunksPerSecond;
-  const std::uint64_t began = now();
-  PastSeconds history{.first = began - span,
-                      .limit = began,
-                      .segment_seconds = kHistorySegmentSeconds,
-                      .ttl_seconds = span + (std::uint64_t{30} * 86400),
-                      .value = SharedBytes(EncodeChunkValue("{\"page\":\"home\",\"ms\":1}\n"))};
-  RETURN_IF_ERROR(stores.Write(history).status());
+  RETURN_IF_ERROR(stores.Write(past).status());
   RETURN_IF_ERROR(stores.OnEach(TallyAllHours).status());
+  AwaitCompactions();
+  return stores.Close();
+}
+
+Status CloneFiles(const std::filesystem::path& from, const std::filesystem::path& to) {
+  std::error_code error;
+  std::filesystem::remove_all(to, error);  // a file that stays makes its copy fail
+  RETURN_IF_ERROR(MachineFileSystem()->MakeDirectory(to));
+  ASSIGN_OR_RETURN(const auto names, MachineFileSystem()->List(from));
+  for (const std::string& name : names) {
+    if (from.filename() == "segments" || name.ends_with(".sst")) {
+      std::filesystem::create_hard_link(from / name, to / name, error);
+    } else {
+      std::filesystem::copy_file(from / name, to / name, error);
+    }
+    if (error) return Unavailable("cannot copy {}: {}", (from / name).string(), error.message());
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+StatusOr<EpochRange> WriteHistory(std::uint64_t seconds,
+                                  const std::vector<std::string>& directories) {
+  const std::uint64_t now = CurrentSecond();
+  RETURN_IF_ERROR(WriteAndSettle(HistoryOf(now - seconds, now), directories));
+  return EpochRange{.first = Epoch(now - seconds), .limit = Epoch(now)};
+}
+
+Status WritePast(std::uint64_t chunks, const std::string& directory) {
+  const std::uint64_t seconds = (chunks + kSteadyChunksPerSecond - 1) / kSteadyChunksPerSecond;
+  const std::uint64_t stride = std::max<std::uint64_t>(8 * kSecondsOfDay / seconds, 1);
+  const std::uint64_t limit = CurrentSecond() - 7200;  // all of its hours are over
+  PastSeconds past = HistoryOf(limit - (seconds * stride), limit);
+  past.bucket = kPastBucket;
+  past.stride = stride;
+  past.ttl_seconds = 3650 * kSecondsOfDay;  // it may be kept
+  return WriteAndSettle(past, {directory});
+}
+
+Status ClonePast(const std::string& from, const std::vector<std::string>& directories) {
+  for (const std::string& directory : directories) {
+    for (const char* part : {"/segments", "/index", "/counts"}) {
+      if (!MachineFileSystem()->Exists(from + part)) continue;
+      RETURN_IF_ERROR(CloneFiles(from + part, directory + part));
+    }
+  }
+  return OkStatus();
+}
+
+Status WriteExpiringPast(const SteadyOptions& options, std::uint64_t seconds,
+                         const std::vector<std::string>& directories) {
+  constexpr std::uint64_t kAge = 4000 * kSecondsOfDay;  // older than any kept history
+  const std::uint64_t first = CurrentSecond() - kAge;
+  PastSeconds expiring = ExpiringOf(options, first, first + seconds);
+  expiring.bucket = kPastBucket;
+  expiring.ttl_seconds = kAge - StoreOptions().expiry_grace_seconds;
+  RETURN_IF_ERROR(WriteAndSettle(expiring, directories));
+  return EvictSegments(directories);
+}
+
+StatusOr<OldStore> MakeOldStore(const SteadyOptions& options, const EpochRange& written,
+                                const std::vector<std::string>& directories) {
+  StoppedStores stores;
+  RETURN_IF_ERROR(stores.Open(directories));
+  const std::uint64_t began = CurrentSecond();
+  PastSeconds history = HistoryOf(written.first.value(), written.limit.value());
 
   // One segment that has expired already shows how long the others take to write, and to remove.
   const std::uint64_t every = options.expire_every_seconds;
@@ -153,12 +237,7 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
   const std::uint64_t margin = options.seconds + 3600;
   const std::uint64_t oldest =
       std::min(history.first, began - (std::uint64_t{3} * 3600)) - (segments * every) - margin;
-  PastSeconds expiring{.first = oldest - every,
-                       .limit = oldest,
-                       .segment_seconds = every,
-                       .ttl_seconds = 1,
-                       .value = SharedBytes(Bytes(RandomBytes(
-                           options.segment_bytes / (every * kSteadyChunksPerSecond), 1)))};
+  PastSeconds expiring = ExpiringOf(options, oldest - every, oldest);
   ASSIGN_OR_RETURN(const Duration one_segment, stores.Write(expiring));
   RETURN_IF_ERROR(EvictSegments(directories));
   OldStore old;
@@ -170,9 +249,7 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
   AwaitCompactions();
 
   const auto to_write = std::chrono::ceil<std::chrono::seconds>(one_segment * segments * 5 / 4);
-  const std::uint64_t to_start =
-      kNodeStartSeconds + (options.nodes * options.chunks / kPreparedPerSecond);
-  const std::uint64_t begins = now() + to_write.count() + to_start;
+  const std::uint64_t begins = CurrentSecond() + to_write.count() + kNodeStartSeconds;
   // The first is due half a period after `begins`.
   old.ttl_seconds = begins - (every / 2) - StoreOptions().expiry_grace_seconds - oldest;
   expiring.first = oldest;
@@ -180,12 +257,12 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
   expiring.ttl_seconds = old.ttl_seconds;
   RETURN_IF_ERROR(stores.Write(expiring).status());
 
-  old.load_begins = Epoch(std::max(begins, now() + to_start));
+  old.load_begins = Epoch(std::max(begins, CurrentSecond() + kNodeStartSeconds));
   old.events = (old.load_begins.value() - history.first) * kSteadyChunksPerSecond;
   history.first = history.limit;
   history.limit = old.load_begins.value();
   RETURN_IF_ERROR(stores.Write(history).status());
-  RETURN_IF_ERROR(stores.OnEach([](Store* store) { return store->Close(); }).status());
+  RETURN_IF_ERROR(stores.Close());
   RETURN_IF_ERROR(EvictSegments(directories));
   return old;
 }

@@ -19,13 +19,30 @@ struct OldStore {
   std::uint64_t removal_read_bytes = 0;  // from the disk by one node, the index included
 };
 
-// Writes the same old data into the data directory of each stopped node:
-//   * a history of options.chunks chunks with one event each, in segments of 30 seconds;
-//   * older segments of options.segment_bytes, which are not in the page cache. From `load_begins`
-//     on, one of them expires every options.expire_every_seconds.
-// The result's `load_begins`, when the workload is to start, leaves the nodes time to start and to
-// build the event counts and column files of the history. Threads: one for each directory.
-StatusOr<OldStore> MakeOldStore(const SteadyOptions& options,
+// These functions write the same data into the data directory of each stopped node. Threads: one
+// for each directory.
+
+// Gives kSteadyBucket the `seconds` before now, each with 200 chunks of one event, in segments of
+// 30 seconds. Returns their range.
+StatusOr<EpochRange> WriteHistory(std::uint64_t seconds,
+                                  const std::vector<std::string>& directories);
+
+// Continues the history `written` until `load_begins`, which leaves the nodes time to start. Adds
+// older segments of options.segment_bytes, which are not in the page cache. From `load_begins` on,
+// one of them expires every options.expire_every_seconds.
+StatusOr<OldStore> MakeOldStore(const SteadyOptions& options, const EpochRange& written,
                                 const std::vector<std::string>& directories);
+
+// The bucket with the history of the main job.
+inline constexpr char kPastBucket[] = "past";
+
+// Creates a store in which kPastBucket has `chunks` such chunks, spread over the last eight days.
+Status WritePast(std::uint64_t chunks, const std::string& directory);
+// Replaces the segments, the index, and the event counts with those of the store `from`. Files that
+// never change become hard links, so all must be on one file system.
+Status ClonePast(const std::string& from, const std::vector<std::string>& directories);
+// Adds segments to kPastBucket that expire as those of MakeOldStore do, for the next `seconds`.
+Status WriteExpiringPast(const SteadyOptions& options, std::uint64_t seconds,
+                         const std::vector<std::string>& directories);
 
 }  // namespace carillon

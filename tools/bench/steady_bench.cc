@@ -3,37 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/process/log.h"
-#include "base/text/units.h"
 #include "client/admin/cluster_admin.h"
-#include "storage/file_system.h"
 #include "tools/bench/benches.h"
 #include "tools/bench/figures.h"
 #include "tools/bench/local_cluster.h"
+#include "tools/bench/main_job_bench.h"
 #include "tools/bench/old_store.h"
 #include "tools/bench/steady_load.h"
+#include "tools/bench/steady_setup.h"
 
 namespace carillon {
 namespace {
-
-// The default configuration, but for two guards that would keep the run from starting: a node that
-// has run for days has waited for its clock, and the benchmark checks the free space itself.
-constexpr char kSteadyConfig[] = "clock_settle_seconds = 0\nmin_free_percent = 0\n";
-constexpr std::uint64_t kHistoryBytesPerChunk = 300;  // log and index
-
-void AddFigure(BenchFigures* figures, std::string key, std::string text, double value,
-               int decimals = 0) {
-  figures->push_back(
-      {.key = std::move(key), .title = std::move(text), .value = value, .decimals = decimals});
-}
-
-void AddCount(BenchFigures* figures, std::string key, std::string text, std::uint64_t count) {
-  AddFigure(figures, std::move(key), std::move(text), static_cast<double>(count));
-}
-
-double InMilliseconds(Duration time) {
-  return std::chrono::duration<double, std::milli>(time).count();
-}
 
 // The segments that expire make room for the logger as it goes.
 Status CheckSteadySpace(const SteadyOptions& options) {
@@ -42,18 +22,7 @@ Status CheckSteadySpace(const SteadyOptions& options) {
   const std::uint64_t needed =
       options.nodes * ((options.chunks * kHistoryBytesPerChunk) + options.segment_bytes +
                        std::max(expiring, options.seconds * options.bytes_per_second));
-  ASSIGN_OR_RETURN(const DiskSpace space, MachineFileSystem()->Space(options.directory));
-  if (needed + (needed / 20) <= space.free_bytes) return OkStatus();
-  return ResourceExhausted("not enough disk space: the run needs {} in {}, and {} are free",
-                           FormatBytes(needed), options.directory, FormatBytes(space.free_bytes));
-}
-
-void AddCalls(BenchFigures* figures, const std::string& key, const std::string& text,
-              const SteadyCalls& calls) {
-  if (calls.failed > 0) LogWarning("{}: {}", text, ToString(calls.first_failure));
-  AddCount(figures, key + "_failed", text + ": failed", calls.failed);
-  AddFigure(figures, key + "_p50_ms", text + ": p50, ms", calls.took.PercentileMs(0.5), 1);
-  AddFigure(figures, key + "_p99_ms", text + ": p99, ms", calls.took.PercentileMs(0.99), 1);
+  return CheckBenchSpace(options.directory, needed);
 }
 
 void AddLoad(BenchFigures* figures, const SteadyLoad& load) {
@@ -176,32 +145,31 @@ Status AddPlan(BenchFigures* figures, const ClientOptions& connection) {
   return OkStatus();
 }
 
-StatusOr<OldStore> AgeCluster(const SteadyOptions& options, LocalCluster* cluster) {
-  {
-    ASSIGN_OR_RETURN(const auto client, Client::Connect(cluster->connection()));
-    RETURN_IF_ERROR(
-        client
-            ->CreateBucket(kSteadyBucket, {.n_val = static_cast<std::uint32_t>(options.nodes),
-                                           .max_chunk_bytes = kMaxChunkBytesLimit})
-            .status());
-  }
+// The nodes count the history and build its column files before the segments that expire are
+// written, because those fix the time at which the load begins.
+StatusOr<OldStore> AgeCluster(const SteadyOptions& options, LocalCluster* cluster,
+                              BenchFigures* first_counts) {
+  RETURN_IF_ERROR(CreateBenchBucket(*cluster, kSteadyBucket, {.ttl_seconds = 0}));
   cluster->Stop();
-  std::vector<std::string> directories;
-  directories.reserve(options.nodes);
-  for (std::size_t i = 0; i < options.nodes; ++i) directories.push_back(cluster->DataOf(i));
-  return MakeOldStore(options, directories);
+  ASSIGN_OR_RETURN(const EpochRange history,
+                   WriteHistory(options.chunks / kSteadyChunksPerSecond, cluster->DataOfAll()));
+  RETURN_IF_ERROR(cluster->Restart().status());
+  ShowBenchProgress("counting the historical events");
+  RETURN_IF_ERROR(AddFirstCounts(first_counts, PatientConnection(*cluster)));
+  RETURN_IF_ERROR(AwaitRest(*cluster, options).status());
+  cluster->Stop();
+  return MakeOldStore(options, history, cluster->DataOfAll());
 }
 
 StatusOr<BenchFigures> MeasureSteady(const SteadyOptions& options) {
   RETURN_IF_ERROR(CheckSteadySpace(options));
+  ASSIGN_OR_RETURN(const BenchFigures machine, CalibrateMachine(options));
   ShowBenchProgress("generating events");
   const SteadyChunks chunks(options);
-  ShowBenchProgress("starting the nodes");
-  ASSIGN_OR_RETURN(const auto cluster,
-                   LocalCluster::Start(options.nodes, options.directory,
-                                       {.config = kSteadyConfig, .tls = options.tls}));
+  ASSIGN_OR_RETURN(const auto cluster, StartSteadyCluster(options));
   ShowBenchProgress("writing historical data to the nodes' directories");
-  ASSIGN_OR_RETURN(const OldStore old, AgeCluster(options, cluster.get()));
+  BenchFigures first_counts;
+  ASSIGN_OR_RETURN(const OldStore old, AgeCluster(options, cluster.get(), &first_counts));
   BenchFigures figures;
   AddCount(&figures, "history_chunks", "chunks of the history on each node", old.events);
   AddFigure(&figures, "removal_ms", "removing one segment, ms", InMilliseconds(old.removal), 1);
@@ -213,13 +181,12 @@ StatusOr<BenchFigures> MeasureSteady(const SteadyOptions& options) {
   AddFigure(&figures, "start_ms", "start of a node, ms", InMilliseconds(start));
   AddCount(&figures, "start_memory_mb", "memory of a node after the start, MB",
            PeakOfNodes(*cluster));
-  ClientOptions patient = cluster->connection();
-  patient.timeout = std::chrono::hours(1);
+  const ClientOptions patient = PatientConnection(*cluster);
   ASSIGN_OR_RETURN(const auto client, Client::Connect(patient));
   RETURN_IF_ERROR(client->SetBucket(kSteadyBucket, {.ttl_seconds = old.ttl_seconds}).status());
 
-  ShowBenchProgress("counting the historical events");
-  RETURN_IF_ERROR(AddFirstCounts(&figures, patient));
+  figures.insert(figures.end(), first_counts.begin(), first_counts.end());
+  RETURN_IF_ERROR(AddFirstCounts(&first_counts, patient));  // the restart has emptied the caches
 
   ShowBenchProgress(fmt::format("running the workload for {} s", options.seconds));
   const Stopwatch watch;
@@ -238,6 +205,7 @@ StatusOr<BenchFigures> MeasureSteady(const SteadyOptions& options) {
   RETURN_IF_ERROR(AddPlan(&figures, cluster->connection()));
   AddCount(&figures, "final_memory_mb", "peak memory with counts and plan, MB",
            PeakOfNodes(*cluster));
+  figures.insert(figures.end(), machine.begin(), machine.end());
   return figures;
 }
 
@@ -258,7 +226,8 @@ Commit SteadySecond(Epoch epoch, const ChunkInfo& like) {
 }
 
 Outcome RunBench(Session* session, const SteadyOptions& options) {
-  const StatusOr<BenchFigures> figures = MeasureSteady(options);
+  const StatusOr<BenchFigures> figures =
+      options.beside.empty() ? MeasureSteady(options) : MeasureMainJob(options);
   ShowBenchProgress("");
   RETURN_IF_ERROR(figures.status());
   return session->out().Write(session->json() ? FiguresInJson(*figures) : FiguresInTable(*figures));

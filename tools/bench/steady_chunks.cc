@@ -53,16 +53,34 @@ void AppendSteadyEvent(Random* random, Bytes* lines) {
       host, host % 3);
 }
 
-// How many events compress to about `bytes`.
-std::uint64_t EventsOfChunk(std::uint64_t bytes) {
-  // Each event compresses to less than this, so the size is approached from below.
-  constexpr std::uint64_t kMaxEventValueBytes = 150;
+// An event of the main job: a request with six calls and a state that does not compress. It has
+// about 10 KB, and compresses about five times, so that 28 MB hold 15,000 of them.
+void AppendLargeEvent(Random* random, Bytes* lines) {
+  AppendSteadyEvent(random, lines);
+  lines->resize(lines->size() - 2);  // opens the object again
+  for (int call = 0; call < 6; ++call) {
+    *lines += fmt::format(R"(,"call{}":)", call);
+    AppendSteadyEvent(random, lines);
+    lines->pop_back();
+  }
+  *lines += R"(,"state":")";
+  for (int word = 0; word < 140; ++word) *lines += fmt::format("{:016x}", random->Next());
+  *lines += "\"}\n";
+}
+
+struct SteadyShape {
+  void (*append)(Random*, Bytes*);
+  std::uint64_t max_value_bytes;  // of one compressed event
+};
+
+// How many events compress to about `bytes`. The size is approached from below.
+std::uint64_t EventsOfChunk(std::uint64_t bytes, const SteadyShape& shape) {
   Random random(1);
   Bytes lines;
   std::uint64_t events = 0;
   for (std::uint64_t size = 0; size < bytes; size = EncodeChunkValue(lines).size()) {
-    for (std::uint64_t n = ((bytes - size) / kMaxEventValueBytes) + 1; n > 0; --n) {
-      AppendSteadyEvent(&random, &lines);
+    for (std::uint64_t n = ((bytes - size) / shape.max_value_bytes) + 1; n > 0; --n) {
+      shape.append(&random, &lines);
       ++events;
     }
   }
@@ -72,7 +90,10 @@ std::uint64_t EventsOfChunk(std::uint64_t bytes) {
 }  // namespace
 
 SteadyChunks::SteadyChunks(const SteadyOptions& options) {
-  const std::uint64_t events = EventsOfChunk(options.bytes_per_second / kSteadyChunksPerSecond);
+  const SteadyShape shape = options.beside.empty() ? SteadyShape{AppendSteadyEvent, 150}
+                                                   : SteadyShape{AppendLargeEvent, 3000};
+  const std::uint64_t events =
+      EventsOfChunk(options.bytes_per_second / kSteadyChunksPerSecond, shape);
   const std::uint64_t seconds =
       std::clamp<std::uint64_t>(kMaxPreparedBytes / options.bytes_per_second, 1,
                                 std::min(options.seconds, kMaxPreparedSeconds));
@@ -81,7 +102,7 @@ SteadyChunks::SteadyChunks(const SteadyOptions& options) {
   chunks_.resize(seconds * kSteadyChunksPerSecond);
   for (Chunk& chunk : chunks_) {
     lines.clear();
-    for (std::uint64_t n = 0; n < events; ++n) AppendSteadyEvent(&random, &lines);
+    for (std::uint64_t n = 0; n < events; ++n) shape.append(&random, &lines);
     chunk.value = SharedBytes(EncodeChunkValue(lines));
     chunk.info = {.events = events,
                   .raw_bytes = lines.size(),
@@ -95,6 +116,18 @@ const SteadyChunks::Chunk& SteadyChunks::At(std::uint64_t second, std::uint64_t 
   const std::uint64_t distance = chunks_.size() / kSteadyChunksPerSecond * kSteadySubtypes;
   const std::uint64_t first = (place / kSteadySubtypes * distance) + (second * kSteadySubtypes);
   return chunks_[(first + (place % kSteadySubtypes)) % chunks_.size()];
+}
+
+std::vector<SharedBytes> SteadyChunks::Fill(std::uint64_t second, Commit* commit) const {
+  std::vector<SharedBytes> values;
+  for (ChunkInfo& listed : commit->chunks) {
+    const Chunk& chunk = At(second, values.size());
+    ChunkKey key = std::move(listed.key);
+    listed = chunk.info;
+    listed.key = std::move(key);
+    values.push_back(chunk.value);
+  }
+  return values;
 }
 
 }  // namespace carillon

@@ -17,19 +17,20 @@ namespace carillon {
 // Threads: any, at once. Memory: 125 MB, or the chunks of one second if they are larger.
 class SteadyChunks {
  public:
+  explicit SteadyChunks(const SteadyOptions& options);
+
+  // Returns the values to write in second `second` of the benchmark run, which all differ, and sets
+  // their sizes and CRCs in `commit`. Requires: `commit` comes from SteadySecond.
+  std::vector<SharedBytes> Fill(std::uint64_t second, Commit* commit) const;
+
+ private:
   struct Chunk {
     ChunkInfo info;  // without a key
     SharedBytes value;
   };
 
-  explicit SteadyChunks(const SteadyOptions& options);
-
-  // Returns the chunk to write in second `second` of the benchmark run. `place` is the chunk's
-  // index among the 200 chunks of that second (see SteadySecond). The chunks of one second all
-  // differ.
   const Chunk& At(std::uint64_t second, std::uint64_t place) const;
 
- private:
   std::vector<Chunk> chunks_;  // for a whole number of seconds
 };
 

@@ -1,6 +1,7 @@
 #include "tools/bench/steady_load.h"
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <span>
@@ -22,6 +23,7 @@ constexpr std::uint64_t kDashboardEverySeconds = 2;
 constexpr std::uint64_t kPanelEverySeconds = 10;
 // A reader that is so far behind at the end gives up the rest.
 constexpr std::uint64_t kReaderPatienceSeconds = 30;
+constexpr std::uint64_t kMaxMainJobSeconds = 90'000;
 
 // The dashboard's panels of the last minute. Together they use eight fields.
 constexpr std::array kTopUsersPanel = {
@@ -50,26 +52,33 @@ StatusOr<std::uint64_t> ReadWholeSecond(Client* client, Epoch epoch) {
 // Its methods are the actors; each runs on a thread of its own. Second i is first_ + i.
 class SteadyActors {
  public:
+  // With options.beside, the logger and the readers run until End.
   SteadyActors(const SteadyOptions& options, Epoch first)
-      : options_(options), first_(first), seconds_(options.seconds) {}
+      : options_(options),
+        first_(first),
+        limit_(options.beside.empty() ? options.seconds : kMaxMainJobSeconds),
+        seconds_(limit_) {}
+
+  // The logger begins no further second.
+  void End() {
+    const std::scoped_lock lock(mutex_);
+    limit_ = std::max<std::uint64_t>(begun_, 1);
+    committed_.notify_all();
+  }
 
   void Log(Client* client, const SteadyChunks& chunks) {
-    for (std::uint64_t i = 0; i < options_.seconds; ++i) {
+    for (std::uint64_t i = 0; i < limit_; ++i) {
       Commit commit = SteadySecond(EpochOf(i), {});
       commit.seal = Seal{.writer = 1, .epoch = commit.epoch};
-      std::vector<SharedBytes> values;
+      const std::vector<SharedBytes> values = chunks.Fill(i, &commit);
       Written written;
-      for (ChunkInfo& listed : commit.chunks) {
-        const SteadyChunks::Chunk& chunk = chunks.At(i, values.size());
-        ChunkKey key = std::move(listed.key);
-        listed = chunk.info;
-        listed.key = std::move(key);
-        values.push_back(chunk.value);
+      for (const ChunkInfo& listed : commit.chunks) {
         written.events += listed.events;
         written.raw_bytes += listed.raw_bytes;
         written.value_bytes += listed.value_bytes;
       }
       SleepUntil(EndOf(i));
+      if (!Begin(i)) break;
       WriteSecond(
           client, values, std::move(commit),
           [this, i, written](const auto& outcome) { NoteCommit(i, outcome.status, written); },
@@ -79,22 +88,24 @@ class SteadyActors {
             if (status.ok()) seconds_[i].puts.Add(Since(EndOf(i)));
           });
     }
-    for (std::uint64_t i = 0; i < options_.seconds; ++i) AwaitCommit(i);
+    for (std::uint64_t i = 0; i < limit_; ++i) AwaitCommit(i);
   }
 
   void Read(Client* client, std::uint64_t seed) {
     Random random(seed);
     std::vector<std::uint64_t> committed;
-    for (std::uint64_t i = 0; i < options_.seconds; ++i) {
+    for (std::uint64_t i = 0; i < limit_; ++i) {
       if (!AwaitCommit(i)) continue;
-      if (SystemClock().WallNow() > EndOf(options_.seconds + kReaderPatienceSeconds)) {
+      if (SystemClock().WallNow() > EndOf(limit_ + kReaderPatienceSeconds)) {
         NoteRead(&load_.new_reads,
                  DeadlineExceeded("the benchmark's reader is too far behind the writer"), EndOf(i));
         continue;
       }
       const WallTime began = SystemClock().WallNow();
-      NoteRead(&load_.new_reads, ReadWholeSecond(client, EpochOf(i)), EndOf(i));
-      NoteReadable(i);
+      const StatusOr<std::uint64_t> read = ReadWholeSecond(client, EpochOf(i));
+      NoteRead(&load_.new_reads, read, EndOf(i));
+      NoteReadable(i, read.ok());
+      if (!options_.beside.empty()) continue;
       committed.push_back(i);
       SleepUntil(std::min(began + std::chrono::milliseconds(500), EndOf(i + 1)));
       const WallTime again = SystemClock().WallNow();
@@ -179,13 +190,15 @@ class SteadyActors {
 
   // When all actors have ended.
   SteadyLoad Finish() {
-    for (std::size_t i = 0; i < seconds_.size(); ++i) {
+    for (std::size_t i = 0; i < limit_; ++i) {
       const LoggedSecond& second = seconds_[i];
       if (second.read_after > std::chrono::seconds(1)) {
         ++load_.late_seconds;
         LogWarning("second {} of the run: committed after {} ms, read by all after {} ms", i,
                    second.committed_after / std::chrono::milliseconds(1),
                    second.read_after / std::chrono::milliseconds(1));
+      } else if (second.committed == true && second.reads == options_.readers) {
+        ++load_.timely_seconds;
       }
       (second.with_expiry ? load_.puts_with_expiry : load_.puts_without_expiry).Merge(second.puts);
     }
@@ -205,6 +218,7 @@ class SteadyActors {
     bool with_expiry = false;
     Duration committed_after = {};
     Duration read_after = {};  // by the last reader
+    std::uint64_t reads = 0;   // that succeeded
   };
 
   Epoch EpochOf(std::uint64_t i) const { return Epoch(first_.value() + i); }
@@ -231,14 +245,22 @@ class SteadyActors {
     committed_.notify_all();
   }
 
-  void NoteReadable(std::uint64_t i) {
+  bool Begin(std::uint64_t i) {
     const std::scoped_lock lock(mutex_);
+    if (i >= limit_) return false;
+    begun_ = i + 1;
+    return true;
+  }
+
+  void NoteReadable(std::uint64_t i, bool succeeded) {
+    const std::scoped_lock lock(mutex_);
+    seconds_[i].reads += succeeded ? 1 : 0;
     seconds_[i].read_after = Since(EndOf(i));
   }
 
   bool AwaitCommit(std::uint64_t i) {
     std::unique_lock lock(mutex_);
-    committed_.wait(lock, [&] { return seconds_[i].committed.has_value(); });
+    committed_.wait(lock, [&] { return i >= limit_ || seconds_[i].committed.has_value(); });
     return seconds_[i].committed == true;
   }
 
@@ -259,6 +281,8 @@ class SteadyActors {
   const Epoch first_;
   std::mutex mutex_;
   std::condition_variable committed_;
+  std::atomic<std::uint64_t> limit_;  // of the seconds; changes under mutex_
+  std::uint64_t begun_ = 0;
   std::vector<LoggedSecond> seconds_;
   SteadyLoad load_;
 };
@@ -296,11 +320,7 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
   RETURN_IF_ERROR(CreateSteadyFollowers(connection, first));
   ASSIGN_OR_RETURN(const auto meter, NodeMeter::Make(connection));
   constexpr std::size_t kOtherActors = 5;  // than the readers
-  std::vector<std::unique_ptr<Client>> clients(kOtherActors + options.readers);
-  for (auto& client : clients) {
-    ASSIGN_OR_RETURN(client, Client::Connect(connection));
-    RETURN_IF_ERROR(client->ListBuckets().status());  // connects
-  }
+  ASSIGN_OR_RETURN(auto clients, ConnectClients(connection, kOtherActors + options.readers));
   // The dashboard is open before the run, so the nodes know which fields are in use.
   RETURN_IF_ERROR(clients[0]->Query({.sql = kTopUsersPanel[0]}).status());
   for (const char* panel : kOtherPanels) {
@@ -336,6 +356,42 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
   clients.clear();  // their callbacks use `actors`
   ASSIGN_OR_RETURN(load.nodes, meter->ReadSince(before));
   return load;
+}
+
+StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks& chunks,
+                                const ClientOptions& connection,
+                                const std::function<Status()>& meanwhile) {
+  ASSIGN_OR_RETURN(auto clients, ConnectClients(connection, 1 + options.readers));
+  // `meanwhile` begins half a second before the first write.
+  constexpr auto kLead = std::chrono::milliseconds(500);
+  const std::uint64_t first = WallSeconds(SystemClock().WallNow() + kLead);
+  SteadyActors actors(options, Epoch(first));
+  std::vector<std::jthread> threads;
+  threads.emplace_back([&] { actors.Log(clients[0].get(), chunks); });
+  for (std::size_t i = 1; i < clients.size(); ++i) {
+    threads.emplace_back([&, i] { actors.Read(clients[i].get(), i); });
+  }
+  std::this_thread::sleep_for(WallTime(std::chrono::seconds(first)) + kLead -
+                              SystemClock().WallNow());
+  const Status status = meanwhile();
+  actors.End();
+  threads.clear();
+  clients.clear();  // their callbacks use `actors`
+  RETURN_IF_ERROR(status);
+  return actors.Finish();
+}
+
+StatusOr<BenchClients> ConnectClients(ClientOptions connection, std::size_t count) {
+  BenchClients clients(count);
+  for (auto& client : clients) {
+    ASSIGN_OR_RETURN(client, Client::Connect(connection));
+    RETURN_IF_ERROR(client->ListBuckets().status());  // connects
+    if (!connection.ring_aware) {
+      std::rotate(connection.endpoints.begin(), connection.endpoints.begin() + 1,
+                  connection.endpoints.end());
+    }
+  }
+  return clients;
 }
 
 }  // namespace carillon

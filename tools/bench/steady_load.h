@@ -43,8 +43,9 @@ struct SteadyLoad {
   std::uint64_t events_written = 0;
   std::uint64_t raw_bytes_written = 0;  // before compression
   std::uint64_t bytes_written = 0;
-  std::uint64_t bytes_read = 0;    // by the readers
-  std::uint64_t late_seconds = 0;  // seconds that a reader got more than 1 s after their end
+  std::uint64_t bytes_read = 0;      // by the readers
+  std::uint64_t late_seconds = 0;    // seconds that a reader got more than 1 s after their end
+  std::uint64_t timely_seconds = 0;  // seconds that all readers got within 1 s
   std::uint64_t chunks_consumed = 0;
   std::array<double, 2> column_lag_seconds = {};  // the longest in each half of the run
   double seconds = 0;                             // until the last reader was done
@@ -62,5 +63,15 @@ struct SteadyLoad {
 // Requires: kSteadyBucket exists.
 StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChunks& chunks,
                                    const ClientOptions& connection, Epoch first);
+
+// Runs only the writer and the readers of new seconds, while `meanwhile` runs on this thread, and
+// for at least one second. Leaves `nodes` empty. Requires: options.beside is not empty.
+StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks& chunks,
+                                const ClientOptions& connection,
+                                const std::function<Status()>& meanwhile);
+
+using BenchClients = std::vector<std::unique_ptr<Client>>;
+// Each has made a call. Clients that are not ring-aware begin with the endpoints in turn.
+StatusOr<BenchClients> ConnectClients(ClientOptions connection, std::size_t count);
 
 }  // namespace carillon

@@ -29,8 +29,31 @@ class BenchSteadyTest(unittest.TestCase):
         self.assertIn("count_ratio", figures)
         self.assertEqual(figures["plan_knows_bytes"], 1)
 
+    def test_the_main_job_runs_beside_each_load_and_its_history_can_be_kept(self):
+        loads = "nothing,history,queries,backup,deletion,backfill,join"
+        with tempfile.TemporaryDirectory() as root:
+            done = support.run_cli(
+                "--format", "json", "bench", "steady", "--beside", loads, "--local", 1,
+                "--seconds", 1, "--rate", "200k", "--readers", 2, "--chunks", 1000, "--keep",
+                "--segment-size", "100k", "--no-columns", "--dir", root, seconds=600)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual(os.listdir(root), ["carillon-history-1000"])
+        figures = json.loads(done.stdout)
+        for load in loads.split(","):
+            self.assertEqual(figures[f"{load}_commit_failed"], 0, done.stderr)
+            self.assertEqual(figures[f"{load}_readable_failed"], 0, done.stderr)
+            self.assertEqual(f"{load}_ratio" in figures, load != "nothing")
+        self.assertGreater(figures["machine_crc32c_mb_per_second"], 0)
+
+    def test_a_run_that_the_disk_cannot_hold_does_not_begin(self):
+        done = support.run_cli("bench", "steady", "--beside", "nothing", "--rate", "1G",
+                               "--seconds", "1d")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(b"not enough disk space", done.stderr)
+
     def test_options_that_cannot_work_are_refused(self):
-        for wrong in (["--local", 4], ["--seconds", 0], ["--segment-size", 10]):
+        for wrong in (["--local", 4], ["--seconds", 0], ["--segment-size", 10], ["--idle"],
+                      ["--beside", "nothing,all"]):
             done = support.run_cli("bench", "steady", *wrong)
             self.assertEqual(done.returncode, 2, wrong)
             self.assertIn(wrong[0].encode(), done.stderr)

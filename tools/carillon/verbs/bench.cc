@@ -2,10 +2,13 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <memory>
+
+#include <absl/strings/str_split.h>
 
 #include "base/model/chunk_info.h"
 #include "base/process/quick_build.h"
@@ -198,6 +201,8 @@ const VerbText kBenchSteadyText = {
     .group = "",
     .description = "Run a logger, readers, and followers at once on an old store that expires",
     .examples =
+        "  carillon bench steady --beside nothing --rate 28M --chunks 15000000 --keep\n"
+        "  carillon bench steady --beside nothing,deletion --rate 4M --chunks 0 --seconds 10\n"
         "  carillon bench steady --tls --seconds 10m\n"
         "  carillon bench steady --local 1 --chunks 20000000 --seconds 30\n\n"
         "Starts its own nodes on loopback, and gives them a history of 200 chunks a second.\n"
@@ -206,8 +211,34 @@ const VerbText kBenchSteadyText = {
         "group run beside them. Times of puts, commits, and new seconds count from the second's\n"
         "end. The events are nested, have 50,000 users and 2 million URLs, and compress about ten\n"
         "times. The dashboard uses eight of their fields, and the nodes build column files.\n"
-        "The disk needs room for --rate times --seconds on each node.",
+        "The disk needs room for --rate times --seconds on each node.\n\n"
+        "With --beside, only the main job runs: the logger, and readers of the new seconds. Its\n"
+        "events have 10 KB, and the history is eight days of another bucket, without columns.\n"
+        "Each load begins when the nodes are at rest. Most work on a stored minute of the main "
+        "job:\n\n"
+        "  nothing   the main job alone, for --seconds\n"
+        "  history   4 readers read that minute, in rounds for --seconds\n"
+        "  queries   24 GROUP BYs of 120,000 recent chunks at once, in rounds for --seconds\n"
+        "  backup    a full backup of the bucket, in rounds for --seconds\n"
+        "  deletion  one `delete --where` of a third of that minute's events\n"
+        "  backfill  4 writers store two past minutes\n"
+        "  join      one node joins\n"
+        "  overload  an alert, and three times the queries that the cores answer, for --seconds\n\n"
+        "With --seconds below 10, the stored data shrinks in proportion.",
 };
+
+StatusOr<std::vector<SideLoad>> ParseSideLoads(const std::string& text) {
+  std::vector<SideLoad> loads;
+  const std::vector<std::string> names = absl::StrSplit(text, ',');
+  for (const std::string& name : names) {
+    const auto* const found = std::ranges::find(kSideLoadNames, name);
+    if (found == kSideLoadNames.end()) {
+      return InvalidArgument("--beside has no load '{}'", name);
+    }
+    loads.push_back(static_cast<SideLoad>(found - kSideLoadNames.begin()));
+  }
+  return loads;
+}
 
 Status CheckSteadyOptions(const SteadyOptions& options) {
   if (options.nodes < 1 || options.nodes > 3) return InvalidArgument("--local must be 1, 2, or 3");
@@ -216,6 +247,12 @@ Status CheckSteadyOptions(const SteadyOptions& options) {
   }
   if (options.bytes_per_second < 1000 || options.bytes_per_second > 1'000'000'000) {
     return InvalidArgument("--rate must be between 1k and 1G");
+  }
+  if (options.beside.empty() && (options.idle || options.no_columns || options.keep)) {
+    return InvalidArgument("--idle, --no-columns, and --keep need --beside");
+  }
+  if (!options.beside.empty() && options.searches) {
+    return InvalidArgument("--search cannot be combined with --beside");
   }
   if (options.readers > 100) return InvalidArgument("--readers must be at most 100");
   if (options.chunks > 1'000'000'000) return InvalidArgument("--chunks must be at most 1000000000");
@@ -235,7 +272,8 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
   Command verb = bench->AddVerb(kBenchSteadyText);
   verb.TimeSpan("--seconds", &options->seconds, "how long the workload runs");
   verb.Size("--rate", &options->bytes_per_second, "bytes that the logger writes each second");
-  verb.Value("--readers", &options->readers, "number of readers; each reads twice the rate");
+  verb.Value("--readers", &options->readers,
+             "number of readers; each reads twice the rate, or once with --beside");
   verb.Flag("--tls", &options->tls, "encrypt all connections");
   verb.Flag("--search", &options->searches,
             "also search whole events, so that column files keep all fields");
@@ -246,7 +284,17 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
                 "how often a segment expires on each node");
   verb.Size("--segment-size", &options->segment_bytes, "size of the segments that expire");
   verb.Value("--dir", &options->directory, "directory for temporary data");
+  auto beside = std::make_shared<std::optional<std::string>>();
+  verb.Value("--beside", beside.get(), "run the main job beside these loads in turn: nothing,join");
+  verb.Flag("--idle", &options->idle, "time the loads of --beside without the main job");
+  verb.Flag("--no-columns", &options->no_columns, "build no column files for the main job");
+  verb.Flag("--keep", &options->keep, "keep the main job's history in --dir, and reuse it");
   verb.OnRun([=]() -> Outcome {
+    if (*beside) {
+      const auto loads = ParseSideLoads(**beside);
+      if (!loads.ok()) return UsageError(loads.status());
+      options->beside = *loads;
+    }
     if (const Status valid = CheckSteadyOptions(*options); !valid.ok()) return UsageError(valid);
     return run(*options);
   });

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -77,6 +79,20 @@ struct QueryBenchOptions {
 
 inline constexpr std::uint64_t kSteadyChunksPerSecond = 200;
 
+// What `carillon bench steady --beside` runs beside the main job; its help describes them.
+enum class SideLoad : std::uint8_t {
+  kNothing,
+  kHistory,
+  kQueries,
+  kBackup,
+  kDeletion,
+  kBackfill,
+  kJoin,
+  kOverload
+};
+inline constexpr std::array<std::string_view, 8> kSideLoadNames = {
+    "nothing", "history", "queries", "backup", "deletion", "backfill", "join", "overload"};
+
 struct SteadyOptions {
   std::uint64_t nodes = 3;  // 1 to 3: each has all data
   bool tls = false;
@@ -88,6 +104,11 @@ struct SteadyOptions {
   std::uint64_t expire_every_seconds = 10;
   std::uint64_t segment_bytes = std::uint64_t{64} << 20;  // of those that expire
   std::string directory = "/var/tmp";
+  // Not empty: the main job runs beside each of these in turn, and the next three apply.
+  std::vector<SideLoad> beside = {};
+  bool idle = false;  // the loads run without the main job
+  bool no_columns = false;
+  bool keep = false;  // the history stays in `directory`
 };
 
 struct ScaleOptions {

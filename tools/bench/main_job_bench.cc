@@ -1,0 +1,213 @@
+#include "tools/bench/main_job_bench.h"
+
+#include <algorithm>
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "storage/file_system.h"
+#include "tools/bench/measurement.h"
+#include "tools/bench/old_store.h"
+#include "tools/bench/side_loads.h"
+#include "tools/bench/steady_setup.h"
+
+namespace carillon {
+namespace {
+
+std::string KeptPastOf(const SteadyOptions& options) {
+  return fmt::format("{}/carillon-history-{}", options.directory, options.chunks);
+}
+
+// An estimate, because some loads take as long as their work does.
+std::uint64_t MainJobSeconds(const SteadyOptions& options) {
+  std::uint64_t seconds = 0;
+  for (const SideLoad load : options.beside) {
+    seconds += options.seconds + (load == SideLoad::kNothing ? 0 : StockSeconds(options));
+  }
+  return seconds;
+}
+
+// Segments also expire while the nodes start and come to rest.
+std::uint64_t ExpiringSeconds(const SteadyOptions& options) {
+  return options.chunks == 0 ? 0 : MainJobSeconds(options) + StockSeconds(options);
+}
+
+Status CheckMainJobSpace(const SteadyOptions& options) {
+  const bool has_past = options.keep && MachineFileSystem()->Exists(KeptPastOf(options));
+  const std::uint64_t expiring =
+      ExpiringSeconds(options) * options.segment_bytes / options.expire_every_seconds;
+  const std::uint64_t written =
+      (MainJobSeconds(options) + SecondsThatLoadsWrite(options)) * options.bytes_per_second;
+  const std::uint64_t copies = options.nodes + std::ranges::count(options.beside, SideLoad::kJoin) +
+                               std::ranges::count(options.beside, SideLoad::kBackup);
+  const std::uint64_t pasts = copies - options.nodes + (has_past ? 0 : 1);  // the nodes share one
+  return CheckBenchSpace(options.directory, (copies * (expiring + written)) +
+                                                (pasts * options.chunks * kHistoryBytesPerChunk));
+}
+
+// Stops the nodes, and gives them the history in the directory `past`.
+Status InstallPast(const std::string& past, LocalCluster* cluster) {
+  RETURN_IF_ERROR(CreateBenchBucket(*cluster, kPastBucket, {.ttl_seconds = 0, .columns = false}));
+  cluster->Stop();
+  return ClonePast(past, cluster->DataOfAll());
+}
+
+// Has each node count the history, which it would otherwise do beside the main job.
+Status CountPast(const LocalCluster& cluster, std::uint64_t chunks) {
+  ShowBenchProgress("counting the history");
+  ClientOptions connection = PatientConnection(cluster);
+  connection.ring_aware = false;
+  ASSIGN_OR_RETURN(const auto clients, ConnectClients(connection, cluster.endpoints().size()));
+  for (const auto& client : clients) {
+    ASSIGN_OR_RETURN(
+        const SqlAnswer answer,
+        client->Query({.sql = fmt::format("SELECT count(*) FROM {}", kPastBucket), .all = true}));
+    const std::int64_t counted = answer.rows.at(0).at(0).integer;
+    if (std::cmp_less(counted, chunks)) {
+      return DataLoss("the history has {} chunks instead of {}", counted, chunks);
+    }
+  }
+  return OkStatus();
+}
+
+// Writes the history once for all nodes. One node counts a large history, and leaves its files.
+Status MakePast(SteadyOptions options, const std::string& past) {
+  constexpr std::uint64_t kQuicklyCountedChunks = 500'000;
+  constexpr auto kCountsSavedWithin = std::chrono::seconds(30);
+  ShowBenchProgress("writing the history");
+  RETURN_IF_ERROR(WritePast(options.chunks, past));
+  if (options.chunks <= kQuicklyCountedChunks) return OkStatus();
+  options.nodes = 1;
+  ASSIGN_OR_RETURN(const auto cluster, StartSteadyCluster(options));
+  RETURN_IF_ERROR(InstallPast(past, cluster.get()));
+  RETURN_IF_ERROR(cluster->Restart().status());
+  RETURN_IF_ERROR(CountPast(*cluster, options.chunks));
+  std::this_thread::sleep_for(kCountsSavedWithin);
+  cluster->Stop();
+  // Without the files, each node counts for itself.
+  (void)MachineFileSystem()->Rename(cluster->DataOf(0) + "/counts", past + "/counts");
+  return OkStatus();
+}
+
+Status GivePast(const SteadyOptions& options, LocalCluster* cluster) {
+  ASSIGN_OR_RETURN(const auto temporary, TemporaryDirectory::Make(options.directory));
+  const std::string made = temporary->path() + "/history";
+  const std::string past = options.keep ? KeptPastOf(options) : made;
+  if (!MachineFileSystem()->Exists(past)) {
+    RETURN_IF_ERROR(MakePast(options, made));
+    RETURN_IF_ERROR(MachineFileSystem()->Rename(made, past));
+  }
+  RETURN_IF_ERROR(InstallPast(past, cluster));
+  return WriteExpiringPast(options, ExpiringSeconds(options), cluster->DataOfAll());
+}
+
+void AddMainJob(BenchFigures* figures, const SteadyLoad& job, double seconds) {
+  AddFigure(figures, "written_mb_per_second", "written, MB/s",
+            static_cast<double>(job.bytes_written) / 1e6 / seconds, 1);
+  AddFigure(figures, "events_per_second", "events a second",
+            static_cast<double>(job.events_written) / seconds);
+  AddCalls(figures, "commit", "second committed", job.commits);
+  AddCalls(figures, "readable", "second read whole", job.new_reads);
+  AddFigure(figures, "readable_max_ms", "second read whole: longest, ms",
+            job.new_reads.took.max_ms(), 1);
+  AddFigure(figures, "timely_percent", "seconds read within 1 s, %",
+            100 * static_cast<double>(job.timely_seconds) / seconds, 1);
+}
+
+class MainJobRun {
+ public:
+  MainJobRun(const SteadyOptions& options, LocalCluster* cluster)
+      : options_(options), cluster_(cluster), chunks_(options), loads_(options, chunks_, cluster) {}
+
+  Status Prepare(BenchFigures* figures) {
+    RETURN_IF_ERROR(CreateBenchBucket(*cluster_, kSteadyBucket, {.columns = !options_.no_columns}));
+    if (options_.chunks > 0) RETURN_IF_ERROR(GivePast(options_, cluster_));
+    cluster_->Stop();
+    RETURN_IF_ERROR(loads_.PrepareStopped());
+    ASSIGN_OR_RETURN(const Duration start, cluster_->Restart());
+    AddCount(figures, "history_chunks", "chunks of the history on each node", options_.chunks);
+    AddFigure(figures, "start_ms", "start of a node, ms", InMilliseconds(start));
+    if (options_.chunks > 0) RETURN_IF_ERROR(CountPast(*cluster_, options_.chunks));
+    return loads_.PrepareRunning();
+  }
+
+  StatusOr<BenchFigures> Measure(SideLoad load) {
+    BenchFigures figures;
+    ASSIGN_OR_RETURN(const auto meter, NodeMeter::Make(cluster_->connection()));
+    ASSIGN_OR_RETURN(const std::vector<NodeUsage> before, meter->Read());
+    const auto run = [&] { return loads_.Run(load, &figures); };
+    const Stopwatch watch(cluster_->pids());
+    double seconds = 0;
+    if (options_.idle) {
+      RETURN_IF_ERROR(run());
+      seconds = watch.seconds();
+    } else {
+      ASSIGN_OR_RETURN(const SteadyLoad job,
+                       RunMainJob(options_, chunks_, cluster_->connection(), run));
+      seconds = static_cast<double>(job.commits.took.count() + job.commits.failed);
+      AddMainJob(&figures, job, seconds);
+      const double median = job.new_reads.took.PercentileMs(0.5);
+      if (alone_ms_ > 0) {
+        AddFigure(&figures, "ratio", "second read whole: p50 / alone", median / alone_ms_, 2);
+      } else if (load == SideLoad::kNothing) {
+        alone_ms_ = median;
+      }
+    }
+    const BenchCost cost = watch.Read();
+    AddFigure(&figures, "seconds", "seconds", seconds);
+    AddFigure(&figures, "node_cores", "CPU of all nodes, cores", cost.server_cpu_seconds / seconds,
+              3);
+    AddFigure(&figures, "client_cores", "CPU of all clients, cores",
+              cost.client_cpu_seconds / seconds, 2);
+    ASSIGN_OR_RETURN(const std::vector<NodeUsage> nodes, meter->ReadSince(before));
+    double expired = 0;
+    double lag = 0;
+    for (const NodeUsage& node : nodes) {
+      expired += node.segments_expired;
+      lag = std::max(lag, node.column_lag_seconds);
+    }
+    AddFigure(&figures, "segments_expired", "segments removed, all nodes", expired);
+    AddFigure(&figures, "column_lag_seconds", "lag of columns at the end, s", lag);
+    if (load == SideLoad::kOverload) {
+      ASSIGN_OR_RETURN(const double rest, AwaitRest(*cluster_, options_));
+      AddFigure(&figures, "recovery_seconds", "at rest again after, s", rest);
+    }
+    return figures;
+  }
+
+ private:
+  const SteadyOptions& options_;
+  LocalCluster* const cluster_;
+  const SteadyChunks chunks_;
+  SideLoads loads_;
+  double alone_ms_ = 0;  // the readers' median beside nothing
+};
+
+}  // namespace
+
+StatusOr<BenchFigures> MeasureMainJob(const SteadyOptions& options) {
+  RETURN_IF_ERROR(CheckMainJobSpace(options));
+  ASSIGN_OR_RETURN(BenchFigures figures, CalibrateMachine(options));
+  ASSIGN_OR_RETURN(const auto cluster, StartSteadyCluster(options));
+  MainJobRun run(options, cluster.get());
+  RETURN_IF_ERROR(run.Prepare(&figures));
+  std::map<SideLoad, int> times;
+  for (const SideLoad load : options.beside) {
+    std::string name(kSideLoadNames.at(static_cast<std::size_t>(load)));
+    if (++times[load] > 1) name += std::to_string(times[load]);
+    RETURN_IF_ERROR(AwaitRest(*cluster, options).status());
+    ShowBenchProgress("running beside " + name);
+    StatusOr<BenchFigures> of_load = run.Measure(load);
+    RETURN_IF_ERROR(Annotate(of_load.status(), name));
+    for (BenchFigure& figure : *of_load) {
+      figure.key = fmt::format("{}_{}", name, figure.key);
+      figure.title = fmt::format("{}: {}", name, figure.title);
+      figures.push_back(std::move(figure));
+    }
+  }
+  AddCount(&figures, "peak_memory_mb", "peak memory of a node, MB",
+           PeakMemoryOf(cluster->pids()) / 1'000'000);
+  return figures;
+}
+
+}  // namespace carillon
