@@ -11,6 +11,6 @@ add_subdirectory(peers)
 # What the index of one node costs with hours of chunks stored.
 add_executable(index_bench EXCLUDE_FROM_ALL index_bench.cc)
 target_link_libraries(index_bench PRIVATE carillon_options storage)
-# The least that a put with three synced copies can cost.
+# The least that a put with three synced copies, and a checked read, can cost.
 add_executable(bare_put EXCLUDE_FROM_ALL bare_put.cc)
 target_link_libraries(bare_put PRIVATE carillon_options base)

@@ -4,11 +4,13 @@
 Each row is one `carillon bench` on a temporary cluster, or `carillon load` and `read` of a file of events, run so often;
 the median is held against its aim. The machine should have nothing else to do: where that may be done (as root), the page
 cache is emptied before each run, or it would pay for what the run before left there. Prints a table; --json FILE keeps all of it.
+The row "range" needs the build target bare_put.
 """
 import argparse
 import json
 import os
 import random
+import re
 import statistics
 import subprocess
 import sys
@@ -16,7 +18,7 @@ import tempfile
 import time
 
 from harness.node import LocalCluster
-from harness.programs import CLI
+from harness.programs import BINARIES, CLI
 
 GB = "server_cpu_seconds_per_gb"
 
@@ -26,7 +28,7 @@ ROWS = [
     ("put n_val 1", "put --local 3 --n-val 1", GB, "CPU s/GB", 1.5, True),
     ("put n_val 1, 32", "put --local 3 --n-val 1 --connections 32", GB, "CPU s/GB", 1.5, True),
     ("get n_val 1", "get --local 3 --n-val 1", GB, "CPU s/GB", 0.9, True),
-    ("range", "range --local 3 --n-val 1 --range-seconds 60 --chunks 200", "of_loopback", "of loopback TCP", 0.6, False),
+    ("range", "range --local 3 --n-val 1 --range-seconds 60 --chunks 200", "of_bare", "of a bare read", 0.6, False),
     ("4 KB, one node", "put --local 1 --n-val 1 --size 4000 --connections 256", "ops_per_second", "a second", 30_000, False),
     ("second at 3/s", "second --local 3 --connections 8 --rate 3", "p99_ms", "ms, p99", 1000, True),
     ("second, saturated", "second --local 3 --connections 4", "ops_per_second", "a second", None, False),
@@ -80,9 +82,11 @@ def measure_events(options):
     return loaded, read
 
 
-def figures_of(run, key):
-    if key == "of_loopback":
-        return [one["mb_per_second"] / one["loopback_mb_per_second"] for one in run["runs"]]
+def figures_of(run, key, options):
+    if key == "of_bare":
+        report = subprocess.check_output([f"{BINARIES}/bare_put", options.dir], text=True)
+        bare = float(re.search(r"read: (\d+) MB/s", report)[1])
+        return [one["mb_per_second"] / bare for one in run["runs"]]
     return [one[key] for one in run["runs"]]
 
 
@@ -111,7 +115,7 @@ def main():
         if options.only and options.only not in name:
             continue
         run = kept[name] = bench(arguments, options)
-        show(name, figures_of(run, key), unit, aim, less)
+        show(name, figures_of(run, key, options), unit, aim, less)
         if run["failed"]:
             print(f"  {run['failed']} operations failed: {run['failures']}")
         if name == "range":

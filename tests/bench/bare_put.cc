@@ -2,6 +2,10 @@
 // over loopback TCP, checks their CRC, passes them to two replicas, and answers when all three have
 // written them with O_DIRECT and synced them. It has no index, keys, or ring. Compare its output
 // with `carillon bench put --local 3`.
+//
+// Then the least work of a read: a server reads chunks from the page cache, checks their CRC, and
+// sends them to a client that checks it too. Compare that with `carillon bench range --local 3`.
+// The last line adds both up for the main job of `carillon bench steady --beside nothing`.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -67,6 +71,12 @@ void Receive(int socket, char* bytes, std::size_t size) {
   CHECK(::recv(socket, bytes, size, MSG_WAITALL) == static_cast<ssize_t>(size));
 }
 
+double ThreadCpuSeconds() {
+  timespec used{};
+  CHECK(::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) == 0);
+  return static_cast<double>(used.tv_sec) + (static_cast<double>(used.tv_nsec) / 1e9);
+}
+
 void SendChunks(int primary) {
   const std::vector<char> chunk(kChunkBytes, 'x');
   for (std::size_t sync = 0; sync < kSyncs; ++sync) {
@@ -93,12 +103,12 @@ double StoreChunks(const char* directory, int from, const std::vector<int>& repl
     for (const int replica : replicas) Receive(replica, &answer, 1);
     Send(from, &answer, 1);
   }
-  timespec used{};
-  CHECK(::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) == 0);
-  return static_cast<double>(used.tv_sec) + (static_cast<double>(used.tv_nsec) / 1e9);
+  (void)::close(file);
+  return ThreadCpuSeconds();
 }
 
-void Measure(const char* directory) {
+// Returns the CPU seconds of all nodes for a GB.
+double MeasurePuts(const char* directory) {
   std::atomic<double> cpu_seconds = 0;
   std::vector<std::jthread> threads;
   const auto start_node = [&](int from, const std::vector<int>& replicas) {
@@ -116,8 +126,49 @@ void Measure(const char* directory) {
   threads.clear();
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
   const double gigabytes = static_cast<double>(kPrimaries * kSyncs * sizeof(Batch)) / 1e9;
-  fmt::print("{:.0f} MB/s, {:.2f} CPU s/GB of all nodes\n", gigabytes * 1000 / took.count(),
+  fmt::print("put: {:.0f} MB/s, {:.2f} CPU s/GB of all nodes\n", gigabytes * 1000 / took.count(),
              cpu_seconds / gigabytes);
+  return cpu_seconds / gigabytes;
+}
+
+// Returns the CPU seconds of the server for a GB.
+double MeasureReads(const char* directory) {
+  constexpr std::size_t kStoredChunks = 2000;  // more than the CPU's cache holds
+  constexpr std::size_t kReads = 10 * kStoredChunks;
+  std::string chunk(kChunkBytes, 'x');
+  const std::uint32_t crc = Crc32c(chunk);
+  const int file = ::open(directory, O_TMPFILE | O_RDWR, 0600);
+  for (std::size_t i = 0; i < kStoredChunks; ++i) {
+    CHECK(::write(file, chunk.data(), kChunkBytes) == kChunkBytes);
+  }
+  const Link link = MakeLink();
+  const auto began = std::chrono::steady_clock::now();
+  const double cpu_before = ThreadCpuSeconds();
+  std::jthread client([&] {
+    std::string received(kChunkBytes, '\0');
+    for (std::size_t i = 0; i < kReads; ++i) {
+      Receive(link.near, received.data(), kChunkBytes);
+      CHECK(Crc32c(received) == crc);
+    }
+  });
+  for (std::size_t i = 0; i < kReads; ++i) {
+    const auto offset = static_cast<off_t>(i % kStoredChunks * kChunkBytes);
+    CHECK(::pread(file, chunk.data(), kChunkBytes, offset) == kChunkBytes && Crc32c(chunk) == crc);
+    Send(link.far, chunk.data(), kChunkBytes);
+  }
+  client.join();
+  const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
+  const double gigabytes = static_cast<double>(kReads * kChunkBytes) / 1e9;
+  const double cost = (ThreadCpuSeconds() - cpu_before) / gigabytes;
+  fmt::print("read: {:.0f} MB/s, {:.2f} CPU s/GB of the server\n", gigabytes * 1000 / took.count(),
+             cost);
+  return cost;
+}
+
+void Measure(const char* directory) {
+  const double put = MeasurePuts(directory);
+  const double read = MeasureReads(directory);
+  fmt::print("28 MB/s with six readers: {:.3f} cores\n", 0.028 * (put + (6 * read)));
 }
 
 }  // namespace

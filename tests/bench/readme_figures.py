@@ -64,6 +64,7 @@ def missing_programs(parts: set[str], victoria: str) -> list[str]:
     """Without its other side, a benchmark would print no ratio, and still succeed."""
     runner = shutil.which(os.path.join(programs.BINARIES, "carillon-bench"))
     needs = [("carillon-bench", {"steady", "range", "queries"}, runner),
+             ("bare_put", {"range"}, shutil.which(os.path.join(programs.BINARIES, "bare_put"))),
              ("VictoriaLogs (--victoria)", {"search"}, shutil.which(victoria)),
              ("DuckDB", {"queries"}, peers.DUCKDB),
              ("chDB", {"queries"}, os.path.isdir(f"{engines.CHDB}/chdb")),
