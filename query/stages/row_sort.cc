@@ -26,14 +26,18 @@ Status SortWithPolls(std::vector<Item>* items, const Limits& limits, const IsBef
   constexpr std::uint32_t kComparisonsPerPoll = 1 << 16;
   Status status;
   std::uint32_t left = kComparisonsPerPoll;
-  std::stable_sort(items->begin(), items->end(), [&](const Item& a, const Item& b) {
+  const auto is_before_with_polls = [&](const Item& a, const Item& b) {
     if (--left == 0) {
       if (status.ok() && limits.poll) status = limits.poll();
       left = status.ok() ? kComparisonsPerPoll : 1;
       if (!status.ok()) return false;
     }
     return is_before(a, b);
-  });
+  };
+  // Events often arrive in the order of their times.
+  if (!std::is_sorted(items->begin(), items->end(), is_before_with_polls)) {
+    std::stable_sort(items->begin(), items->end(), is_before_with_polls);
+  }
   return status;
 }
 

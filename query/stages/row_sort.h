@@ -8,6 +8,15 @@
 
 namespace carillon::sql {
 
+// Some positions in the order of sorted rows.
+struct RowSpan {
+  std::size_t first = 0;
+  std::size_t limit = 0;
+
+  std::size_t size() const { return limit - first; }
+  friend bool operator==(const RowSpan&, const RowSpan&) = default;
+};
+
 // Returns the numbers of `rows` in the order of `keys`, whose slots are columns; other keys count
 // as constants. Rows that tie keep their order, or get the opposite one with `reverses_ties`.
 // Errors: those of Limits::budget and Limits::poll. Pure.

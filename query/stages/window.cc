@@ -10,9 +10,9 @@
 #include "query/parser/sql.h"
 #include "query/result/key_check.h"
 #include "query/result/result_memory.h"
-#include "query/result/too_large.h"
 #include "query/stages/keyed_parts.h"
 #include "query/stages/row_sort.h"
+#include "query/stages/span_aggregate.h"
 #include "query/values/compound.h"
 
 namespace carillon::sql {
@@ -52,15 +52,24 @@ class WindowRun {
             std::span<const std::uint32_t> sorted, ResultMemory* memory)
       : window_(window),
         columns_(columns),
-        limits_(limits),
         rows_(*rows),
         sorted_(sorted),
         memory_(memory),
         lease_(limits.budget),
-        max_steps_(std::max<std::uint64_t>(200'000'000, rows->size() * kMaxStepsPerRow)) {}
+        poller_(&limits),
+        aggregate_(&window.aggregate,
+                   {.count = sorted.size(),
+                    .at = [this](std::size_t position) { return RowAt(position); },
+                    .tree = &tree_,
+                    .operation = "a window function",
+                    .spans = "the frames of a window"},
+                   &limits, &warnings_) {}
 
   Status Run() {
     RETURN_IF_ERROR(CoverMemory(index_bytes(), &lease_));
+    for (std::size_t position = 0; position < sorted_.size(); ++position) {
+      RowAt(position)[columns_.position] = Value::Integer(static_cast<std::int64_t>(position));
+    }
     for (first_ = 0; first_ < sorted_.size(); first_ = limit_) {
       FindPartition();
       RETURN_IF_ERROR(window_.function == Window::Function::kAggregate ? AggregateFrames()
@@ -70,17 +79,9 @@ class WindowRun {
   }
 
   const Warnings& warnings() const { return warnings_; }
-  bool is_estimate() const { return is_estimate_; }
+  bool is_estimate() const { return aggregate_.is_estimate(); }
 
  private:
-  static constexpr std::uint64_t kMaxStepsPerRow = 200;
-  static constexpr std::uint64_t kStepsPerPoll = 4096;
-
-  struct Span {  // of positions
-    std::size_t first = 0;
-    std::size_t limit = 0;
-  };
-
   std::size_t index_bytes() const { return rows_.size() * 4 * sizeof(std::uint32_t); }
   std::span<Value> RowAt(std::size_t position) { return rows_[sorted_[position]]; }
   static const Value& KeyOf(const Expression& key, std::span<const Value> row) {
@@ -122,19 +123,8 @@ class WindowRun {
         if (limit_ != first_) CheckOrder(RowAt(limit_ - 1), RowAt(limit_));
       }
       groups_.push_back(static_cast<std::uint32_t>(group_starts_.size() - 1));
-      RowAt(limit_)[columns_.position] = Value::Integer(static_cast<std::int64_t>(limit_));
     }
     group_starts_.push_back(static_cast<std::uint32_t>(limit_));
-  }
-
-  Status CountSteps(std::uint64_t steps) {
-    const std::uint64_t before = std::exchange(steps_, steps_ + steps);
-    if (steps_ > max_steps_) {
-      return InvalidArgument("the frames of a window have more than {} million rows; {}",
-                             max_steps_ / 1'000'000, kAdviceForLargeStage);
-    }
-    const bool is_due = before / kStepsPerPoll != steps_ / kStepsPerPoll;
-    return is_due && limits_.poll ? limits_.poll() : OkStatus();
   }
 
   // The position where a frame begins, or with `is_end` the one behind its last row.
@@ -161,71 +151,45 @@ class WindowRun {
     ASSIGN_OR_RETURN(const Value edge,
                      EdgeOfRange(KeyOf(key.value, RowAt(position)), bound.offset->constant,
                                  key.descending ? -bound.direction : bound.direction));
-    const auto found = std::partition_point(
-        sorted_.begin() + static_cast<std::ptrdiff_t>(first_),
-        sorted_.begin() + static_cast<std::ptrdiff_t>(limit_), [&](std::uint32_t row) {
-          return CompareBy(SortFlag(key.descending, key.nulls_first), KeyOf(key.value, rows_[row]),
-                           edge) < (is_end ? 1 : 0);
-        });
-    return static_cast<std::size_t>(found - sorted_.begin());
+    const auto is_before = [&](std::size_t other) {
+      return CompareBy(SortFlag(key.descending, key.nulls_first), KeyOf(key.value, RowAt(other)),
+                       edge) < (is_end ? 1 : 0);
+    };
+    // The edge moves with the row, so the search goes on from the last one.
+    std::size_t& found = is_end ? edges_.limit : edges_.first;
+    found = std::clamp(found, first_, limit_);
+    while (found < limit_ && is_before(found)) ++found;
+    while (found > first_ && !is_before(found - 1)) --found;
+    return found;
   }
-  StatusOr<Span> FrameOf(std::size_t position) {
+  StatusOr<RowSpan> FrameOf(std::size_t position) {
     ASSIGN_OR_RETURN(const std::size_t first, Locate(window_.frame.start, false, position));
     ASSIGN_OR_RETURN(const std::size_t limit, Locate(window_.frame.end, true, position));
-    return Span{.first = first, .limit = std::max(first, limit)};
+    return RowSpan{.first = first, .limit = std::max(first, limit)};
   }
 
-  Status AddRows(Span span, AggregateState* state) {
-    const Aggregate& aggregate = window_.aggregate;
-    for (std::size_t position = span.first; position < span.limit; ++position) {
-      RETURN_IF_ERROR(CountSteps(1));
-      scratch_.Clear();
-      const std::span<const Value> row = RowAt(position);
-      if (aggregate.filter && !Evaluate(*aggregate.filter, row, &scratch_).is_true()) continue;
-      const Value value =
-          aggregate.argument ? Evaluate(*aggregate.argument, row, &scratch_) : Value::Bool(true);
-      if (state->Add(aggregate.kind, value)) continue;
-      warnings_.Count({.operand = &*aggregate.argument,
-                       .operation = "a window function",
-                       .has = value.kind,
-                       .wants = Kind::kDouble});
-    }
-    return CoverMemory(index_bytes() + state->memory(), &lease_);
-  }
-
-  // A frame that holds the one before only adds its further rows. So do frames that reach to the
-  // end of the partition, if the last row comes first.
+  // Frames that reach to the end of the partition only grow if the last row comes first.
   Status AggregateFrames() {
+    const AggregateKind kind = window_.aggregate.kind;
     const bool is_backwards = window_.frame.end.direction > 0 && !window_.frame.end.offset;
-    AggregateState state;
-    std::optional<Span> held;
+    ASSIGN_OR_RETURN(const RowSpan of_first, FrameOf(first_));
+    ASSIGN_OR_RETURN(const RowSpan of_last, FrameOf(limit_ - 1));
+    std::optional<RowSpan> last;
     Value value;
     for (std::size_t i = 0; i < limit_ - first_; ++i) {
+      RETURN_IF_ERROR(poller_.Step());
       const std::size_t position = is_backwards ? limit_ - 1 - i : first_ + i;
-      ASSIGN_OR_RETURN(const Span frame, FrameOf(position));
-      if (held && frame.first == held->first && frame.limit == held->limit) {
-        RowAt(position)[columns_.result] = value;
-        continue;
+      ASSIGN_OR_RETURN(const RowSpan frame, FrameOf(position));
+      if (std::exchange(last, frame) != frame) {
+        ASSIGN_OR_RETURN(value,
+                         aggregate_.Compute({.span = frame, .is_fixed = of_first == of_last}));
+        RETURN_IF_ERROR(memory_->CopyText(&value));
       }
-      if (!held || frame.first > held->first || frame.limit < held->limit) {
-        state = AggregateState();
-        held = Span{.first = frame.first, .limit = frame.first};
-      }
-      RETURN_IF_ERROR(AddRows({.first = frame.first, .limit = held->first}, &state));
-      RETURN_IF_ERROR(AddRows({.first = held->limit, .limit = frame.limit}, &state));
-      held = frame;
-      const AggregateKind kind = window_.aggregate.kind;
-      const bool sorts = NeedsAllValues(kind) || kind == AggregateKind::kQuantile;
-      RETURN_IF_ERROR(CountSteps(sorts ? 10 * (frame.limit - frame.first) : 1));
-      scratch_.Clear();
-      value = state.Result(window_.aggregate, &scratch_);
-      RETURN_IF_ERROR(memory_->CopyText(&value));
       RowAt(position)[columns_.result] = value;
       const bool is_extreme = kind == AggregateKind::kMin || kind == AggregateKind::kMax;
       if (i == 0 && is_extreme && window_.aggregate.argument->kind == Kind::kNull) {
         CheckExtremes(*window_.aggregate.argument, {&value, 1}, &warnings_);
       }
-      is_estimate_ = is_estimate_ || state.is_estimate();
     }
     return OkStatus();
   }
@@ -260,7 +224,7 @@ class WindowRun {
   }
 
   StatusOr<Value> ValueInFrame(std::size_t position) {
-    ASSIGN_OR_RETURN(const Span frame, FrameOf(position));
+    ASSIGN_OR_RETURN(const RowSpan frame, FrameOf(position));
     const auto size = static_cast<std::int64_t>(frame.limit - frame.first);
     if (size == 0) return Value::Null();
     std::int64_t number = window_.function == Window::Function::kLastValue ? size : 1;
@@ -306,7 +270,7 @@ class WindowRun {
 
   Status ComputeEachRow() {
     for (std::size_t position = first_; position < limit_; ++position) {
-      RETURN_IF_ERROR(CountSteps(1));
+      RETURN_IF_ERROR(poller_.Step());
       scratch_.Clear();
       ASSIGN_OR_RETURN(Value value, ValueAt(position));
       if (scratch_.size() > 0) RETURN_IF_ERROR(memory_->CopyText(&value));
@@ -317,20 +281,20 @@ class WindowRun {
 
   const Window& window_;
   const Columns columns_;
-  const Limits& limits_;
   FlatRows& rows_;
   const std::span<const std::uint32_t> sorted_;
   ResultMemory* const memory_;
   Lease lease_;
-  const std::uint64_t max_steps_;
+  Poller poller_;
   std::size_t first_ = 0;  // of the partition at hand
   std::size_t limit_ = 0;
   std::vector<std::uint32_t> group_starts_;  // of its peers; the last is `limit_`
   std::vector<std::uint32_t> groups_;        // of each of its rows
-  std::uint64_t steps_ = 0;
-  bool is_estimate_ = false;
+  RowSpan edges_;                            // that LocateValue has found last
   Warnings warnings_;
   Scratch scratch_{&warnings_};
+  StateTree tree_;
+  SpanAggregate aggregate_;
 };
 
 std::vector<std::uint32_t> PartitionColumnsOf(const Window& window) {

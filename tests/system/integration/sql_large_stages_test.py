@@ -122,8 +122,8 @@ class LargeStagesTest(StagesTest):
         node = self.start(config=CONFIG + "memory_mib = 512\n")
         self.load(node, 100)
         with node.client() as client, node.client() as leaving:
-            # It adds 1,500 million values.
-            frames = ", ".join(f"sum(ms) OVER (w ROWS {rows} PRECEDING) AS s{rows}"
+            # It compares 1,500 million values.
+            frames = ", ".join(f"mode(ms) OVER (w ROWS {rows} PRECEDING) AS s{rows}"
                                for rows in range(1500, 1510))
             leaving.connection.request("POST", "/v1/query", json.dumps({"sql": f"""
                 SELECT max(s1500) FROM (SELECT {frames} FROM events WHERE {RECENT}

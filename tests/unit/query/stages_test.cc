@@ -135,7 +135,7 @@ TEST(StagesTest, TheEventsDecideWhoseAFieldIs) {
 
 constexpr std::string_view kLongStages[] = {
     "SELECT count(*) FROM generate_series(1, 900) a, generate_series(1, 900) b",
-    "SELECT sum(a) OVER (ORDER BY a ROWS 800 PRECEDING) FROM generate_series(1, 1800) a",
+    "SELECT sum(a) OVER (ORDER BY a ROWS 800 PRECEDING) FROM generate_series(1, 18000) a",
     "SELECT a FROM generate_series(1, 900) a, generate_series(1, 90) b UNION SELECT 1",
 };
 
