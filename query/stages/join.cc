@@ -3,27 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "query/result/key_check.h"
 #include "query/result/result_memory.h"
 #include "query/result/too_large.h"
-#include "query/stages/row_sort.h"
+#include "query/stages/join_index.h"
 #include "query/stages/select_stream.h"
+#include "query/stages/span_aggregate.h"
 #include "query/values/compound.h"
-#include "query/values/lookup_table.h"
 
 namespace carillon::sql {
 
-// The rows of a table, and their index. Its positions count in the order of JoinStep::order.
 struct IndexedTable {
-  FlatRows rows;
-  std::vector<std::uint32_t> sorted = {};  // the row at each position; empty: they are the same
-  KeyIndex index = {};
-  // A position of the index that has no Next. Keys that the index lacks are compared with it, for
-  // the warning if they have a wrong type.
-  std::uint32_t example = KeyIndex::kEnd;
-  std::vector<std::uint32_t> candidates =
-      {};  // of each position: itself and those that follow by Next
-  std::uint32_t most_candidates = 0;
-  Lease lease = {};
+  JoinIndex index;
+  mutable std::vector<StateTree> trees;  // for each of the next table's JoinStep::aggregates
 };
 
 // Computes one part of a join.
@@ -34,10 +26,14 @@ class JoinRun {
         columns_(join->columns_),
         limits_(*join->limits_),
         share_(share),
+        levels_(join->steps_.size()),
         row_(columns_.size()) {
     for (std::uint32_t table = 0; table < join->steps_.size(); ++table) {
-      levels_.push_back({.step = &join->steps_[table], .table = join->whole_[table]});
-      FindKeys(table);
+      Level& level = levels_[table];
+      level.step = &join->steps_[table];
+      level.table = join->whole_[table];
+      for (const Expression& one : level.step->conditions()) level.conditions.push_back(&one);
+      for (const Expression& one : level.step->on) level.on.push_back(&one);
     }
     for (std::uint32_t slot = 0; slot < columns_.size(); ++slot) {
       if (columns_[slot].table < levels_.size())
@@ -48,35 +44,14 @@ class JoinRun {
 
   StatusOr<std::shared_ptr<const IndexedTable>> SetTable(std::size_t table, FlatRows rows) {
     Level& level = levels_[table];
-    const auto indexed = std::make_shared<IndexedTable>(IndexedTable{.rows = std::move(rows)});
-    level.table = indexed;
-    const std::size_t size = indexed->rows.size();
-    join_.rows_ += size;
-    std::vector<SortKey> order = level.step->order;
-    for (SortKey& key : order) {
-      if (key.value.op == Op::kSlot) key.value.slot = columns_[key.value.slot].number;
-    }
-    if (!order.empty()) {
-      ASSIGN_OR_RETURN(indexed->sorted,
-                       SortRows(indexed->rows, order, order[0].descending, limits_));
-      CheckOrderOfRows(indexed->rows, order, indexed->sorted, &warnings_);
-    }
-    if (level.own_keys.empty()) return level.table;
-    indexed->lease = Lease(limits_.budget);
-    RETURN_IF_ERROR(
-        CoverMemory(size * (KeyIndex::kBytesPerRow + sizeof(std::uint32_t)), &indexed->lease));
-    indexed->candidates.resize(size);
-    Poller poller(&limits_);
-    for (auto row = static_cast<std::uint32_t>(size); row-- > 0;) {
-      RETURN_IF_ERROR(poller.Step());
-      Fill(level, row);
-      const std::optional<std::uint64_t> hash = HashOf(level.own_keys);
-      if (!hash) continue;
-      indexed->index.Add(*hash, row);
-      indexed->candidates[row] = 1 + CandidatesFrom(level, indexed->index.Next(row));
-      indexed->most_candidates = std::max(indexed->most_candidates, indexed->candidates[row]);
-      if (indexed->example == KeyIndex::kEnd) indexed->example = row;
-    }
+    join_.rows_ += rows.size();
+    JoinIndex index(columns_, static_cast<std::uint32_t>(table), level.step, std::move(rows));
+    Warnings raised;  // may refer to expressions of the index
+    RETURN_IF_ERROR(index.Build(limits_, &raised));
+    warnings_.Merge(raised);
+    const std::size_t trees = IsAggregated(table) ? levels_[table + 1].step->aggregates.size() : 0;
+    level.table = std::make_shared<const IndexedTable>(
+        IndexedTable{.index = std::move(index), .trees = std::vector<StateTree>(trees)});
     return level.table;
   }
 
@@ -90,7 +65,9 @@ class JoinRun {
     }
     max_pairs_ = std::max(kLeastMaxPairs, join_.rows_ * kMaxPairsPerRow);
     const std::uint64_t earlier_pairs = pairs_ = join_.pairs_;
+    PrepareAggregates();
     RETURN_IF_ERROR(CheckSize());
+    PrepareAggregates();  // anew, as CheckSize drops its warnings
     for (Level& level : levels_) {
       if (KeepsRightRows(level.step->kind)) level.has_match.resize(level.size());
     }
@@ -110,8 +87,10 @@ class JoinRun {
     std::vector<std::uint32_t> estimated;
     for (const Level& level : levels_) {
       for (const std::uint32_t slot : level.slots) {
-        if (level.table != nullptr &&
-            std::ranges::binary_search(level.table->rows.estimated(), columns_[slot].number)) {
+        const std::uint32_t number = columns_[slot].number;
+        if (level.table != nullptr
+                ? std::ranges::binary_search(level.index().rows().estimated(), number)
+                : !level.aggregates.empty() && level.aggregates[number].is_estimate) {
           AddEstimated({&slot, 1}, &estimated);
         }
       }
@@ -134,41 +113,68 @@ class JoinRun {
  private:
   static constexpr std::uint64_t kPairsPerPoll = 1024;
 
-  struct Level {
-    const JoinStep* step = nullptr;
-    std::shared_ptr<const IndexedTable> table = {};  // null with JoinStep::members
-    std::vector<std::uint32_t> slots = {};
-    std::vector<const Expression*> own_keys = {};
-    std::vector<const Expression*> left_keys = {};  // that must equal them
-    std::vector<bool> has_match = {};               // of each row, if rows without a match are kept
+  using Conditions = std::span<const Expression* const>;
+  using Candidates = JoinIndex::Candidates;
 
-    std::uint32_t size() const { return static_cast<std::uint32_t>(table->rows.size()); }
+  // One of JoinStep::aggregates.
+  struct LinkedAggregate {
+    const Aggregate* aggregate = nullptr;
+    std::unique_ptr<SpanAggregate> of_spans = {};  // null: it depends on the outer row
+    std::optional<AggregateState> state = {};      // set if the rows are added one by one
+    Value result = {};
+    bool is_estimate = false;
+    bool is_checked = false;  // by CheckExtremes
   };
 
-  bool Reads(const Expression& expression, std::uint32_t table, bool of_others) const {
-    bool reads = false;
-    ForEachSlot(expression, [&](std::uint32_t slot) {
-      reads = reads || (columns_[slot].table != table) == of_others;
-    });
-    return reads;
+  struct Level {
+    const JoinStep* step = nullptr;
+    std::shared_ptr<const IndexedTable> table;  // null with JoinStep::members or aggregates
+    std::vector<std::uint32_t> slots;
+    std::vector<const Expression*> conditions;
+    std::vector<const Expression*> on;
+    std::vector<bool> has_match;  // of each row, if rows without a match are kept
+    std::vector<LinkedAggregate> aggregates;
+    std::optional<Scratch> texts;  // of their results
+
+    const JoinIndex& index() const { return table->index; }
+    std::uint32_t size() const { return static_cast<std::uint32_t>(index().rows().size()); }
+    // The conditions that the index has not decided.
+    Conditions OpenFor(const Candidates& found) const {
+      return found.is_exact ? index().other_conditions() : Conditions(conditions);
+    }
+  };
+
+  bool IsAggregated(std::size_t table) const {
+    return table + 1 < levels_.size() && !levels_[table + 1].step->aggregates.empty();
   }
 
-  void FindKeys(std::uint32_t table) {
-    Level& level = levels_[table];
-    for (const Expression& condition : level.step->conditions()) {
-      for (std::size_t side = 0; side < 2 && condition.op == Op::kEqual; ++side) {
-        const Expression& own = condition.arguments[side];
-        const Expression& left = condition.arguments[1 - side];
-        if (Reads(own, table, true) || Reads(left, table, false) || left.is_constant()) continue;
-        level.own_keys.push_back(&own);
-        level.left_keys.push_back(&left);
+  void PrepareAggregates() {
+    for (std::size_t table = 0; table < levels_.size(); ++table) {
+      if (!IsAggregated(table)) continue;
+      const Level* const linked = &levels_[table];
+      Level& level = levels_[table + 1];
+      level.texts.emplace(&warnings_);
+      level.aggregates.clear();
+      const auto row_at = [this, linked](std::size_t position) {
+        Fill(*linked, linked->index().RowAt(position));
+        return std::span<const Value>(row_);
+      };
+      for (const Aggregate& aggregate : level.step->aggregates) {
+        SpanAggregate::Rows rows{.count = linked->index().positions(),
+                                 .at = row_at,
+                                 .tree = &linked->table->trees[level.aggregates.size()],
+                                 .operation = "an aggregate",
+                                 .spans = "the ranges of a subquery"};
+        level.aggregates.push_back({.aggregate = &aggregate});
+        bool is_own = true;
+        const auto note = [&](std::uint32_t slot) { is_own &= columns_[slot].table == table; };
+        if (aggregate.argument) ForEachSlot(*aggregate.argument, note);
+        if (aggregate.filter) ForEachSlot(*aggregate.filter, note);
+        if (!is_own) continue;
+        level.aggregates.back().of_spans =
+            std::make_unique<SpanAggregate>(&aggregate, std::move(rows), &limits_, &warnings_);
       }
     }
-  }
-
-  static std::uint32_t CandidatesFrom(const Level& level, std::uint32_t row) {
-    if (level.own_keys.empty()) return level.size();
-    return row == KeyIndex::kEnd ? 0 : level.table->candidates[row];
   }
 
   // Of a RIGHT or FULL join.
@@ -198,16 +204,16 @@ class JoinRun {
   }
 
   // Where the largest groups of keys allow too many pairs, joins the tables before, and adds up the
-  // sizes of the groups that their rows meet.
+  // candidates of their rows.
   Status CheckSize() {
     const std::uint64_t pairs = pairs_;
     const Warnings warnings = warnings_;
     double most = 1;
     for (std::size_t table = 0; table < levels_.size(); ++table) {
       const Level& level = levels_[table];
-      if (level.table == nullptr || level.size() == 0) continue;
+      if (level.table == nullptr || level.size() == 0 || IsAggregated(table)) continue;
       if (level.step->limit != Query::kNoLimit) continue;  // it may stop at its first candidate
-      most *= level.own_keys.empty() ? level.size() : level.table->most_candidates;
+      most *= static_cast<double>(std::max<std::size_t>(level.index().most_candidates(), 1));
       if (most + static_cast<double>(pairs) < static_cast<double>(max_pairs_)) continue;
       counted_table_ = table;
       RETURN_IF_ERROR(Extend(0, 1));
@@ -218,21 +224,9 @@ class JoinRun {
     return OkStatus();
   }
 
-  // nullopt: a key is null, and equals nothing.
-  std::optional<std::uint64_t> HashOf(const std::vector<const Expression*>& keys) {
-    scratch_.Clear();
-    keys_.clear();
-    for (const Expression* key : keys) {
-      if (keys_.emplace_back(Evaluate(*key, row_, &scratch_)).is_null()) return std::nullopt;
-    }
-    return HashOfKeys(keys_);
-  }
-
   // Returns the number of such rows.
-  std::uint64_t Fill(const Level& level, std::uint32_t row) {
-    const IndexedTable& table = *level.table;
-    const std::span<const Value> values =
-        table.rows[table.sorted.empty() ? row : table.sorted[row]];
+  std::uint64_t Fill(const Level& level, std::size_t row) {
+    const std::span<const Value> values = level.index().rows()[row];
     for (const std::uint32_t slot : level.slots) row_[slot] = values[columns_[slot].number];
     return level.step->is_counted ? static_cast<std::uint64_t>(values.back().integer) : 1;
   }
@@ -246,51 +240,159 @@ class JoinRun {
     return pairs_ % kPairsPerPoll < pairs && limits_.poll ? limits_.poll() : OkStatus();
   }
 
-  StatusOr<bool> Meets(const std::vector<Expression>& conditions) {
+  StatusOr<bool> Meets(Conditions conditions) {
     RETURN_IF_ERROR(CountPairs(1));
     scratch_.Clear();
-    return std::ranges::all_of(conditions, [this](const Expression& condition) {
-      return Evaluate(condition, row_, &scratch_).is_true();
+    return std::ranges::all_of(conditions, [this](const Expression* condition) {
+      return Evaluate(*condition, row_, &scratch_).is_true();
     });
   }
 
-  // Goes on with the next table if the row meets the conditions of this one, and returns that.
-  StatusOr<bool> TryRow(std::size_t table, std::uint64_t count) {
-    ASSIGN_OR_RETURN(const bool matches, Meets(levels_[table].step->on));
+  // Goes on with the next table if the row meets `conditions`, and returns that.
+  StatusOr<bool> TryRow(std::size_t table, Conditions conditions, std::uint64_t count) {
+    ASSIGN_OR_RETURN(const bool matches, Meets(conditions));
     if (matches) RETURN_IF_ERROR(Extend(table + 1, count));
     return matches;
   }
 
-  // Both return whether a row has matched.
+  Candidates FindCandidates(const Level& level) {
+    scratch_.Clear();
+    Candidates found = level.index().Find(row_, &scratch_);
+    for (const std::uint32_t position : found.examples) {
+      Fill(level, level.index().RowAt(position));
+      // An example stands for other rows, so a condition that it fails must not hide the warning.
+      for (const Expression* condition : level.conditions) {
+        if (std::ranges::count(level.index().other_conditions(), condition) > 0) continue;
+        scratch_.Clear();
+        (void)Evaluate(*condition, row_, &scratch_);  // only the warning counts
+      }
+    }
+    return found;
+  }
+
+  // Visits the linked candidates in an order that depends on the outer row.
+  Status SortAndVisit(const Level& level, const Candidates& found, JoinIndex::Visit visit) {
+    const std::vector<SortKey>& order = level.step->order;
+    ResultMemory memory(limits_);
+    std::vector<std::vector<Value>> rows;  // the keys, and then the position
+    for (std::size_t position = found.span.first; position < found.span.limit; ++position) {
+      Fill(level, level.index().RowAt(position));
+      ASSIGN_OR_RETURN(const bool is_linked, Meets(level.OpenFor(found)));
+      if (!is_linked) continue;
+      RETURN_IF_ERROR(memory.AddRow(order.size() + 1));
+      std::vector<Value>& keys = rows.emplace_back();
+      keys.reserve(order.size() + 1);
+      for (const SortKey& key : order) {
+        RETURN_IF_ERROR(memory.Append(Evaluate(key.value, row_, &scratch_), &keys));
+      }
+      keys.push_back(Value::Integer(static_cast<std::int64_t>(position)));
+    }
+    const auto is_after = [&](const std::vector<Value>& a, const std::vector<Value>& b) {
+      for (std::size_t i = 0; i < order.size(); ++i) {
+        const int sign = CompareBy(SortFlag(order[i].descending, order[i].nulls_first), a[i], b[i]);
+        if (sign != 0) return sign > 0;
+      }
+      return a.back().integer > b.back().integer;
+    };
+    std::ranges::make_heap(rows, is_after);
+    for (bool wants_more = true; wants_more && !rows.empty(); rows.pop_back()) {
+      std::ranges::pop_heap(rows, is_after);
+      ASSIGN_OR_RETURN(wants_more, visit(static_cast<std::size_t>(rows.back().back().integer)));
+    }
+    return OkStatus();
+  }
+
+  // Adds the linked candidates to each aggregate that has a state.
+  Status AddEachRow(const Level& linked, const Candidates& found,
+                    std::span<LinkedAggregate> aggregates) {
+    for (std::size_t position = found.span.first; position < found.span.limit; ++position) {
+      Fill(linked, linked.index().RowAt(position));
+      ASSIGN_OR_RETURN(const bool is_linked, Meets(linked.OpenFor(found)));
+      if (!is_linked) continue;
+      std::size_t bytes = 0;
+      for (LinkedAggregate& one : aggregates) {
+        if (!one.state) continue;
+        bytes += one.state->memory();
+        const Value input = InputOfAggregate(*one.aggregate, row_, &scratch_);
+        if (AddInput(*one.aggregate, input, &*one.state)) continue;
+        warnings_.Count({.operand = &*one.aggregate->argument,
+                         .operation = "an aggregate",
+                         .has = input.kind,
+                         .wants = Kind::kDouble});
+      }
+      if (bytes > lease_.size()) RETURN_IF_ERROR(CoverMemory(bytes, &lease_));
+    }
+    return OkStatus();
+  }
+
+  // The next three functions return whether a row has matched.
+  StatusOr<bool> JoinAggregates(std::size_t table, std::uint64_t count) {
+    constexpr std::size_t kLeastRowsOfSeries = 64;  // smaller groups share one series
+    const Level& linked = levels_[table - 1];
+    Level& level = levels_[table];
+    const Candidates found = FindCandidates(linked);
+    const SpanAggregate::Request request{
+        .span = found.span,
+        .series = found.group.size() < kLeastRowsOfSeries ? 0 : found.group.limit,
+        .is_fixed = !linked.index().has_bounds()};
+    bool needs_each_row = false;
+    for (LinkedAggregate& one : level.aggregates) {
+      one.state.reset();
+      if (one.of_spans != nullptr && linked.OpenFor(found).empty()) {
+        ASSIGN_OR_RETURN(one.result, one.of_spans->Compute(request));
+      } else {
+        one.state.emplace();
+        needs_each_row = true;
+      }
+    }
+    if (needs_each_row) RETURN_IF_ERROR(AddEachRow(linked, found, level.aggregates));
+    level.texts->Clear();
+    for (LinkedAggregate& one : level.aggregates) {
+      const Aggregate& aggregate = *one.aggregate;
+      if (one.state) one.result = one.state->Result(aggregate, &*level.texts);
+      one.is_estimate |= one.state ? one.state->is_estimate() : one.of_spans->is_estimate();
+      const bool is_extreme =
+          aggregate.kind == AggregateKind::kMin || aggregate.kind == AggregateKind::kMax;
+      if (is_extreme && aggregate.argument->kind == Kind::kNull && one.result.kind == Kind::kText &&
+          !std::exchange(one.is_checked, true)) {
+        CheckExtremes(*aggregate.argument, {&one.result, 1}, &warnings_);
+      }
+    }
+    for (const std::uint32_t slot : level.slots) {
+      row_[slot] = level.aggregates[columns_[slot].number].result;
+    }
+    return TryRow(table, level.on, count);
+  }
   StatusOr<bool> JoinRows(std::size_t table, std::uint64_t count) {
     Level& level = levels_[table];
-    const bool is_indexed = !level.own_keys.empty();
-    std::uint32_t row = 0;
-    if (is_indexed) {
-      const std::optional<std::uint64_t> hash = HashOf(level.left_keys);
-      row = hash ? level.table->index.First(*hash) : KeyIndex::kEnd;
-      if (hash && row == KeyIndex::kEnd) row = level.table->example;
-    }
+    const JoinStep& step = *level.step;
+    const Candidates found = FindCandidates(level);
     if (table == counted_table_) {
-      RETURN_IF_ERROR(CountPairs(CandidatesFrom(level, row)));
+      RETURN_IF_ERROR(CountPairs(found.span.size()));
       return true;
     }
-    const JoinStep& step = *level.step;
+    if (step.limit == 0) return false;
+    const Conditions open = level.OpenFor(found);
+    const bool is_sorted = level.index().knows_order();
     bool has_match = false;
     std::uint64_t skipped = 0;
     std::uint64_t taken = 0;
-    for (; row < level.size() && taken < step.limit;
-         row = is_indexed ? level.table->index.Next(row) : row + 1) {
+    const auto visit = [&](std::size_t position) -> StatusOr<bool> {
+      const std::size_t row = level.index().RowAt(position);
       const std::uint64_t repeats = Fill(level, row);
       if (!step.links.empty()) {
-        ASSIGN_OR_RETURN(const bool is_linked, Meets(step.links));
-        if (!is_linked || skipped++ < step.offset) continue;
-        ++taken;
+        ASSIGN_OR_RETURN(const bool is_linked, Meets(is_sorted ? open : Conditions()));
+        if (!is_linked || skipped++ < step.offset) return true;
+        if (++taken > 1 && step.is_single) return InvalidArgument("{}", kSeveralRowsOfSubquery);
       }
-      ASSIGN_OR_RETURN(const bool matches, TryRow(table, count * repeats));
+      const Conditions on = step.links.empty() ? open : Conditions(level.on);
+      ASSIGN_OR_RETURN(const bool matches, TryRow(table, on, count * repeats));
       if (matches && !level.has_match.empty()) level.has_match[row] = true;
       has_match = has_match || matches;
-    }
+      return taken < step.limit;
+    };
+    RETURN_IF_ERROR(is_sorted ? level.index().ForEach(found.span, visit)
+                              : SortAndVisit(level, found, visit));
     return has_match;
   }
   StatusOr<bool> JoinMembers(std::size_t table, std::uint64_t count) {
@@ -305,7 +407,7 @@ class JoinRun {
                      : number == kMemberKey ? Value::Text(members.key())
                                             : members.value();
       }
-      ASSIGN_OR_RETURN(const bool matches, TryRow(table, count));
+      ASSIGN_OR_RETURN(const bool matches, TryRow(table, level.on, count));
       has_match = has_match || matches;
     }
     return has_match;
@@ -314,9 +416,12 @@ class JoinRun {
   // The row has the columns of the tables before `table`, and stands for `count` rows.
   Status Extend(std::size_t table, std::uint64_t count) {
     if (table == levels_.size()) return out_->Add(row_, count);
+    if (IsAggregated(table)) return Extend(table + 1, count);
     const Level& level = levels_[table];
-    ASSIGN_OR_RETURN(const bool has_match,
-                     level.step->members ? JoinMembers(table, count) : JoinRows(table, count));
+    ASSIGN_OR_RETURN(const bool has_match, level.step->members ? JoinMembers(table, count)
+                                           : level.aggregates.empty()
+                                               ? JoinRows(table, count)
+                                               : JoinAggregates(table, count));
     if (!KeepsLeftRows(level.step->kind)) return OkStatus();
     if (table == first_divided_ ? MayMatchInSomePart(has_match) : has_match) return OkStatus();
     for (const std::uint32_t slot : level.slots) row_[slot] = Value::Null();
@@ -330,7 +435,7 @@ class JoinRun {
   PartSink* out_ = nullptr;
   std::vector<Level> levels_;
   std::vector<Value> row_;
-  std::vector<Value> keys_;
+  Lease lease_{limits_.budget};           // for the states of AddEachRow
   std::size_t first_divided_ = SIZE_MAX;  // unless this is the only part
   std::size_t left_rows_ = 0;             // that have come to that table
   std::uint64_t pairs_ = 0;               // with those of earlier parts
@@ -345,6 +450,10 @@ std::vector<Expression*> ExpressionsOf(JoinStep* step) {
   for (Expression& condition : step->on) all.push_back(&condition);
   for (Expression& link : step->links) all.push_back(&link);
   for (SortKey& key : step->order) all.push_back(&key.value);
+  for (Aggregate& aggregate : step->aggregates) {
+    if (aggregate.argument) all.push_back(&*aggregate.argument);
+    if (aggregate.filter) all.push_back(&*aggregate.filter);
+  }
   if (step->members) all.push_back(&*step->members);
   return all;
 }

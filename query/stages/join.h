@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "query/plan/query.h"
@@ -22,6 +23,13 @@ inline bool KeepsLeftRows(JoinKind kind) {
 inline bool KeepsRightRows(JoinKind kind) {
   return kind == JoinKind::kRight || kind == JoinKind::kFull;
 }
+
+inline bool IsInequality(const Expression& expression) {
+  return expression.op == Op::kLess || expression.op == Op::kLessOrEqual;
+}
+
+inline constexpr std::string_view kSeveralRowsOfSubquery =
+    "the subquery has several rows for one row of the outer query: add LIMIT 1, or an aggregate";
 
 // Values of Column::number for JoinStep::members, beside kRowNumber: the value and the key of each
 // element of the array or object.
@@ -43,9 +51,13 @@ struct JoinStep {
   std::vector<SortKey> order = {};
   std::uint64_t offset = 0;
   std::uint64_t limit = Query::kNoLimit;
+  bool is_single = false;  // taking a second row is an error
+  // If not empty, the table has one row for each outer row, whose columns are these aggregates.
+  // They consume the linked rows of the table just before, which nothing else reads.
+  std::vector<Aggregate> aggregates = {};
 
   // Whether a condition on the table alone may be applied before the join.
-  bool can_filter_early() const { return !members && links.empty(); }
+  bool can_filter_early() const { return !members && links.empty() && aggregates.empty(); }
   // The conditions that choose the table's rows for an outer row.
   const std::vector<Expression>& conditions() const { return links.empty() ? on : links; }
 };
@@ -56,8 +68,9 @@ std::vector<Expression*> ExpressionsOf(JoinStep* step);
 struct IndexedTable;  // join.cc
 
 // One computation of a join, in one part or in many. Each part has some rows of the *divided*
-// tables, and all rows of the others. Equalities in JoinStep::conditions make a hash join. Errors:
-// those of the limits and of the sink; INVALID_ARGUMENT: too many pairs of rows.
+// tables, and all rows of the others. A JoinIndex finds the rows for JoinStep::conditions. Errors:
+// those of the limits and of the sink; INVALID_ARGUMENT: too many pairs of rows, or
+// kSeveralRowsOfSubquery.
 class TableJoin {
  public:
   enum class Share : std::uint8_t {

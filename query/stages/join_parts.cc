@@ -167,6 +167,12 @@ class DividedJoin {
       if (rows_[table] != nullptr) rows_before *= static_cast<double>(rows_[table]->rows());
     }
     std::vector<JoinKey> keys = BestKeys();
+    // One index of the second table is cheaper than a search in each of its parts.
+    if (keys.empty() && rows_.size() == 2 && rows_before > kMaxRowsBefore &&
+        weight <= runner_->sizes().memory / 2) {
+      largest = 0;
+      weight = WeightOf(0);
+    }
     const std::uint64_t of_keys = keys.empty() ? 0 : WeightOfKey(keys[0]);
     if (of_keys < weight || (of_keys == weight && rows_before <= kMaxRowsBefore) || of_keys == 0) {
       if (weight == 0) return;

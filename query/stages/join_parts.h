@@ -14,8 +14,8 @@ namespace carillon::sql {
 
 struct JoinedTable {
   JoinStep step;
-  std::shared_ptr<Spool>
-      rows;  // null with JoinStep::members; if it is not loaded, it counts as large
+  // Null with JoinStep::members or aggregates. If it is not loaded, it counts as large.
+  std::shared_ptr<Spool> rows;
 };
 
 // Returns the joined rows, which have a value for each of `columns`. Column::table and

@@ -10,7 +10,9 @@
 #include "query/plan/source_codec.h"
 #include "query/plan/versions.h"
 #include "query/stages/join_parts.h"
+#include "query/stages/join_rules.h"
 #include "query/stages/join_source.h"
+#include "query/stages/span_aggregate.h"
 
 namespace carillon::sql {
 namespace {
@@ -21,35 +23,8 @@ constexpr Tables TableBit(std::size_t table) {
   return Tables{1} << table;
 }
 
-// Whether `bin` is never later than the time that it is made of, such as date_trunc.
-bool IsStartOfBin(const Query& query, const Expression& bin) {
-  if (bin.op != Op::kCall) return false;
-  const std::string_view name = bin.function->name;
-  if (name != "::date" && name != "date_trunc" && name != "date_bin") return false;
-  const Expression& time = bin.arguments[name == "::date" ? 0 : 1];
-  if (time.op != Op::kSlot) return false;
-  const Column::Source source = query.columns[time.slot].source;
-  return source == Column::Source::kTime || source == Column::Source::kSecond;
-}
-
-std::size_t CountNodes(std::span<const Expression> expressions) {
-  std::size_t nodes = expressions.size();
-  for (const Expression& one : expressions) nodes += CountNodes(one.arguments);
-  return nodes;
-}
-
-// Whether one of `outputs` differs for nearly each event, so that groups would be as many as rows.
-bool DiffersForEachEvent(const Query& query) {
-  return std::ranges::any_of(query.outputs, [&](const Output& output) {
-    if (output.value.op != Op::kSlot) return false;
-    const Column::Source source = query.columns[output.value.slot].source;
-    return source == Column::Source::kTime || source == Column::Source::kEvent ||
-           source == Column::Source::kRandom;
-  });
-}
-
-bool IsInequality(const Expression& expression) {
-  return expression.op == Op::kLess || expression.op == Op::kLessOrEqual;
+bool IsAggregated(std::span<const JoinInput> inputs, std::size_t table) {
+  return table + 1 < inputs.size() && !inputs[table + 1].step.aggregates.empty();
 }
 
 class JoinPlanner {
@@ -73,6 +48,7 @@ class JoinPlanner {
               "random() needs a bucket or a SELECT as the first table in FROM, not a function"));
     }
     PlaceConditions();
+    for (JoinInput& input : inputs_) BoundDifferencesOfTimes(&input.step);
     for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
       if (inputs_[table].relation != nullptr) RETURN_IF_ERROR(Fetch(table, OpenRelation(table)));
     }
@@ -89,7 +65,11 @@ class JoinPlanner {
       }
       BoundKeys(table);
       RowStream rows = OpenMain(table);
-      if (is_large_[table]) {
+      // Without a key, the division of two large tables depends on the sizes of both.
+      const bool needs_size =
+          table == 1 && inputs_.size() == 2 && !HasOnlySmallTables() &&
+          std::ranges::count(inputs_[1].step.conditions(), Op::kEqual, &Expression::op) == 0;
+      if (is_large_[table] && !needs_size) {
         rows_[table] = std::make_shared<Spool>(stages_->runner(), std::move(rows));
       } else {
         RETURN_IF_ERROR(Fetch(table, std::move(rows)));
@@ -119,6 +99,11 @@ class JoinPlanner {
     return tables;
   }
   bool IsNullable(std::size_t table) const { return sql::IsNullable(inputs_, table); }
+  bool HasOnlySmallTables() const {
+    return std::ranges::all_of(rows_, [](const std::shared_ptr<Spool>& rows) {
+      return rows == nullptr || rows->rows() <= kMaxSmallRows;
+    });
+  }
   Value OnNulls(const Expression& expression) const {
     Scratch scratch;
     Value value = Evaluate(expression, std::vector<Value>(query_.columns.size()), &scratch);
@@ -292,6 +277,7 @@ class JoinPlanner {
   // Where the join compares a value of `table` with the few values of a fetched column, only its
   // place among those counts.
   void CoarsenComparedValues(std::uint32_t table) {
+    if (stages_->version_of_nodes() < VersionOfFunction(kBetweenFunction)) return;
     struct Compared {
       Expression value;
       Bounds bounds = {};
@@ -325,8 +311,10 @@ class JoinPlanner {
   Query Extract(std::uint32_t table) {
     Query query = QueryOf(table);
     const std::size_t first_slot = query_.columns.size();
-    const bool is_nullable = IsNullable(table);
+    const std::vector<Expression*> own = ExpressionsOf(&inputs_[table].step);
     for (Expression* root : Roots()) {
+      // The table's own step reads only real rows.
+      const bool is_nullable = IsNullable(table) && std::ranges::count(own, root) == 0;
       ReplaceParts(root, [&](Expression* part) {
         if (TablesOf(*part) != TableBit(table) || (is_nullable && !OnNulls(*part).is_null())) {
           return false;
@@ -366,39 +354,40 @@ class JoinPlanner {
   // `query`: Extract of the table.
   RowStream OpenEvents(std::uint32_t table, Query query) {
     if (query.outputs.empty()) AddOutput(Expression::Constant(Value::Null()), &query.outputs);
-    if (stages_->version_of_nodes() >= kVersionOfTop) query.top = TopOfLinked(table);
+    if (stages_->version_of_nodes() >= kVersionOfTop) {
+      query.top = TopOfLinked(inputs_[table].step, query_.columns, table);
+    }
     Finalize(&query);
     Relation events{.query = std::make_shared<const Query>(std::move(query))};
     return stages_->Open(&events);
   }
 
-  // If only equalities link an extracted table, its LIMIT applies to each of its keys.
-  TopOfGroups TopOfLinked(std::uint32_t table) const {
-    const JoinStep& step = inputs_[table].step;
-    if (step.limit > kMaxSmallRows || step.offset > kMaxSmallRows) return {};
-    TopOfGroups top{.rows = step.limit + step.offset};
-    for (const Expression& link : step.links) {
-      const auto own = std::ranges::find_if(link.arguments, [&](const Expression& one) {
-        return one.op == Op::kSlot && TablesOf(one) == TableBit(table);
-      });
-      if (link.op != Op::kEqual || own == link.arguments.end()) return {};
-      top.keys.push_back(query_.columns[own->slot].number);
+  // The nodes compute the aggregates of a linked table for each of its keys, and for each gap
+  // between the bounds. nullopt: they cannot, or it is useless. That spoils this planner.
+  std::optional<Query> ExtractLinkedGroups(std::uint32_t table) {
+    if (HasOnlySmallTables()) CoarsenComparedValues(table);
+    std::vector<Aggregate>& aggregates = inputs_[table + 1].step.aggregates;
+    std::vector<Aggregate> computed;
+    for (Aggregate& aggregate : aggregates) {
+      if (!HasSmallState(aggregate.kind) ||
+          (aggregate.argument && (TablesOf(*aggregate.argument) & ~TableBit(table)) != 0)) {
+        return std::nullopt;
+      }
+      computed.push_back(LeaveToNodes(table, &aggregate));
     }
-    for (SortKey key : step.order) {
-      if (key.value.op != Op::kSlot) continue;
-      key.value.slot = query_.columns[key.value.slot].number;
-      top.order.push_back(std::move(key));
-    }
-    return top;
+    std::optional<Query> groups = ExtractStates(table, computed, &aggregates);
+    return groups && !groups->keys.empty() ? groups : std::nullopt;
   }
 
   // If the query groups, the nodes group the events by all that the join needs, and count them.
   RowStream OpenMain(std::uint32_t table) {
-    if (!query_.groups || !inputs_[table].step.links.empty())
+    const bool is_aggregated = is_large_[table] && IsAggregated(inputs_, table);
+    if (!is_aggregated && (!query_.groups || !inputs_[table].step.links.empty()))
       return OpenEvents(table, Extract(table));
     if (is_large_[table]) {
       JoinPlanner grouped = *this;
-      std::optional<Query> groups = grouped.ExtractGroups(table);
+      std::optional<Query> groups =
+          is_aggregated ? grouped.ExtractLinkedGroups(table) : grouped.ExtractGroups(table);
       if (!groups) return OpenEvents(table, Extract(table));
       *this = std::move(grouped);
       return stages_->OpenStates(*std::move(groups));
@@ -412,12 +401,8 @@ class JoinPlanner {
   // Beside small tables the groups are few, so the nodes also compute the aggregates that read only
   // the events. nullopt: grouping is useless. That spoils this planner.
   std::optional<Query> ExtractGroups(std::uint32_t table) {
-    const bool has_few_groups = std::ranges::all_of(rows_, [](const std::shared_ptr<Spool>& rows) {
-      return rows == nullptr || rows->rows() <= kMaxSmallRows;
-    });
-    if (has_few_groups && stages_->version_of_nodes() >= VersionOfFunction(kBetweenFunction)) {
-      CoarsenComparedValues(table);
-    }
+    const bool has_few_groups = HasOnlySmallTables();
+    if (has_few_groups) CoarsenComparedValues(table);
     std::vector<Aggregate> computed;
     for (Aggregate& aggregate : query_.aggregates) {
       if (!has_few_groups || !aggregate.argument ||
@@ -425,49 +410,44 @@ class JoinPlanner {
           (IsNullable(table) && !OnNulls(*aggregate.argument).is_null())) {
         continue;
       }
-      computed.push_back(aggregate);
-      const bool has_own_filter =
-          aggregate.filter && TablesOf(*aggregate.filter) == TableBit(table);
-      (has_own_filter ? aggregate : computed.back()).filter.reset();
-      aggregate.argument.reset();
-      aggregate.takes_states = true;
+      computed.push_back(LeaveToNodes(table, &aggregate));
     }
+    inputs_[table].step.is_counted = true;
+    return ExtractStates(table, computed, &query_.aggregates);
+  }
+
+  // Returns the aggregate for the nodes, whose states `aggregate` then takes.
+  Aggregate LeaveToNodes(std::uint32_t table, Aggregate* aggregate) const {
+    Aggregate computed = *aggregate;
+    const bool has_own_filter = computed.filter && TablesOf(*computed.filter) == TableBit(table);
+    (has_own_filter ? *aggregate : computed).filter.reset();
+    aggregate->argument.reset();
+    aggregate->takes_states = true;
+    return computed;
+  }
+
+  // `computed` has the results of LeaveToNodes for `aggregates`.
+  std::optional<Query> ExtractStates(std::uint32_t table, std::span<const Aggregate> computed,
+                                     std::vector<Aggregate>* aggregates) {
     Query groups = Extract(table);
     if (DiffersForEachEvent(groups)) return std::nullopt;
     groups.groups = true;
     for (Output& output : std::exchange(groups.outputs, {}))
       groups.keys.push_back(std::move(output.value));
-    for (Aggregate& aggregate : query_.aggregates) {
+    for (Aggregate& aggregate : *aggregates) {
       if (!aggregate.takes_states) continue;
       const Aggregate& of_events = computed[groups.aggregates.size()];
       aggregate.argument = Expression::SlotLike(static_cast<std::uint32_t>(query_.columns.size()),
-                                                *of_events.argument);
+                                                of_events.argument.value_or(Expression()));
       query_.columns.push_back(
           {.source = Column::Source::kResult,
            .number = static_cast<std::uint32_t>(groups.keys.size() + groups.aggregates.size()),
            .table = table});
       groups.aggregates.push_back(of_events);
     }
-    groups.aggregates.emplace_back();
-    inputs_[table].step.is_counted = true;
+    if (inputs_[table].step.is_counted) groups.aggregates.emplace_back();
     Finalize(&groups);
     return groups;
-  }
-
-  static void CountEqualRows(Query* query) {
-    query->groups = true;
-    for (Output& output : query->outputs) {
-      const auto slot = static_cast<std::uint32_t>(query->keys.size());
-      query->keys.push_back(output.value);
-      output.value = Expression::SlotLike(slot, output.value);
-    }
-    query->aggregates.emplace_back();
-    const auto count = static_cast<std::uint32_t>(query->keys.size());
-    query->outputs.push_back({.name = {}, .value = Expression::Slot(count, Kind::kInteger)});
-    // Without keys there is one group, also of no events.
-    query->having.push_back(
-        Expression::Of(Op::kLess, Kind::kBool,
-                       {Expression::Constant(Value::Integer(0)), query->outputs.back().value}));
   }
 
   // Takes the equalities between columns of `table` and the tables `known` out of `conditions`.
@@ -579,6 +559,7 @@ class JoinPlanner {
 }  // namespace
 
 bool IsNullable(std::span<const JoinInput> inputs, std::size_t table) {
+  if (IsAggregated(inputs, table)) return false;
   return KeepsLeftRows(inputs[table].step.kind) ||
          std::ranges::any_of(inputs.subspan(table + 1), [](const JoinInput& later) {
            return KeepsRightRows(later.step.kind);
