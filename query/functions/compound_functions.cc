@@ -5,6 +5,7 @@
 
 #include "base/time/event_time.h"
 #include "query/events/event_reader.h"
+#include "query/functions/comparison.h"
 #include "query/functions/functions.h"
 #include "query/functions/work_budget.h"
 #include "query/stages/set_operations.h"
@@ -210,19 +211,13 @@ Value ArrayRemove(Arguments a, Scratch* scratch) {
 }
 
 // The elements of a[0] that have one of the Orderings in a[2] with a[1]. A null array has none.
+// Only the sources that a node of version 0.6 plans call it.
 Value ElementsBeside(Arguments a, Scratch* scratch) {
-  const auto time_of = [](const Value& value) {
-    return value.kind == Kind::kTime ? std::optional(value.integer) : TimeOfText(value.text);
-  };
-  const std::optional<std::int64_t> bound = time_of(a[1]);
   std::vector<Value> elements;
   for (Members members(a[0], scratch); !a[1].is_null() && members.Next();) {
-    Value value = members.value();
-    if (value.is_null()) continue;
-    const std::optional<std::int64_t> time = bound ? time_of(value) : std::nullopt;
+    const Value value = members.value();
     const std::optional<int> order =
-        time ? Compare(Value::Time(*time), Value::Time(*bound)) : Compare(value, a[1]);
-    if (!order) scratch->Warn("a subquery compares values of different types", 1);
+        CompareOperands({AnyField(), value}, {AnyField(), a[1]}, false, scratch->warnings());
     if (order && (ToInteger(a[2]).value_or(0) & OrderingOf(*order)) != 0) elements.push_back(value);
   }
   return ArrayOf(elements, scratch);

@@ -49,7 +49,8 @@ std::string HintAtReservedWord(std::string_view sql, std::size_t at) {
   return fmt::format(" (a field with a reserved name needs quotes: \"{}\")", word);
 }
 
-StatusOr<Relation> ReadStatement(std::string_view sql, SqlOptions options, Stages* stages) {
+StatusOr<Relation> ReadStatement(std::string_view sql, SqlOptions options, Stages* stages,
+                                 RangePlan* ranges) {
   sql = WithoutVersionMark(sql);
   if (sql.size() > kMaxSqlBytes)
     return InvalidArgument("the SQL has more than {} bytes", kMaxSqlBytes);
@@ -77,14 +78,15 @@ StatusOr<Relation> ReadStatement(std::string_view sql, SqlOptions options, Stage
     statement = statement.Get("query");
   }
   std::size_t bytes = 0;
-  return SelectReader({.sql = sql, .options = &options, .stages = stages, .bytes = &bytes})
+  return SelectReader(
+             {.sql = sql, .options = &options, .stages = stages, .bytes = &bytes, .ranges = ranges})
       .Read(statement);
 }
 
 }  // namespace
 
 StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlOptions& options) {
-  ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, nullptr));
+  ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, nullptr, nullptr));
   if (relation.query->groups) return std::move(relation.query);
   Query query = *relation.query;
   for (Output& output : query.outputs) {
@@ -96,15 +98,21 @@ StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlO
 
 StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
                                 const Sources& sources, const Limits& limits) {
+  RangePlan ranges;
   const auto answer = [&](std::function<void()> on_list_too_large) -> StatusOr<Result> {
     Stages stages(&sources, &limits, std::move(on_list_too_large));
-    ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, &stages));
+    ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, &stages, &ranges));
     return stages.Answer(&relation);
   };
   bool is_list_too_large = false;
   StatusOr<Result> result = answer([&] { is_list_too_large = true; });
-  if (result.ok() || !is_list_too_large) return result;
-  return answer(nullptr);
+  if (!result.ok() && is_list_too_large) result = answer(nullptr);
+  if (result.status().code() != StatusCode::kInvalidArgument || !ranges.has_joined) return result;
+  // No join can follow a ROLLUP or an aggregate, or read a large bucket without a time range.
+  ranges.may_join = false;
+  StatusOr<Result> by_lookups = answer(nullptr);
+  if (by_lookups.status().code() == StatusCode::kInvalidArgument) return result;
+  return by_lookups;
 }
 
 bool NeedsStages(const Status& refusal) {

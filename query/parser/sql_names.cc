@@ -8,7 +8,7 @@
 #include "query/events/log_columns.h"
 #include "query/functions/functions.h"
 #include "query/parser/field_names.h"
-#include "query/parser/sql_reader.h"
+#include "query/parser/sql_select.h"
 #include "query/plan/versions.h"
 #include "query/values/compound.h"
 
@@ -192,6 +192,10 @@ StatusOr<Expression> ExpressionReader::ReadName(FieldPath name, int location) {
     }
   }
   const StatusOr<std::optional<std::uint32_t>> table = scope_->TableOf(&name);
+  if (HasReason(table.status(), ErrorReason::kOuterColumn)) {
+    ASSIGN_OR_RETURN(std::optional<Expression> outer, select_->ReadOuterName(name, location));
+    if (outer) return *std::move(outer);
+  }
   if (table.status().code() == StatusCode::kInvalidArgument) {
     return WithReason(Refuse(location, Message(table.status())), FactsOf(table.status()).reason);
   }

@@ -66,6 +66,12 @@ struct AggregateCall;  // sql_aggregates.cc
 struct NamedQuery;     // sql_from.cc
 class SelectReader;    // sql_select.h
 
+// How a statement computes subqueries that count a range, or take its least or greatest value.
+struct RangePlan {
+  bool may_join = true;     // else they are lookups, which can stand anywhere but are slow
+  bool has_joined = false;  // some such subquery has become a join
+};
+
 // What a SELECT gets from the statement around it. All pointers must outlive the SelectReader that
 // translates the SELECT.
 struct SelectContext {
@@ -73,6 +79,7 @@ struct SelectContext {
   const SqlOptions* options = nullptr;
   Stages* stages = nullptr;                             // null: SQL that needs stages is refused
   std::size_t* bytes = nullptr;                         // of all expressions of the statement
+  RangePlan* ranges = nullptr;                          // set with `stages`
   std::vector<std::shared_ptr<NamedQuery>> named = {};  // by WITH
   const Scope* outer = nullptr;                         // of the query around a subquery
   int depth = 0;                                        // of the expressions and SELECTs around it
@@ -165,6 +172,7 @@ class ExpressionReader {
   Status CountBytes(std::size_t bytes, int location);
 
   int depth() const { return depth_; }
+  bool is_over_elements() const { return !elements_.empty(); }
   // Whether the subquery that is being read may yield false instead of null. It may if it is part
   // of a filter such as WHERE, and is nested only in AND and OR there.
   bool null_is_false() const { return null_is_false_; }

@@ -215,9 +215,9 @@ Status Scope::CheckOwnName(const FieldPath& name) const {
     return OkStatus();
   }
   Status refusal = InvalidArgument(
-      "{} is a column of the outer query, which only EXISTS and a subquery for one value can "
-      "use, by comparing it with a value of their own (use carillon psql for this){}",
-      text, name.parts.size() > 1 ? "" : "; a field of the subquery needs the name of its table");
+      "{} is a column of the outer query, which only LATERAL, EXISTS, and a subquery for one value "
+      "can use, outside of their FROM (use carillon psql for this){}",
+      text, name.parts.size() > 1 ? "" : "; a field of either query needs the name of its table");
   return WithReason(std::move(refusal), ErrorReason::kOuterColumn);
 }
 

@@ -50,8 +50,12 @@ class SelectReader {
   bool MayLackRow(std::size_t table) const { return IsNullable(inputs_, table); }
   // Reads a set-returning function in the SELECT list, and joins its rows to FROM.
   StatusOr<Expression> ReadRowsInList(const Node& call);
+  // Returns a slot that stands for a column of the outer query. nullopt: this SELECT, or its
+  // current clause, cannot use the column.
+  StatusOr<std::optional<Expression>> ReadOuterName(const FieldPath& name, int location);
 
  private:
+  static constexpr std::uint32_t kOuterTable = UINT32_MAX;       // Column::table of `outer_values_`
   using GroupingSets = std::vector<std::vector<std::uint32_t>>;  // numbers of keys
   static constexpr int kInnerSide = 1;                           // bits of SideOf
   static constexpr int kOuterSide = 2;
@@ -62,6 +66,14 @@ class SelectReader {
     Expression inner;
     std::string sign;
     Node outer;
+  };
+  // The part of a subquery that the outer query's join computes. The slots of its expressions are
+  // `outer_values_`, and then the outputs of the subquery's rows.
+  struct JoinedPart {
+    JoinStep rows = {};   // its links lack `links_`
+    JoinStep group = {};  // the aggregates of a subquery without GROUP BY; HAVING is its `on`
+    std::vector<Output> outputs = {};
+    Expression witness = {};  // null only if the subquery has no row
   };
   // A condition of WHERE or ON that names only built-in columns.
   struct RangeCondition {
@@ -128,7 +140,8 @@ class SelectReader {
   StatusOr<bool> AddLink(Node left, std::string sign, Node right);
   Status Adapt(const Node& select, Use use);
   Status AdaptLinked(const Node& select, Use use);
-  bool AdaptToRange(std::size_t keys, bool exists);
+  std::optional<Expression> ValueOfRange(std::size_t keys, bool exists) const;
+  void SelectArrayOfRange();
   StatusOr<Expression> LookUpRange(Expression values, const SelectReader& inner,
                                    std::vector<Expression> bounds, int location);
   // `is_unique`: no two rows have the same keys, or any of them will do.
@@ -139,11 +152,17 @@ class SelectReader {
                                     Relation* relation);
   StatusOr<Expression> LookUpInSet(const Node& node, Relation* relation, bool is_negated);
 
-  // Subqueries whose first rows are joined to each outer row (sql_lateral.cc).
-  Status AdaptToJoin(const Node& select);
+  // Subqueries that are joined to each outer row (sql_lateral.cc).
+  int SidesReadBy(const Expression& expression) const;
+  void SelectInnerParts(Expression* expression, const std::string& name = {});
+  Status MoveAggregatesToJoin(const Node& select, JoinedPart* joined);
+  Status AdaptToJoin(const Node& select, Use use);
   Status ReadLateral(const Node& item, bool is_nullable);
-  Status AddLinkedRows(const SelectReader& inner, Relation relation, bool is_nullable);
-  StatusOr<Expression> JoinFirstRow(const Node& node, const SelectReader& inner, Relation relation);
+  StatusOr<std::vector<Expression>> ReadOuterSides(const Node& node, const SelectReader& inner);
+  // Returns the condition that the subquery has a row.
+  StatusOr<Expression> AddLinkedRows(const Node& node, const SelectReader& inner, Relation relation,
+                                     bool is_nullable);
+  StatusOr<FoundRow> JoinSubquery(const Node& node, const SelectReader& inner, Relation relation);
   StatusOr<FoundRow> JoinRowWithKeys(const Node& node, const Relation& relation, RowStream rows,
                                      std::vector<Expression> keys);
   void GroupByJoinedSubqueries();
@@ -182,14 +201,14 @@ class SelectReader {
   std::optional<Expression> rows_in_list_;      // the column of such a function
   std::vector<Link> links_;                     // equalities first
   std::optional<Expression> value_of_nothing_;  // a correlated aggregate's value if no row matches
-  // Set only for a subquery that is correlated with the outer row by an inequality: the expression
-  // that computes the subquery's value. In each Op::kAggregate node of it, Expression::slot holds
-  // an AggregateKind, instead of the index of an aggregate.
+  // Set only for a lookup of a range (RangePlan): the expression that computes the subquery's
+  // value. In each Op::kAggregate node of it, Expression::slot holds an AggregateKind, instead of
+  // the index of an aggregate.
   std::optional<Expression> value_of_range_;
-  // Set if the outer query joins this subquery: its ORDER BY, LIMIT, and OFFSET. The last outputs
-  // are then the sort keys, and the inner sides of `links_`.
-  std::optional<JoinStep> joined_as_;
-  bool takes_first_row_ = false;  // a correlated subquery for a value, with LIMIT 1
+  SelectReader* outer_ = nullptr;         // set if this SELECT may depend on the row of that one
+  std::vector<Expression> outer_values_;  // over the columns of `outer_`; see ReadOuterName
+  std::optional<JoinedPart> joined_as_;   // set if the outer query joins this subquery
+  bool takes_first_row_ = false;          // a correlated subquery for a value, with LIMIT 1
   bool is_in_from_ = false;
   std::vector<std::uint32_t> subquery_tables_;  // that stand for subqueries in expressions
   std::size_t lookup_bytes_ = 0;                // of the other such subqueries

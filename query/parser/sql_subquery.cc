@@ -2,9 +2,9 @@
 // too large for that becomes a join.
 //
 // A subquery that compares its own values with those of the outer query's row is *linked*. It is
-// grouped by its side of the equalities, and the outer query looks its own side up. Inequalities
-// bound one of its values: each group then has the array of them, in which the outer row finds its
-// range.
+// grouped by its side of the equalities, and the outer query looks its own side up. Any other
+// use of the outer row makes a join (sql_lateral.cc). Where no join can stand, a range of one value
+// is a lookup too (RangePlan): each group has the array of its values, which each outer row reads.
 #include <algorithm>
 #include <numeric>
 
@@ -68,13 +68,13 @@ Status SelectReader::ReadLinkedWhere(const Node& condition) {
     is_link = has_first && has_last;
     if (!is_link) links_ = std::move(before);
   }
-  // Other uses of the outer query's columns are refused where they are read.
+  // ReadOuterName takes other uses of the outer query's columns.
   return is_link ? OkStatus() : ReadCondition(condition, "WHERE", &query_.conditions);
 }
 
 // False: it is no comparison of an inner value with an outer one.
 StatusOr<bool> SelectReader::AddLink(Node left, std::string sign, Node right) {
-  if (OrderingsOf(sign) == 0) return false;
+  if (OrderingsOf(sign) == 0 || left.type == "RowExpr") return false;
   ASSIGN_OR_RETURN(const int left_side, SideOf(left));
   ASSIGN_OR_RETURN(const int right_side, SideOf(right));
   // Opposite a name that is certainly the outer query's, a bare name is the subquery's own.
@@ -109,7 +109,10 @@ Status SelectReader::Adapt(const Node& select, Use use) {
   if (use == Use::kValue && query_.outputs.size() != 1) {
     return Refuse(select, "the subquery must have one column");
   }
-  if (!links_.empty()) return use == Use::kLateral ? AdaptToJoin(select) : AdaptLinked(select, use);
+  if (!outer_values_.empty() || (!links_.empty() && use == Use::kLateral)) {
+    return AdaptToJoin(select, use);
+  }
+  if (!links_.empty()) return AdaptLinked(select, use);
   const bool is_plain =
       !query_.groups && reader_.windows().empty() && !is_distinct_ && distinct_on_.empty();
   if (use == Use::kSet && is_plain && query_.limit == Query::kNoLimit && query_.offset == 0) {
@@ -122,13 +125,13 @@ Status SelectReader::Adapt(const Node& select, Use use) {
   return OkStatus();
 }
 
-// The only output becomes the sorted array of the values that the inequalities bound. False: the
-// subquery asks for more than their number, the least, or the greatest.
-bool SelectReader::AdaptToRange(std::size_t keys, bool exists) {
+// Returns `value_of_range_`. nullopt: the inequalities bound several values, or the subquery asks
+// for more than their number, the least, or the greatest.
+std::optional<Expression> SelectReader::ValueOfRange(std::size_t keys, bool exists) const {
   using enum AggregateKind;
   const Expression& bounded = links_.back().inner;
   for (const Link& link : std::span(links_).subspan(keys)) {
-    if (link.inner != bounded) return false;
+    if (link.inner != bounded) return std::nullopt;
   }
   const auto placeholder = [](AggregateKind kind) {
     Expression aggregate = Expression::Slot(static_cast<std::uint32_t>(kind), Kind::kInteger);
@@ -141,9 +144,9 @@ bool SelectReader::AdaptToRange(std::size_t keys, bool exists) {
     value = query_.outputs[0].value;
     for (const Aggregate& one : query_.aggregates) {
       const bool is_known = one.kind == kCount || one.kind == kMin || one.kind == kMax;
-      if (!is_known || one.filter || one.argument.value_or(bounded) != bounded) return false;
+      if (!is_known || one.filter || one.argument.value_or(bounded) != bounded) return std::nullopt;
     }
-    if (HasOp(value, Op::kSlot)) return false;
+    if (HasOp(value, Op::kSlot)) return std::nullopt;
     ReplaceParts(&value, [&](Expression* part) {
       if (part->op != Op::kAggregate) return false;
       *part = placeholder(query_.aggregates[part->slot].kind);
@@ -152,19 +155,23 @@ bool SelectReader::AdaptToRange(std::size_t keys, bool exists) {
   } else if (!exists) {
     if (query_.limit != 1 || query_.order.empty() || query_.order[0].value != bounded ||
         query_.outputs[0].value != bounded) {
-      return false;
+      return std::nullopt;
     }
     value = placeholder(query_.order[0].descending ? kMax : kMin);
   }
-  value_of_range_ = std::move(value);
+  return value;
+}
+
+// The only output becomes the array of the values that the inequalities bound.
+void SelectReader::SelectArrayOfRange() {
+  const Expression& bounded = links_.back().inner;
   query_.groups = true;
-  query_.aggregates = {{.kind = kArray, .argument = PackedRowOf({}, {bounded})}};
+  query_.aggregates = {{.kind = AggregateKind::kArray, .argument = PackedRowOf({}, {bounded})}};
   Expression array = Expression::Slot(0, Kind::kJson);
   array.op = Op::kAggregate;
   array.element = bounded.kind;
   array.time_type = bounded.time_type;
   query_.outputs = {{.name = {}, .value = std::move(array)}};
-  return true;
 }
 
 // The outputs become the inner sides of the equalities, and then the value.
@@ -177,13 +184,13 @@ Status SelectReader::AdaptLinked(const Node& select, Use use) {
                          (!has_limit || query_.limit == 1) && !(exists && query_.groups);
   const bool is_range = links_.size() - keys > (exists ? 1U : 0U) || links_.back().sign == "<>";
   takes_first_row_ = !exists && !query_.groups && query_.limit == 1;
-  if (!is_simple || (is_range && !AdaptToRange(keys, exists))) {
-    if (takes_first_row_) return AdaptToJoin(select);
-    return ReferToPsql(
-        select,
-        "a subquery that depends on the outer row cannot have GROUP BY, HAVING, or a window; with "
-        "inequalities it can only count one value, find its min or max, or have LIMIT 1");
+  if (is_simple && is_range) value_of_range_ = ValueOfRange(keys, exists);
+  if (!is_simple || (is_range && !value_of_range_)) return AdaptToJoin(select, use);
+  if (is_range && context_.ranges->may_join && !outer_->is_in_from_) {
+    context_.ranges->has_joined = true;
+    return AdaptToJoin(select, use);
   }
+  if (is_range) SelectArrayOfRange();
   if (exists && !is_range) query_.outputs.clear();
   if (exists || query_.groups) query_.order.clear();
   if (query_.groups && !is_range) {
@@ -251,19 +258,26 @@ StatusOr<SelectReader::FoundRow> SelectReader::FindRow(const Node& node, const R
 
 StatusOr<Expression> SelectReader::LookUpRange(Expression values, const SelectReader& inner,
                                                std::vector<Expression> bounds, int location) {
-  const Expression type = Expression::SlotLike(0, values);
   const std::span<const Link> links = std::span(inner.links_).last(bounds.size());
-  for (std::size_t i = 0; i < bounds.size(); ++i) {
-    const Expression orderings = Expression::Constant(Value::Integer(OrderingsOf(links[i].sign)));
-    ASSIGN_OR_RETURN(values, reader_.Call("a range", {values, bounds[i], orderings}, location));
+  ASSIGN_OR_RETURN(const Expression element,
+                   reader_.AsElementOf(values, Expression::Of(Op::kElement, Kind::kNull, {})));
+  Expression fold =
+      Expression::Of(Op::kFoldElements, Kind::kInteger,
+                     {std::move(values), Expression::Of(Op::kAnd, Kind::kBool, {}), element});
+  fold.location = location;
+  for (std::uint32_t i = 0; i < bounds.size(); ++i) {
+    Expression bound = Expression::SlotLike(2 + i, bounds[i]);
+    bound.op = Op::kElement;
+    ASSIGN_OR_RETURN(fold.arguments[1].arguments.emplace_back(),
+                     reader_.ReadComparison(links[i].sign, element, std::move(bound)));
+    fold.arguments.push_back(std::move(bounds[i]));
   }
   const auto compute = [&](AggregateKind kind) -> StatusOr<Expression> {
-    RETURN_IF_ERROR(reader_.CountCopy(values));
-    if (kind == AggregateKind::kCount) return reader_.Call("cardinality", {values}, location);
-    const Expression end =
-        Expression::Constant(Value::Integer(kind == AggregateKind::kMin ? 0 : -1));
-    ASSIGN_OR_RETURN(Expression element, reader_.Call("the operator ->", {values, end}, location));
-    return reader_.AsElementOf(type, std::move(element));
+    RETURN_IF_ERROR(reader_.CountCopy(fold));
+    Expression aggregate = fold;
+    aggregate.slot = static_cast<std::uint32_t>(kind);
+    if (kind != AggregateKind::kCount) aggregate.TakeTypeOf(element);
+    return aggregate;
   };
   Expression value = *inner.value_of_range_;
   Status status;
@@ -281,6 +295,10 @@ StatusOr<Expression> SelectReader::LookUpRange(Expression values, const SelectRe
 StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectReader& inner,
                                                 Relation* relation) {
   ASSIGN_OR_RETURN(const auto rows, context_.stages->Load(context_.stages->Open(relation), false));
+  if (inner.value_of_range_ && rows->contents(rows->width() - 1).has_null &&
+      context_.stages->runner()->warnings()->has_strings_too_long()) {
+    return ReferToPsql(node, "the subquery has too many rows here: write LEFT JOIN LATERAL");
+  }
   std::vector<Expression> keys;
   std::vector<Expression> bounds;
   for (const Link& link : inner.links_) {
@@ -303,9 +321,7 @@ StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectRe
   }
   if (!inner.value_of_nothing_) {
     if (found.is_unique) return value;
-    return Refuse(node,
-                  "the subquery has several rows for one row of the outer query: add LIMIT 1, or "
-                  "an aggregate");
+    return Refuse(node, kSeveralRowsOfSubquery);
   }
   for (const Expression& key : keys) RETURN_IF_ERROR(reader_.CountCopy(key));
   Expression choice = Expression::Of(Op::kCase, Kind::kNull,
@@ -356,8 +372,12 @@ StatusOr<Expression> SelectReader::ReadSubquery(const Node& node) {
                   : type == "ARRAY_SUBLINK" ? Use::kRows
                                             : Use::kSet;
   SelectReader inner(Correlated());
+  if (use == Use::kExists || use == Use::kValue) inner.outer_ = this;
   ASSIGN_OR_RETURN(Relation relation, inner.Read(node.Get("subselect"), use));
-  if (inner.joined_as_) return JoinFirstRow(node, inner, std::move(relation));
+  if (inner.joined_as_) {
+    ASSIGN_OR_RETURN(const FoundRow found, JoinSubquery(node, inner, std::move(relation)));
+    return use == Use::kExists ? found.is_found : found.value;
+  }
   if (!inner.links_.empty()) return LookUpLinked(node, inner, &relation);
   const bool is_all = type == "ALL_SUBLINK";
   const std::string sign = node.Has("operName") ? NamesOf(node, "operName").back() : "=";

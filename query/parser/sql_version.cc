@@ -34,6 +34,12 @@ bool TakesFirstRowOfRange(const Node& select) {
   return !may_be_key && ComparesColumns(select, false);
 }
 
+bool HasGroups(const Node& select) {
+  return select.Has("groupClause") ||
+         std::ranges::any_of(NodesWithin(select.Part("targetList"), "FuncCall"),
+                             [](const Node& call) { return IsAggregate(NameOf(call)); });
+}
+
 // `node` itself, without the nodes within it. As types are unknown, it errs towards the newer one.
 SqlVersion VersionOfNode(const Node& node) {
   if (node.type == "FuncCall") {
@@ -52,7 +58,8 @@ SqlVersion VersionOfNode(const Node& node) {
     if (IsWrittenAsJson(node) && !IsWrittenAsJson(argument) && argument.type != "A_Const")
       version = 5;
   } else if (node.type == "RangeSubselect") {
-    if (node.Flag("lateral") && ComparesColumns(node.Get("subquery"), true)) version = 6;
+    const Node select = node.Get("subquery");
+    if (node.Flag("lateral") && ComparesColumns(select, true)) version = HasGroups(select) ? 7 : 6;
   } else if (node.Text("subLinkType") == "EXPR_SUBLINK") {
     if (SelectReader::IsOverArray(node) || TakesFirstRowOfRange(node.Get("subselect"))) version = 6;
   } else if (node.type == "A_Const") {

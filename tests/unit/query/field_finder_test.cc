@@ -109,8 +109,8 @@ TEST_F(FieldFinderTest, AQuietRangeDoesNotFailTheStatement) {
   EXPECT_EQ(Ask("SELECT count(coupon) FROM signup, visit v WHERE v.epoch >= 250"), "0");
 }
 
-TEST_F(FieldFinderTest, AnOuterColumnThatIsNoLinkIsRefused) {
-  EXPECT_THAT(Ask("SELECT (SELECT count(*) FROM visit WHERE coupon = n OR page = '/') "
+TEST_F(FieldFinderTest, AnOuterColumnThatTheSubqueryCannotUseIsRefused) {
+  EXPECT_THAT(Ask("SELECT 1 IN (SELECT count(*) FROM visit WHERE coupon = n OR page = '/') "
                   "FROM generate_series(1, 2) n"),
               HasSubstr("n is a column of the outer query"));
   EXPECT_THAT(CountSignups("EXISTS (SELECT FROM visit WHERE home = '/')"),

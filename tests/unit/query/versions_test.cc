@@ -39,6 +39,7 @@ TEST(VersionsTest, NewSqlNeedsItsVersionAlsoWithStages) {
   EXPECT_EQ(first_row("page"), 6);
   EXPECT_EQ(first_row("t"), kOldestSqlVersion);
   EXPECT_EQ(VersionNeededBy("SELECT 1 FROM a, LATERAL (SELECT x FROM b WHERE k = a.k) c"), 6);
+  EXPECT_EQ(VersionNeededBy("SELECT 1 FROM a, LATERAL (SELECT sum(x) FROM b WHERE k = a.k) c"), 7);
   EXPECT_EQ(VersionNeededBy("SELECT 1 FROM a, LATERAL (SELECT x FROM b WHERE k = 1) c"),
             kOldestSqlVersion);
 }
