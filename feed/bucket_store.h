@@ -48,6 +48,11 @@ class BucketStore : public BasicBucketStore {
   virtual StatusOr<ChangesAnswer> ListChanges(const ChangeCursor& cursor) = 0;
 
   std::uint64_t NowSeconds() const { return WallSeconds(clock().WallNow()); }
+  // Clock::SettledNow in seconds, for code that removes old state. It is 0 until the clock has
+  // settled, so that nothing is old.
+  std::uint64_t SettledSeconds() const {
+    return WallSeconds(clock().SettledNow().value_or(WallTime()));
+  }
 
  protected:
   // Returns one page of the hourly digests of `range`, even if the result is partial. ListTokens

@@ -120,7 +120,8 @@ class DictionaryRemover {
     const std::optional<BucketProperties> bucket = store_->FindBucket(key.subtype);
     // This node may also not have heard of a new bucket yet.
     if (!bucket) return is_recent ? "running writers" : "";
-    if (awaited == AwaitedWriters::kAll && now < *dictionary.retired_at + kSpoolGraceSeconds) {
+    if (awaited == AwaitedWriters::kAll &&
+        store_->SettledSeconds() < *dictionary.retired_at + kSpoolGraceSeconds) {
       return "unsent chunks";
     }
     if (is_recent) {

@@ -96,7 +96,7 @@ ServerCoreOptions CoreOptions(const ServerConfig& config) {
   options.store.allocate_bytes = config.allocate_mib * kMiB;
   options.store.ballast_bytes = config.ballast_mib * kMiB;
   options.store.index_bytes = (options.memory.index_buffer / kMiB / 2 + 8) * kMiB;
-  options.store.clock_settle = std::chrono::seconds(config.clock_settle_seconds);
+  options.clock_settle = std::chrono::seconds(config.clock_settle_seconds);
   options.store.min_free = static_cast<double>(config.min_free_percent) / 100;
   options.store.watermark_free = static_cast<double>(config.watermark_free_percent) / 100;
   options.requests = std::make_shared<RequestLog>(

@@ -314,7 +314,6 @@ class Disk {
   Instant flushed_at_;               // by FlushIndexIfDue
   std::uint64_t last_sequence_ = 0;  // at the last Maintain
   int consecutive_write_failures_ = 0;
-  SteadyWall wall_;
 
   mutable std::mutex removed_mutex_;
   std::map<std::string, std::uint64_t> removed_chunks_;  // by bucket
@@ -329,7 +328,7 @@ class Disk {
   mutable std::mutex ttl_changes_mutex_;
   std::shared_ptr<const TtlChanges> ttl_changes_ = std::make_shared<const TtlChanges>();
 
-  ExpiryRound expiry_;           // of the caller of Expire, as are wall_ and unsaved_
+  ExpiryRound expiry_;           // of the caller of Expire, as is unsaved_
   std::set<SegmentId> unsaved_;  // for RetentionRules, since the last plan
   // Of index_mutex_, or of the caller of Expire with it shared: expired segments without a file,
   // whose entries are still in the index.

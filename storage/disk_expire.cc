@@ -55,8 +55,7 @@ bool Disk::Expire() {
         CheckVersion(index_version()).ok() && PunchSome()) {
       return true;
     }
-    const bool knows_time = wall_.IsSteady(options_.clock->Now(), options_.clock->WallNow()) &&
-                            (!options_.knows_time || options_.knows_time());
+    const bool knows_time = !options_.knows_time || options_.knows_time();
     return PlanExpiry(knows_time) && (PlanMerging(knows_time) || !expiry_.waiting.empty());
   }
   Status status;

@@ -29,7 +29,6 @@ Disk::Disk(const StoreOptions& options, DataDirectory directory, Random* random)
               .index_bytes = options.index_bytes}),
       partition_bits_(options.partition_bits),
       flushed_at_(options.clock->Now()),
-      wall_(options.clock->Now(), options.clock->WallNow(), options.clock_settle),
       merge_clock_(WallSeconds(options.clock->WallNow())) {
   log_.files = options_.files;
   log_.directory = &directory_;

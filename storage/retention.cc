@@ -25,14 +25,6 @@ bool HasExpired(const SegmentSummary& summary, std::uint64_t now_seconds) {
   return summary.records == 0 || (!summary.forever && summary.max_expire_at < now_seconds);
 }
 
-bool SteadyWall::IsSteady(Instant now, WallTime wall) {
-  constexpr Duration kJump = std::chrono::minutes(1);  // a clock that is slewed moves far less
-  const Duration offset = Offset(now, wall);
-  if (std::chrono::abs(offset - offset_) > kJump) since_ = now;
-  offset_ = offset;
-  return now - since_ >= settle_;
-}
-
 std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments,
                                        std::uint64_t now_seconds, const DiskSpace& space,
                                        const RetentionRules& rules) {

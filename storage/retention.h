@@ -5,7 +5,6 @@
 #include <set>
 #include <vector>
 
-#include "base/time/clock.h"
 #include "storage/file_system.h"
 #include "storage/index.h"
 
@@ -15,8 +14,7 @@ namespace carillon {
 struct RetentionRules {
   std::uint64_t expiry_grace_seconds = 300;
   double watermark_free = 0;  // 0: none
-  bool knows_time = true;     // false: nothing has expired, as far as anybody can
-                              // say (SteadyWall)
+  bool knows_time = true;     // false: nothing counts as expired
   // Expired segments whose extended records could not be written again.
   std::set<SegmentId> unsaved = {};
 };
@@ -33,27 +31,6 @@ inline bool IsDoomed(const SegmentEntry& segment) {
 inline bool IsEmptied(const SegmentEntry& segment) {
   return segment.sealed && segment.summary.records == 0;
 }
-
-// Whether the wall clock may decide what is removed for good: when it has run with the steady clock
-// for `settle`. After a start it may be far ahead until somebody sets it. Pure; one caller at a
-// time.
-class SteadyWall {
- public:
-  static constexpr Duration kSettle = std::chrono::minutes(10);
-
-  SteadyWall(Instant now, WallTime wall, Duration settle = kSettle)
-      : settle_(settle), since_(now), offset_(Offset(now, wall)) {}
-  bool IsSteady(Instant now, WallTime wall);
-
- private:
-  static Duration Offset(Instant now, WallTime wall) {
-    return wall.time_since_epoch() - now.time_since_epoch();
-  }
-
-  Duration settle_;
-  Instant since_;
-  Duration offset_;  // of the wall clock, the last time
-};
 
 enum class DropReason { kExpired, kSpace, kMerge };
 

@@ -46,7 +46,7 @@ struct StoreOptions {
   FileSystem* files = nullptr;         // outlives the store
   KeyValueFactory* indexes = nullptr;  // outlives the store
   const Clock* clock = nullptr;        // for the wall time of segments and expiry, only
-  // Whether that time may decide what is removed for good, as far as others know. Null: yes.
+  // Whether that time may decide what is removed for good (Clock::SettledNow). Null: yes.
   std::function<bool()> knows_time;
   // Whether the cluster has reached level 6, so that the progress of followers gets a stream of its
   // own and is merged (merge_plan.h). Writes call it, so it must not wait. Null: no.
@@ -67,9 +67,7 @@ struct StoreOptions {
   double min_free = 0.05;                    // of the disk: below it new data is refused
   double watermark_free = 0;                 // below it the oldest segments go; 0: never
   std::uint64_t expiry_grace_seconds = 300;  // after max(expire_at) of a segment
-  // Nothing is removed as expired for so long after a start, or after a jump of the wall clock.
-  Duration clock_settle = std::chrono::minutes(10);
-  std::size_t expiry_step_entries = 512;  // of an index, removed at a time: writes wait for them
+  std::size_t expiry_step_entries = 512;     // of an index, removed at a time: writes wait for them
   std::uint64_t ballast_bytes = std::uint64_t{64} << 20;  // at most 1 % of the disk; 0: none
   // What an index needs to be opened and written: the ballast is no smaller, within a tenth.
   std::uint64_t index_bytes = 0;

@@ -7,6 +7,7 @@ class MachineClock final : public Clock {
  public:
   Instant Now() const override { return std::chrono::steady_clock::now(); }
   WallTime WallNow() const override { return std::chrono::system_clock::now(); }
+  std::optional<WallTime> SettledNow() const override { return std::nullopt; }
 };
 
 }  // namespace

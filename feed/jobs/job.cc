@@ -226,7 +226,7 @@ StatusOr<std::vector<Job>> JobScan::Next(bool keeps_floor) {
     const bool is_ours = is_owner(kJobsBucket, *JobKeyOf(job->name));
     if (!job->is_finished()) {
       if (is_ours) ours.push_back(*std::move(job));
-    } else if (is_ours && job->finished_at + kFinishedJobSeconds < now_seconds) {
+    } else if (is_ours && job->finished_at + kFinishedJobSeconds < store_->SettledSeconds()) {
       expired.insert(job->name);
     } else {
       finished_.insert(version.key);

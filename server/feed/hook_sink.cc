@@ -268,7 +268,7 @@ StatusOr<Epoch> HookSink::Deliver(const Work& work, Instant until) {
     if (now >= until || now < state_.paused_until) return Epoch(epoch + 1);
   }
   const Epoch reached = std::min(page->next_from.value_or(work.range.limit), work.range.limit);
-  if (work.reason != Reason::kPostponed) return reached;
+  if (work.reason != Reason::kPostponed || !store_->clock().SettledNow()) return reached;
   for (std::uint64_t epoch = work.range.first.value(); epoch < reached.value(); ++epoch) {
     if (seconds.contains(epoch) || page->partial) continue;
     ASSIGN_OR_RETURN(Hour* const hour, HourOf(epoch));

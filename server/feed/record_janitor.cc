@@ -11,13 +11,14 @@ namespace {
 // A follower may write once more after it was removed.
 constexpr auto kFirstSweepAfter = std::chrono::seconds(5);
 constexpr auto kSweepEvery = std::chrono::hours(24);
+constexpr Duration kCheckClockEvery = std::chrono::minutes(1);
 
 // A record is needed as long as its events are stored, also hidden ones, or they would be delivered
 // again. And for some days more: the ttl may be raised, and an export would then write a late event
 // over the file of those that have expired.
 StatusOr<std::uint64_t> OldestNeeded(BucketStore* store, const std::string& bucket) {
   ASSIGN_OR_RETURN(const Epoch stored, FindFirstStored(store, bucket));
-  const std::uint64_t now = store->NowSeconds();
+  const std::uint64_t now = store->SettledSeconds();
   const std::uint64_t first = std::min(stored.value(), now - std::min(now, kOldLookBack));
   return first - std::min(first, 2 * kHourSeconds);
 }
@@ -39,12 +40,17 @@ FollowerSpec RecordJanitor::SpecOf(const Kind& kind) {
 StatusOr<std::uint64_t> RecordJanitor::Load(const Checkpoint& /*checkpoint*/) {
   due_at_ = store_->clock().Now() + kFirstSweepAfter;
   from_ = Epoch(0);
+  awaits_clock_ = false;
   return 0;
 }
 
 StatusOr<Duration> RecordJanitor::Follow(const Turn& /*turn*/) {
   const Instant now = store_->clock().Now();
-  if (now < due_at_) return due_at_ - now;
+  const bool is_settled = store_->clock().SettledNow().has_value();
+  if (now < due_at_ && !awaits_clock_) return due_at_ - now;
+  if (now < due_at_ && !is_settled) return kCheckClockEvery;
+  due_at_ = now;
+  if (from_ == Epoch(0) || !is_settled) awaits_clock_ = !is_settled;
   std::string types = kCheckpointType;
   for (const std::string& type : {kind_.record_type, kind_.request_type}) {
     if (!type.empty()) types += "," + type;
@@ -54,8 +60,9 @@ StatusOr<Duration> RecordJanitor::Follow(const Turn& /*turn*/) {
                                        {.dc = "1", .type = types}));
   RETURN_IF_ERROR(Sweep(page));
   from_ = page.next_from.value_or(Epoch(0));
-  if (!page.next_from) due_at_ = now + kSweepEvery;
-  return page.next_from ? Duration(0) : kSweepEvery;
+  if (page.next_from) return Duration(0);
+  due_at_ = now + kSweepEvery;
+  return awaits_clock_ ? kCheckClockEvery : kSweepEvery;
 }
 
 // The definitions are read after the list, so they have the follower of each record that is new.

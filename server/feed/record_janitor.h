@@ -11,8 +11,8 @@ namespace carillon {
 
 // Cleans up a system bucket in which followers (such as hooks or views) store their checkpoints and
 // their records of delivered seconds. It removes those of followers that were removed or replaced,
-// and those of seconds whose events have expired. It works a few seconds after Load, and then
-// daily. Cost: one listing of the system bucket.
+// and those of seconds whose events have expired. It works a few seconds after Load, when the
+// clock has settled, and then daily. Cost: one listing of the system bucket.
 class RecordJanitor final : public Sink {
  public:
   // Returns a FollowerSpec, with the source bucket and the checkpoint key, for each definition
@@ -43,7 +43,8 @@ class RecordJanitor final : public Sink {
   const Kind kind_;
   const Specs specs_;
   Instant due_at_{};
-  Epoch from_;  // the second at which the running cleanup continues
+  bool awaits_clock_ = false;  // the last cleanup kept the records of expired seconds
+  Epoch from_;                 // the second at which the running cleanup continues
 };
 
 }  // namespace carillon

@@ -3,22 +3,23 @@
 #include "server/node/membership/member_clocks.h"
 
 namespace carillon {
-namespace {
 
-Duration OffsetOf(WallTime wall, Instant now) {
-  return wall.time_since_epoch() - now.time_since_epoch();
-}
-
-}  // namespace
-
-NodeClock::NodeClock(const Clock* machine)
-    : machine_(machine), offset_(OffsetOf(machine->WallNow(), machine->Now())) {}
+NodeClock::NodeClock(const Clock* machine, Duration settle)
+    : machine_(machine),
+      settle_(settle),
+      offset_(WallOffset(machine->WallNow(), machine->Now())),
+      steady_offset_(offset_),
+      steady_since_(machine->Now()) {}
 
 NodeTime NodeClock::Read() const {
   const std::lock_guard lock(mutex_);
+  return ReadLocked();
+}
+
+NodeTime NodeClock::ReadLocked() const {
   const Instant now = machine_->Now();
   const WallTime wall = machine_->WallNow();
-  const Duration offset = OffsetOf(wall, now);
+  const Duration offset = WallOffset(wall, now);
   const Duration jump = offset - offset_;
   if (holds_ && std::chrono::abs(jump) > MemberClocks::kTolerance) ahead_ += jump;
   offset_ = offset;
@@ -32,9 +33,15 @@ void NodeClock::Set(const SetClock& set) {
   knows_time_ = set.knows_time;
 }
 
-bool NodeClock::KnowsTime() const {
+std::optional<WallTime> NodeClock::SettledNow() const {
+  constexpr Duration kJump = std::chrono::minutes(1);  // a clock that is slewed moves far less
   const std::lock_guard lock(mutex_);
-  return knows_time_;
+  const NodeTime time = ReadLocked();
+  const Duration offset = WallOffset(time.wall, time.now);
+  if (std::chrono::abs(offset - steady_offset_) > kJump) steady_since_ = time.now;
+  steady_offset_ = offset;
+  if (!knows_time_ || time.now - steady_since_ < settle_) return std::nullopt;
+  return time.wall;
 }
 
 }  // namespace carillon

@@ -224,7 +224,7 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   ASSIGN_OR_RETURN(const OpenNode open,
                    RunStart(files, options.directories, StartOptions(options), options.join));
   if (!open.note.empty()) LogInfo("{}", open.note);
-  auto core = std::unique_ptr<ServerCore>(new ServerCore());
+  auto core = std::unique_ptr<ServerCore>(new ServerCore(options.clock_settle));
   core->metrics_ = options.metrics ? options.metrics : std::make_shared<Metrics>();
   core->self_ = NodeId(open.identity.node);
   core->indexes_ = NewRocksdbFactory(options.index);
@@ -233,7 +233,7 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   store.files = files;
   store.indexes = core->indexes_.get();
   store.clock = &core->clock_;
-  store.knows_time = [clock = &core->clock_] { return clock->KnowsTime(); };
+  store.knows_time = [clock = &core->clock_] { return clock->SettledNow().has_value(); };
   store.merges_progress = [it = core.get()] { return it->level_ >= kLevel6; };
   store.is_node_down = [it = core.get()] { return it->IsAnyNodeDown(); };
   store.directories = options.directories;
@@ -289,7 +289,7 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   return core;
 }
 
-ServerCore::ServerCore() = default;
+ServerCore::ServerCore(Duration clock_settle) : clock_(&SystemClock(), clock_settle) {}
 
 void ServerCore::WatchDisks(const std::vector<std::string>& directories) {
   watchdog_ = std::make_unique<DiskWatchdog>(directories);

@@ -38,6 +38,7 @@ struct ServerCoreOptions {
   std::shared_ptr<Metrics> metrics;      // null: the core makes its own
   std::shared_ptr<RequestLog> requests;  // null: what clients ask is not watched
   Openness openness;
+  Duration clock_settle = NodeClock::kSettle;
   MemoryPlan memory = MemoryPlan::For(std::uint64_t{4} << 30);
   std::uint32_t partition_bits = kDefaultPartitionBits;  // of a new cluster
   NodeOptions node;  // `self` is filled in from the data directory
@@ -88,7 +89,7 @@ class ServerCore {
   Status Stop();
 
  private:
-  ServerCore();
+  explicit ServerCore(Duration clock_settle);
 
   void WatchDisks(const std::vector<std::string>& directories);
   // Gives the store what it needs of a cluster state that has been saved.
@@ -97,7 +98,7 @@ class ServerCore {
   bool IsAnyNodeDown() const;
 
   NodeId self_;
-  NodeClock clock_{&SystemClock()};
+  NodeClock clock_;
   std::shared_ptr<Metrics> metrics_;
   std::shared_ptr<RequestLog> requests_;
   std::unique_ptr<const NodeBudgets> budgets_;

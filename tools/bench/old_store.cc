@@ -81,7 +81,6 @@ class StoppedStores {
       options.segment_bytes = std::uint64_t{16} << 30;
       options.allocate_bytes = std::uint64_t{4} << 20;
       options.segment_window_seconds = 0;  // each Maintain closes the segment
-      options.clock_settle = {};
       ASSIGN_OR_RETURN(stores_.emplace_back(), StoppedStore::Open(directory, options));
     }
     return OkStatus();

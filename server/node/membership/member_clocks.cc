@@ -10,10 +10,6 @@ namespace {
 
 constexpr Duration kPause = std::chrono::milliseconds(100);  // between the first rounds
 
-Duration OffsetOf(WallTime wall, Instant now) {
-  return wall.time_since_epoch() - now.time_since_epoch();
-}
-
 bool IsNear(Duration a, Duration b) {
   return std::chrono::abs(a - b) <= MemberClocks::kTolerance;
 }
@@ -113,7 +109,7 @@ void MemberClocks::Handle(const PeerReplied& replied, Outbox* out) {
   const auto* echo = std::get_if<EchoReply>(&replied.reply.value);
   if (replied.reply.status.ok() && echo != nullptr) {
     const auto told = TimeOfEcho(echo->payload);
-    if (told) answers_.push_back(OffsetOf(*told, time.now));
+    if (told) answers_.push_back(WallOffset(*told, time.now));
     heard_old_ = heard_old_ || !told;
   }
   if (waits_for_.empty() || IsConfirmed(time)) Conclude(out);
@@ -121,7 +117,7 @@ void MemberClocks::Handle(const PeerReplied& replied, Outbox* out) {
 
 // Whether more than half of all clocks agree with this machine's, whatever the rest says.
 bool MemberClocks::IsConfirmed(const NodeTime& time) const {
-  const Duration own = OffsetOf(time.wall + time.ahead, time.now);
+  const Duration own = WallOffset(time.wall + time.ahead, time.now);
   const auto agree = static_cast<std::size_t>(std::count_if(
       answers_.begin(), answers_.end(), [own](Duration one) { return IsInStep(one - own); }));
   return 2 * (agree + 1) > asked_ + 1;
@@ -163,7 +159,7 @@ void MemberClocks::Conclude(Outbox* out) {
     due_ = time.now + (confirmed_ ? kAskAgain : kAnswerWithin);
     GoBy(time.ahead, told_.knows_time && confirmed_ && IsNear(time.ahead, Duration::zero()), out);
   } else {
-    const Duration own = OffsetOf(time.wall + time.ahead, time.now);
+    const Duration own = WallOffset(time.wall + time.ahead, time.now);
     std::vector<Duration> others;
     for (const Duration one : answers_) others.push_back(one - own);
     skew_ = is_punctual ? SkewOf(others) : skew_before;

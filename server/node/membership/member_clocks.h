@@ -45,7 +45,7 @@ std::optional<WallTime> TimeOfEcho(const Bytes& payload);
 // Pure. One owner at a time. Memory: O(kMostAsked).
 class MemberClocks {
  public:
-  static constexpr Duration kTolerance = std::chrono::minutes(5);
+  static constexpr Duration kTolerance = std::chrono::seconds(kClockToleranceSeconds);
   // A clock that differs from the other nodes' clocks by more than this is reported. It allows for
   // replies that have only whole seconds and take up to kAnswerWithin.
   static constexpr Duration kSkewTolerance = std::chrono::seconds(5);

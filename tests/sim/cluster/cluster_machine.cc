@@ -5,12 +5,13 @@
 namespace carillon {
 
 Status ClusterMachine::Open() {
-  node_clock = std::make_unique<NodeClock>(&clock);
+  node_clock = std::make_unique<NodeClock>(
+      &clock, quick_expiry ? std::chrono::seconds(1) : NodeClock::kSettle);
   StoreOptions options;
   options.files = &files;
   options.indexes = &indexes;
   options.clock = node_clock.get();
-  options.knows_time = [this] { return node_clock->KnowsTime(); };
+  options.knows_time = [this] { return node_clock->SettledNow().has_value(); };
   options.directories = {"/data"};
   options.identity = identity;
   options.partition_bits = saved.state->partition_bits;
@@ -22,7 +23,6 @@ Status ClusterMachine::Open() {
   if (quick_expiry) {
     options.segment_window_seconds = 2;
     options.expiry_grace_seconds = quick_grace_seconds;
-    options.clock_settle = std::chrono::seconds(1);
     options.expiry_step_entries = 2;
   }
   options.on_sync_failure = [this](const Status&) { sync_failed = true; };

@@ -333,7 +333,6 @@ StoreOptions StoreMachine::options() {
   options.allocate_bytes = 8 << 10;
   options.segment_window_seconds = 1200;
   options.flush_log_bytes = 8 << 10;
-  options.clock_settle = {};
   options.expiry_step_entries = 2;
   options.ballast_bytes = 8 << 10;
   options.on_sync_failure = [this](const Status&) { ++sync_failures; };

@@ -168,26 +168,6 @@ TEST_F(RetentionTest, ASegmentThatCannotBeSavedDoesNotCountAsFreed) {
   EXPECT_EQ(plan(300), (Drops{{2, DropReason::kSpace}, {1, DropReason::kSpace}}));
 }
 
-TEST(SteadyWallTest, CountsWhenItHasRunForTenMinutesSinceTheStartOrAJump) {
-  Instant now{std::chrono::hours(1)};
-  WallTime wall{std::chrono::hours(1000)};
-  SteadyWall clock(now, wall);
-  const auto after = [&](Duration passed) {
-    now += passed;
-    wall += passed;
-    return clock.IsSteady(now, wall);
-  };
-  EXPECT_FALSE(after(std::chrono::minutes(9)));
-  EXPECT_TRUE(after(std::chrono::minutes(1)));
-  wall += std::chrono::seconds(59);
-  EXPECT_TRUE(after(std::chrono::seconds(1))) << "it is slewed";
-  wall += std::chrono::hours(24);
-  EXPECT_FALSE(after(std::chrono::seconds(1)));
-  EXPECT_TRUE(after(std::chrono::minutes(10)));
-  wall -= std::chrono::hours(24);
-  EXPECT_FALSE(after(std::chrono::seconds(1)));
-}
-
 TEST_F(RetentionTest, NeverDropsTheOpenSegmentOrWhatIsForever) {
   SegmentEntry open = Segment(1, 10, 1);
   open.sealed = false;

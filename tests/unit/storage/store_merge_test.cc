@@ -20,7 +20,6 @@ class StoreMergeTest : public StoreFixture {
   static void SetUpTestSuite() { QuietLog(); }
 
   StoreMergeTest() {
-    options_.clock_settle = {};
     options_.expiry_step_entries = 8;
     options_.merges_progress = [this] { return is_upgraded_; };
     options_.is_node_down = [this] { return is_node_down_; };

@@ -200,6 +200,7 @@ TEST_P(StoreTroubleTest, AnFsyncWithoutSpaceIsAFullDisk) {
 }
 
 TEST_P(StoreTroubleTest, AClockThatIsFarAheadAtAStartRemovesNothing) {
+  options_.knows_time = [] { return false; };  // as NodeClock after a start
   Open();
   PutAll();
   Reopen();

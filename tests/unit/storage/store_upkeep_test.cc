@@ -18,10 +18,7 @@ class StoreUpkeepTest : public StoreFixture {
  protected:
   static void SetUpTestSuite() { QuietLog(); }
 
-  StoreUpkeepTest() {
-    options_.clock_settle = {};
-    options_.expiry_step_entries = 4;
-  }
+  StoreUpkeepTest() { options_.expiry_step_entries = 4; }
 
   static ChunkWrite Brief(std::uint64_t n) {
     return TestChunk(n, Bytes(5000, static_cast<char>('a' + (n % 26))), Epoch(kTestNow), 3600);
