@@ -31,7 +31,9 @@ Status BucketWatch::ReadIfChanged(const std::function<Status()>& read) {
   // the feed is incomplete may be partial, and is repeated too.
   const bool was_stale = is_stale_.exchange(!is_complete);
   const std::uint64_t now = runtime_.store->NowSeconds();
-  if (is_complete && !was_stale && now < read_at_seconds_ + kHourSeconds) return OkStatus();
+  const bool is_recent =
+      now < read_at_seconds_ + kHourSeconds && !IsFromFuture(read_at_seconds_, now);
+  if (is_complete && !was_stale && is_recent) return OkStatus();
   read_at_seconds_ = now;
   const Status status = read();
   if (!status.ok()) Invalidate();

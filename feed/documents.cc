@@ -124,7 +124,9 @@ std::uint64_t VersionedDocument::LastRemovedVersion(ChunkKey name) const {
 Status VersionedDocument::CheckNoNewerVersion(const ChunkKey& name, std::uint64_t known) {
   constexpr std::uint64_t kTrustSeconds = 600;
   const std::uint64_t now = store_->NowSeconds();
-  std::erase_if(written_at_, [&](const auto& one) { return one.second + kTrustSeconds <= now; });
+  std::erase_if(written_at_, [&](const auto& one) {
+    return one.second + kTrustSeconds <= now || IsFromFuture(one.second, now);
+  });
   if (!IsProgressKey(bucket_, name) || written_at_.contains(name)) return OkStatus();
   const std::uint64_t second = name.epoch.value();
   ASSIGN_OR_RETURN(const VersionsBySecond listed,

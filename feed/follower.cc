@@ -57,6 +57,10 @@ Status Follower::Load() {
       state.stored[Checkpoint::DayOf(one.key)].push_back(one.key);
       (void)state.checkpoint.AddDay(one.line);  // the hours that it lacks are compared again
     }
+    // Otherwise the sink would take all seconds before such an hour for late ones.
+    std::erase_if(state.checkpoint.hours, [now = store_->NowSeconds()](const auto& one) {
+      return IsFromFuture(one.first * kHourSeconds, now);
+    });
   }
   ASSIGN_OR_RETURN(const std::uint64_t floor, sink_->Load(state.checkpoint));
   if (!state.checkpoint.floor) state.checkpoint.floor = floor;

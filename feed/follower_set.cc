@@ -88,7 +88,12 @@ void FollowerSet::Dispatch() {
   const Instant now = store_->clock().Now();
   const std::uint64_t now_seconds = store_->NowSeconds();
   const std::lock_guard lock(mutex_);
+  // The positions and timers of the followers would stay in the future.
+  const bool was_set_back =
+      IsFromFuture(std::exchange(dispatched_second_, now_seconds), now_seconds);
+  if (was_set_back) known_until_ = 0;
   for (const auto& [name, entry] : entries_) {
+    if (was_set_back) entry->subscription.Restart();
     TrackSince(LagOf(entry->backlog, now_seconds) > kFollowerLagSeconds, now,
                &entry->lagging_since);
     BeginIfDue(entry, now);

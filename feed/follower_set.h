@@ -89,6 +89,7 @@ class FollowerSet {
   std::mutex mutex_;  // guards what follows, and the entries except their followers
   std::map<std::string, SharedEntry> entries_;
   std::uint64_t known_until_ = 0;
+  std::uint64_t dispatched_second_ = 0;
 };
 
 }  // namespace carillon

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/model/bucket_edges.h"
+#include "base/time/clock.h"
 #include "base/time/event_time.h"
 
 namespace carillon {
@@ -21,6 +22,7 @@ void MissedSeconds::Observe(Epoch oldest, std::uint64_t ttl_seconds, std::uint64
 }
 
 void MissedSeconds::Add(EpochRange range, std::uint64_t now) {
+  if (IsFromFuture(missed_at_, now)) *this = {};
   if (recent_) range.first = std::max(range.first, recent_->limit);
   if (range.first >= range.limit) return;
   if (now >= missed_at_ + kLongestReportPause) pause_seconds_ = 0;
@@ -37,6 +39,7 @@ std::optional<EpochRange> MissedSeconds::TakeReport(std::uint64_t now) {
 }
 
 std::optional<EpochRange> MissedSeconds::Recent(std::uint64_t now) const {
+  if (IsFromFuture(missed_at_, now)) return std::nullopt;
   return now < missed_at_ + kRememberedSeconds ? recent_ : std::nullopt;
 }
 

@@ -47,6 +47,8 @@ Status SharedFeed::Poll() {
   polled_at_ = std::max(polled_at_, began);
   feed_.ExpirePages(store_->clock().Now());
   if (TakeLongerTtls()) answer.has_gap = true;
+  // A clock that is set back shows seconds again that had seemed expired.
+  if (IsFromFuture(std::exchange(polled_second_, now), now)) answer.has_gap = true;
   const Feed::News news = feed_.HandleChanges(std::move(answer), now);
   for (const auto& [owner, listener] : listeners_) listener(news, now);
   return OkStatus();

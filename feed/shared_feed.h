@@ -67,6 +67,7 @@ class SharedFeed {
   Feed feed_;
   std::map<std::string, std::uint64_t> ttls_;  // by bucket: its shortest ttl since the last Poll
   Instant polled_at_ = Instant::min();         // the start of the latest successful Poll
+  std::uint64_t polled_second_ = 0;
   std::vector<std::pair<const void*, Listener>> listeners_;
 };
 

@@ -15,6 +15,10 @@ void Subscription::SetOwner(bool is_owner) {
   has_request_ = true;
 }
 
+void Subscription::Restart() {
+  if (inbox_.is_owner) inbox_.was_lost = inbox_.has_gap = has_request_ = true;
+}
+
 void Subscription::HandleNews(const EpochSet& changed, bool has_gap) {
   if (!inbox_.is_owner) return;
   inbox_.changed.Add(changed);

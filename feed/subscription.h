@@ -30,6 +30,8 @@ class Subscription {
   };
 
   void SetOwner(bool is_owner);
+  // Makes the follower load its stored state again, as a new owner does.
+  void Restart();
   void HandleNews(const EpochSet& changed, bool has_gap);
   void HandleRequest() { has_request_ = true; }
 

@@ -34,8 +34,8 @@ class SealBounds {
   void HandleKept(Token token, std::uint64_t number) { kept_.emplace(number, token); }
   void HandlePacked(std::uint64_t number);
 
-  // Returns the last second that may be sealed, which never decreases. `written_ms`: every batch of
-  // events that had to be written by that time is in the outbox, the spool's log of chunks to send.
+  // Returns the last second that may be sealed. It decreases only when the clock was set back.
+  // `written_ms`: every batch of events that had to be written by that time is in the outbox.
   // `waiting`: the first second after sealed() with an uncommitted chunk in the outbox.
   Epoch Advance(std::int64_t written_ms, std::optional<Epoch> waiting);
   Epoch sealed() const { return sealed_; }

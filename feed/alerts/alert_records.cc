@@ -5,6 +5,26 @@
 #include "feed/documents.h"
 
 namespace carillon {
+namespace {
+
+// Replaces the times that were noted while a clock was ahead with the second of the record.
+AlertRecord WithoutFutureTimes(AlertRecord record, std::uint64_t now) {
+  const auto set_back = [&](std::uint64_t* time) {
+    if (IsFromFuture(*time, now)) *time = record.second;
+  };
+  const auto set_back_all = [&](AlertInstance* one) {
+    for (auto* time : {&one->active_at, &one->fired_at, &one->resolved_at, &one->last_seen_at}) {
+      set_back(time);
+    }
+  };
+  set_back(&record.state.evaluated_at);
+  if (IsFromFuture(record.state.read_until, now)) record.state.read_until = 0;
+  for (AlertInstance& instance : record.state.instances) set_back_all(&instance);
+  for (AlertChange& change : record.state.changes) set_back_all(&change.instance);
+  return record;
+}
+
+}  // namespace
 
 std::uint64_t AlertRecord::NextSecond() const {
   return std::max(second + 1, state.evaluated_at);
@@ -35,8 +55,8 @@ StatusOr<std::optional<AlertRecord>> ReadAlertRecord(BucketStore* store, const A
   const StatusOr<StoredDocument> stored = ReadDocument(store, kAlertStateBucket, versions[*second]);
   if (stored.status().code() != StatusCode::kDataLoss) RETURN_IF_ERROR(stored.status());
   const std::string line = stored.ok() ? stored->lines.substr(0, stored->lines.find('\n')) : "";
-  return std::optional(
-      AlertRecord{.second = *second, .state = DecodeAlertState(line).value_or(AlertState())});
+  return std::optional(WithoutFutureTimes(
+      {.second = *second, .state = DecodeAlertState(line).value_or(AlertState())}, now));
 }
 
 }  // namespace carillon

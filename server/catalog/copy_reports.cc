@@ -20,6 +20,8 @@ ChunkKey CopyKeyOf(const std::string& name) {
 }
 
 v1::Copy WithState(v1::Copy copy, std::uint64_t now) {
+  if (IsFromFuture(copy.current_at(), now)) copy.clear_current_at();
+  if (IsFromFuture(copy.created_at(), now)) copy.set_created_at(copy.reported_at());
   const bool is_silent = now > copy.reported_at() + copy.max_lag_seconds();
   const std::uint64_t until = is_silent ? now : copy.reported_at();
   const std::uint64_t since = copy.current_at() != 0 ? copy.current_at() : copy.created_at();
@@ -42,9 +44,14 @@ StatusOr<std::vector<v1::Copy>> CopyReports::Read() {
   const std::optional<BucketProperties> bucket = store_->FindBucket(kCopyStatusBucket);
   if (!bucket || !IsSystemBucket(kCopyStatusBucket, *bucket)) return std::vector<v1::Copy>();
   const std::uint64_t now = store_->NowSeconds();
-  EpochRange range = kEveryEpoch;
+  EpochRange range = EpochsFrom(0, now + kClockToleranceSeconds + 1);
   {
     const std::lock_guard lock(mutex_);
+    // After the clock was set back, the reports from before its error count again.
+    const auto is_ahead = [now](const auto& one) {
+      return IsFromFuture(one.second.key.epoch.value(), now);
+    };
+    if (std::erase_if(reports_, is_ahead) > 0 || IsFromFuture(listed_at_, now)) listed_at_ = 0;
     const std::uint64_t last = std::min(listed_at_, now);
     range.first = Epoch(last - std::min(last, kCopyLookBackSeconds));
   }

@@ -54,6 +54,7 @@ void Node::RefreshScene(const NodeTime& time) {
             .removed_racks = removed_.RacksAt(time.now),
             .state_since = state_since_,
             .mutations = options_.mutations};
+  watermarks_.HandleTime(scene_.now_seconds(), options_.max_future_seconds);
 }
 
 void Node::Step(const NodeTime& time, Input input, Effects* effects) {

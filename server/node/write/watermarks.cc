@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/time/clock.h"
+
 namespace carillon {
 namespace {
 
@@ -37,6 +39,22 @@ void Watermarks::Writer::Hear(const Seal& seal, std::uint64_t heard) {
   has_left = has_left || seal.leaves();
 }
 
+void Watermarks::HandleTime(std::uint64_t now_seconds, std::uint64_t max_future_seconds) {
+  horizon_ = Epoch(now_seconds + max_future_seconds + kClockToleranceSeconds);
+  latest_seconds_ = std::max(latest_seconds_, now_seconds);
+  if (!IsFromFuture(latest_seconds_, now_seconds)) return;
+  latest_seconds_ = now_seconds;
+  const auto set_back = [&](Writers* writers) {
+    for (auto& [number, writer] : *writers) {
+      if (writer.sealed > horizon_) writer.sealed = Seal::kNothing;
+      writer.heard_at = std::min(writer.heard_at, now_seconds);
+    }
+  };
+  for (auto& [name, writers] : writers_) set_back(&writers);
+  for (auto& [dc, writers] : of_all_buckets_) set_back(&writers);
+  std::erase_if(complete_, [this](const auto& one) { return one.second > horizon_; });
+}
+
 void Watermarks::Hear(const HeardSeal& heard) {
   if (heard.seal.writer == kSaysComplete) {
     return HearComplete(heard.bucket, heard.dc, heard.seal.epoch);
@@ -45,7 +63,9 @@ void Watermarks::Hear(const HeardSeal& heard) {
       heard.seal.of_all_buckets() ? of_all_buckets_[heard.dc] : writers_[{heard.bucket, heard.dc}];
   Writer& writer = writers[heard.seal.number()];
   const bool leaves = heard.seal.leaves() && !writer.has_left;
-  writer.Hear(heard.seal, heard.heard_at);
+  Seal seal = heard.seal;
+  if (seal.epoch > horizon_) seal.epoch = Seal::kNothing;
+  writer.Hear(seal, heard.heard_at);
   if (leaves && !heard.seal.of_all_buckets()) {
     ForgetDeparted(&writers,
                    [&](const auto& one) { return Find(heard.dc, one.first, one.second); });
@@ -61,6 +81,7 @@ void Watermarks::ForgetOldest(const std::string& dc, Writers* writers) const {
 }
 
 void Watermarks::HearComplete(const std::string& bucket, const std::string& dc, Epoch epoch) {
+  if (epoch > horizon_) return;
   Epoch& complete = complete_[{bucket, dc}];
   complete = std::max(complete, epoch);
 }

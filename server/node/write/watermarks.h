@@ -45,6 +45,10 @@ class Watermarks {
     Marks complete;                                                // said before
   };
 
+  // From now on, a seal that no node would accept at this time promises nothing. If the clock was
+  // set back, that also holds for the seals that were heard before.
+  void HandleTime(std::uint64_t now_seconds, std::uint64_t max_future_seconds);
+
   // A seal never goes back: a lesser one only shows that the writer lives.
   void Hear(const HeardSeal& heard);
   // A list was whole and said that seconds of this dc are complete up to `epoch`.
@@ -83,6 +87,8 @@ class Watermarks {
   std::map<std::pair<std::string, std::string>, Writers> writers_;  // by bucket, dc
   std::map<std::string, Writers> of_all_buckets_;                   // by dc
   std::map<std::pair<std::string, std::string>, Epoch> complete_;   // by bucket, dc
+  Epoch horizon_{kMaxEpoch};          // later marks are from a clock that was ahead
+  std::uint64_t latest_seconds_ = 0;  // the latest time since the clock was last set back
 };
 
 }  // namespace carillon

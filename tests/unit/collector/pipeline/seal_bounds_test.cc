@@ -43,5 +43,11 @@ TEST_F(SealBoundsTest, NeverGoBack) {
   EXPECT_EQ(bounds_.Advance(105'000, {}), Epoch(107));
 }
 
+TEST_F(SealBoundsTest, BeginAgainAfterAClockThatWasFarAhead) {
+  EXPECT_EQ(bounds_.Advance(7'310'000, {}), Epoch(7307));
+  EXPECT_EQ(bounds_.Advance(110'000, {}), Epoch(0));
+  EXPECT_EQ(bounds_.Advance(110'000, Epoch(105)), Epoch(104));
+}
+
 }  // namespace
 }  // namespace carillon

@@ -107,6 +107,17 @@ TEST_F(CopiesTest, AReaderCannotReplaceOrRemoveAReplication) {
   EXPECT_EQ(seen.copies_size(), 0);
 }
 
+TEST_F(CopiesTest, AReportFromTheFutureHidesNoSilence) {
+  ASSERT_EQ(Report(), StatusCode::kOk);
+  host_.now += 7200;
+  copy_.set_current_at(host_.now);
+  ASSERT_EQ(Report(), StatusCode::kOk);
+  host_.now -= 7200 - 61;
+  EXPECT_EQ(StateAndLag(), "silent 61");
+  ASSERT_EQ(Report(), StatusCode::kOk);
+  EXPECT_EQ(StateAndLag(), "behind 61");
+}
+
 TEST_F(CopiesTest, RefusesWhatItCannotStore) {
   host_.cluster.level = kLevel2;
   EXPECT_EQ(Report(), StatusCode::kFailedPrecondition);

@@ -137,5 +137,19 @@ TEST_F(WatermarksTest, ForgetTheWriterHeardLongestAgoWhenThereAreTooMany) {
   EXPECT_EQ(MarkAt(101), 11u);
 }
 
+TEST_F(WatermarksTest, IgnoreSealsOfAClockThatWasAhead) {
+  marks_.HandleTime(7300, 300);
+  Hear(1, 7298, 7300);
+  marks_.HearComplete("e", "1", Epoch(7298));
+  marks_.HandleTime(100, 300);
+  EXPECT_EQ(MarkAt(100), 0u);
+  Hear(1, 7298);  // from a disk, or another node
+  marks_.HearComplete("e", "1", Epoch(7298));
+  EXPECT_EQ(MarkAt(100), 0u);
+  Hear(1, 98);
+  EXPECT_EQ(MarkAt(100), 98u);
+  EXPECT_FALSE(marks_.HasLiveWriter("e", "1", 300));
+}
+
 }  // namespace
 }  // namespace carillon
