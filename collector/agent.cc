@@ -34,7 +34,7 @@ AgentConfig WithDefaults(AgentConfig config, const std::string& tenant) {
 // Each thread that reads needs its own. Reading is faster than packing, so lines wait in their
 // files rather than in memory.
 KeepLines KeepLinesBy(const Reception* reception, Pipeline* pipeline) {
-  return [pipeline, source = std::make_shared<LocalSource>(reception, &SystemClock())](
+  return [pipeline, source = std::make_shared<LocalSource>(reception, reception->clock())](
              const std::string& tenant, SentEvents* events, std::function<void(EdgeOutcome)> done) {
     pipeline->AwaitRoom(tenant);
     source->Keep(tenant, events, std::move(done));
@@ -74,7 +74,7 @@ void HostReporter::Stop() {
 }
 
 void HostReporter::Loop() {
-  const Clock& clock = SystemClock();
+  const Clock& clock = source_.clock();
   const auto every = std::chrono::seconds(config_.every_seconds);
   (void)sampler_.SampleWhole(Epoch(0), 0);  // rates are those since the call before
   Instant before = clock.Now();
@@ -164,7 +164,7 @@ void Agent::Start(const Reception* reception, Pipeline* pipeline, CollectorMetri
   }
   if (config_.host.every_seconds > 0) {
     reporter_ = std::make_unique<HostReporter>(config_.host, config_.host_name,
-                                               LocalSource(reception, &SystemClock()));
+                                               LocalSource(reception, reception->clock()));
     metrics->AddNumber("host_events_left_out_total",
                        "Events with host metrics that could not be written to the spool.",
                        [this] { return static_cast<double>(reporter_->left_out()); });

@@ -65,7 +65,7 @@ Status CheckArchive(const CollectorConfig& config) {
 
 StatusOr<std::unique_ptr<Archiver>> OpenArchive(const CollectorConfig& config,
                                                 const std::string& spool, Client* ring,
-                                                CollectorMetrics* metrics) {
+                                                const Clock* clock, CollectorMetrics* metrics) {
   ASSIGN_OR_RETURN(auto destination, Destination::OpenWithoutCredentials(config.archive));
   ArchiverOptions options{
       .directory = spool + "/archive",
@@ -74,6 +74,7 @@ StatusOr<std::unique_ptr<Archiver>> OpenArchive(const CollectorConfig& config,
       .settle = std::chrono::milliseconds(config.lateness_ms) + kOnTheWay,
       .decode = DecoderOf(ring),
   };
+  options.clock = clock;
   if (!IsAlone(config)) options.spare_bytes = config.spool_mib * kMiB / kSpoolShare;
   ASSIGN_OR_RETURN(auto archiver, Archiver::Open(std::move(options), std::move(destination)));
   AddArchiveNumbers(archiver.get(), metrics);

@@ -151,17 +151,18 @@ class Collector {
                      Agent::Open(AgentOf(config_), DefaultTenant(config_), SpoolOf(config_)));
     PipelineOptions options = PipelineOptionsOf(config_, agent_.get(), replica_->copies());
     if (!config_.archive.empty()) {
-      ASSIGN_OR_RETURN(archiver_, OpenArchive(config_, SpoolOf(config_), ring_, &metrics_));
+      ASSIGN_OR_RETURN(archiver_,
+                       OpenArchive(config_, SpoolOf(config_), ring_, &clock_, &metrics_));
       options.archive = archiver_->log();
     }
+    options.clock = &clock_;
     options.store = store_.get();
     options.max_waiting_bytes = sizing_.waiting_bytes;
     options.dictionaries = dictionaries_;
     ASSIGN_OR_RETURN(pipeline_, Pipeline::Open(std::move(options)));
     RETURN_IF_ERROR(StartTenants());
     numbers_ = std::make_unique<PipelineNumbers>(pipeline_.get(), &metrics_);
-    reception_ =
-        std::make_unique<Reception>(tenants_.get(), pipeline_.get(), &SystemClock(), &metrics_);
+    reception_ = std::make_unique<Reception>(tenants_.get(), pipeline_.get(), &clock_, &metrics_);
     reception_->SetAck({.level = *ParseAckLevel(config_.ack),
                         .timeout = std::chrono::milliseconds(config_.ack_timeout_ms)});
     if (others_ != nullptr) reception_->LeaveIdsToOthers();
@@ -250,6 +251,7 @@ class Collector {
         LogInfo("tenants read again: {}", tenants_->Current()->table->size());
       }
       PollUserAgents();
+      LogClockError();
       certificates_->Poll();
       page_->Sample(SystemClock().Now());
       follower_->SetStatus(page_->Render(SystemClock().Now()));
@@ -370,6 +372,13 @@ class Collector {
     }
   }
 
+  void LogClockError() {
+    const std::optional<ClockError> error = clock_.error();
+    if (!std::exchange(is_clock_wrong_, error.has_value()) && error) {
+      LogWarning("this machine's {}", ToString(*error));
+    }
+  }
+
   ClusterProblems Problems() const {
     ClusterProblems problems = certificates_->Problems();
     if (auto problem = user_agents_.Problem()) problems.push_back(*std::move(problem));
@@ -403,7 +412,7 @@ class Collector {
     const std::string directory = SpoolOf(config_);
     quotas_ = std::make_unique<QuotaKeeper>(MachineFileSystem(), directory);
     tenants_->RestoreDays(quotas_->Load());
-    ASSIGN_OR_RETURN(auto asks, TenantAsksOf(config_, tenants_.get()));
+    ASSIGN_OR_RETURN(auto asks, TenantAsksOf(config_, tenants_.get(), &clock_));
     follower_ = std::make_unique<TenantFollower>(TenantFollower::Options{
         .asks = std::move(asks),
         .hear = [this](const RingTenants& tenants) { tenants_->HearRing(tenants); },
@@ -465,7 +474,7 @@ class Collector {
 
   DayUses UsedToday() const {
     DayUses uses = tenants_->UsedDays();
-    const std::uint64_t today = WallSeconds(SystemClock().WallNow()) / 86'400;
+    const std::uint64_t today = WallSeconds(clock_.WallNow()) / 86'400;
     std::erase_if(uses, [today](const auto& one) { return one.second.day != today; });
     return uses;
   }
@@ -479,6 +488,8 @@ class Collector {
   const CollectorSizing sizing_;
   const std::string file_;
   std::atomic<bool> stopping_{false};
+  ClusterClock clock_{UnsettledTime::kIgnore};
+  bool is_clock_wrong_ = false;  // as the log has it
   CollectorMetrics metrics_;
   UserAgentRules user_agents_;
   DiskWatchdog watchdog_;

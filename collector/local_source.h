@@ -21,6 +21,8 @@ class LocalSource {
   // that. OK; INVALID_ARGUMENT: never; all else: later (no such tenant, a quota, a full spool).
   void Keep(const std::string& tenant, SentEvents* events, std::function<void(EdgeOutcome)> done);
 
+  const Clock& clock() const { return *clock_; }
+
  private:
   const Reception* const reception_;
   const Clock* const clock_;

@@ -26,7 +26,8 @@ Status LastingTrouble(const PipelineStats& stats) {
 }  // namespace
 
 StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& config,
-                                                        TenantDirectory* tenants) {
+                                                        TenantDirectory* tenants,
+                                                        ClusterClock* clock) {
   std::vector<TenantFollower::Ask> asks;
   // Who sends to collectors knows no ring.
   if (!config.peers.send.to.empty() || IsAlone(config)) return asks;
@@ -36,12 +37,17 @@ StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& c
   for (const std::string& endpoint : config.endpoint) {
     options.endpoints = {endpoint};
     ASSIGN_OR_RETURN(auto connected, ClusterAdmin::Connect(options));
-    asks.emplace_back([tenants, admin = std::shared_ptr<ClusterAdmin>(std::move(connected))](
+    asks.emplace_back([tenants, clock, source = asks.size(),
+                       admin = std::shared_ptr<ClusterAdmin>(std::move(connected))](
                           const RingTenants& known, const std::string& status) {
       auto answer = admin->Tenants(known, status);
       if (!answer.ok()) return answer;
+      const Instant asked = clock->Now();
       // After an error, the last ttls stay in force.
-      if (auto ttls = admin->BucketTtlSeconds(); ttls.ok()) tenants->HearTtls(*std::move(ttls));
+      if (auto heard = admin->GetTtlsAndTime(); heard.ok()) {
+        clock->Hear(source, heard->time, asked);
+        tenants->HearTtls(std::move(heard->ttl_seconds));
+      }
       return answer;
     });
   }

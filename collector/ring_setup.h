@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "base/time/cluster_clock.h"
 #include "collector/chunk_client.h"
 #include "collector/config.h"
 #include "collector/pipeline/pipeline.h"
@@ -16,9 +17,10 @@ namespace carillon {
 
 // Returns one function for each configured address of a node, which fetches the list of tenants
 // from that node. Returns none if the collector has no cluster. After a successful fetch, the
-// function also updates the buckets' ttls in `tenants`, which must outlive the functions.
+// function also updates the buckets' ttls in `tenants`, and `clock`. Both outlive the functions.
 StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& config,
-                                                        TenantDirectory* tenants);
+                                                        TenantDirectory* tenants,
+                                                        ClusterClock* clock);
 
 // Returns the client through which a collector without a cluster sends its chunks to peers, or a
 // stub if it only writes an archive. Requires: the configuration is of one of these two kinds.

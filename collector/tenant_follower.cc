@@ -1,5 +1,6 @@
 #include "collector/tenant_follower.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/process/log.h"
@@ -27,13 +28,14 @@ void TenantFollower::HearKept() {
 }
 
 void TenantFollower::Start(Duration patience) {
+  const bool was_kept = !cluster().empty();
   thread_.Start([this] {
     Poll();
     while (thread_.Pause(kInterval)) Poll();
   });
   std::unique_lock lock(mutex_);
-  if (!known_.cluster.IsNil()) return;
-  first_heard_.wait_for(lock, patience, [this] { return heard_.has_value(); });
+  first_heard_.wait_for(lock, was_kept ? std::min(patience, kInterval) : patience,
+                        [&] { return heard_.has_value() || (was_kept && !trouble_.ok()); });
 }
 
 bool TenantFollower::Poll() {
@@ -75,6 +77,7 @@ bool TenantFollower::Poll() {
   }
   const std::lock_guard lock(mutex_);
   trouble_ = std::move(failure);
+  first_heard_.notify_all();
   return false;
 }
 

@@ -47,7 +47,8 @@ class TenantFollower {
   // Hears what was kept, if there is anything. Damage is logged, and as if there were nothing.
   void HearKept();
 
-  // Begins to ask. Waits for the first answer, at most for `patience`, unless something was kept.
+  // Begins to ask. Waits for the first answer, at most for `patience`. If tenants were kept, only
+  // the cluster's time is missing: it waits for one attempt, and at most for kInterval.
   void Start(Duration patience);
 
   // Asks the next endpoint, and those behind it until one answers. Whether one did. What Start's

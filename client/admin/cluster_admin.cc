@@ -74,13 +74,14 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     return std::optional(std::move(tenants));
   }
 
-  StatusOr<std::map<std::string, std::uint64_t, std::less<>>> BucketTtlSeconds() override {
+  StatusOr<TtlsAndTime> GetTtlsAndTime() override {
     ASSIGN_OR_RETURN(const auto response, calls_->Call(v1::ListBucketsRequest()));
     std::map<std::string, std::uint64_t, std::less<>> ttls;
     for (const v1::Bucket& bucket : response.buckets()) {
       ttls.emplace(bucket.name(), bucket.properties().ttl_seconds());
     }
-    return ttls;
+    return TtlsAndTime{.ttl_seconds = std::move(ttls),
+                       .time = ClusterTime::OfMs(response.time_ms(), response.time_is_settled())};
   }
 
   StatusOr<StateVersion> SetTenant(const std::string& name, const std::string& document,
@@ -186,7 +187,7 @@ StatusOr<RingStatus> ClusterAdmin::ViewWithProblems() {
   return RingStatus{.view = view, .problems = ProblemsOf(view)};
 }
 
-StatusOr<std::map<std::string, std::uint64_t, std::less<>>> ClusterAdmin::BucketTtlSeconds() {
+StatusOr<TtlsAndTime> ClusterAdmin::GetTtlsAndTime() {
   return Unimplemented("this implementation of ClusterAdmin does not support listing buckets");
 }
 

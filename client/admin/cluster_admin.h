@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "base/time/clock_correction.h"
 #include "client/client.h"
 #include "ring/report/cluster_problems.h"
 #include "ring/report/cluster_view.h"
@@ -30,6 +31,13 @@ struct Recovered {
   StateVersion version;
   std::uint64_t generation = 0;
   std::vector<PartitionId> lost;  // had no survivor: their data are gone
+};
+
+// What decides whether a second has expired.
+struct TtlsAndTime {
+  // Of each bucket that the caller may read or write; 0: forever.
+  std::map<std::string, std::uint64_t, std::less<>> ttl_seconds;
+  std::optional<ClusterTime> time;  // nullopt: the node reports none
 };
 
 // What an admin, or a collector, asks of a cluster. Looking is tried again like any call of Client,
@@ -61,8 +69,7 @@ class ClusterAdmin {
   // what a collector tells the node of itself.
   virtual StatusOr<std::optional<RingTenants>> Tenants(
       const RingTenants& known = {}, const std::string& collector_status = {}) = 0;
-  // The ttl of each bucket that the caller may read or write; 0: forever.
-  virtual StatusOr<std::map<std::string, std::uint64_t, std::less<>>> BucketTtlSeconds();
+  virtual StatusOr<TtlsAndTime> GetTtlsAndTime();
 
   // Each returns the version of the cluster state it made.
   virtual StatusOr<StateVersion> Stage(const RingChange& change) = 0;

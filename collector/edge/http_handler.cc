@@ -74,9 +74,6 @@ std::shared_ptr<Connection> HttpHandler::NewConnection(int descriptor) {
 void HttpHandler::Receive(HttpExchange* received) {
   auto* exchange = static_cast<Exchange*>(received);
   exchange->Finish();
-  exchange->received_us = std::chrono::duration_cast<std::chrono::microseconds>(
-                              SystemClock().WallNow().time_since_epoch())
-                              .count();
   if (exchange->method == "OPTIONS") {
     return Write(exchange, PreflightAnswer(exchange->Header("Access-Control-Request-Headers"),
                                            exchange->Header("WebHook-Request-Origin")));
@@ -90,6 +87,7 @@ void HttpHandler::Receive(HttpExchange* received) {
         exchange,
         ProblemAnswer(404, "this port serves only /livez, /readyz, /metrics, and /status"));
   }
+  exchange->received_us = host_->options().reception->NowUs();
   ServeDialect(exchange);
 }
 

@@ -74,6 +74,12 @@ class Reception {
             CollectorMetrics* metrics)
       : tenants_(tenants), intake_(intake), clock_(clock), watch_(metrics) {}
 
+  const Clock* clock() const { return clock_; }
+  // The time of arrival for EventSource::received_us.
+  std::int64_t NowUs() const {
+    return clock_->WallNow().time_since_epoch() / std::chrono::microseconds(1);
+  }
+
   // From now on user agents are parsed for those tenants that ask for it. Call once; the parser
   // outlives this.
   void SetUserAgents(const UserAgentParser* parser) { user_agents_ = parser; }

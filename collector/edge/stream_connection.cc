@@ -19,11 +19,6 @@ bool IsOfSomebody(const Admission& admission) {
   return admission.tenant < admission.snapshot->table->size();
 }
 
-std::int64_t NowUs() {
-  const auto now = SystemClock().WallNow().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
-}
-
 }  // namespace
 
 StreamConnection::StreamConnection(int descriptor, const StreamContext& context)
@@ -111,7 +106,7 @@ void StreamConnection::CarryOut(std::vector<StreamEffect> effects) {
 void StreamConnection::Keep(StoreEvents store) {
   auto batch = std::make_shared<Batch>();
   batch->store = std::move(store);
-  batch->received_us = NowUs();
+  batch->received_us = host_->options().reception->NowUs();
   batches_.push_back(batch);
   under_way_bytes_ += batch->bytes();
   if (held_back_ == 0) return Try(batch);

@@ -17,11 +17,6 @@ constexpr int kReceiveBufferBytes = 4 << 20;  // for what comes while others hav
 constexpr int kMaxDatagramsAtOnce = 1000;
 constexpr std::string_view kEnds{" \r\n\0", 4};
 
-std::int64_t ArrivalUs() {
-  const auto now = SystemClock().WallNow().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
-}
-
 }  // namespace
 
 StatusOr<std::shared_ptr<SyslogDatagrams>> SyslogDatagrams::Open(const StreamContext& context,
@@ -84,7 +79,7 @@ void SyslogDatagrams::Keep(std::shared_ptr<SentEvents> events, const std::string
   const Reception* reception = host->options().reception;
   const EventSource source{.tenant = context_.options->tenant,
                            .address = address,
-                           .received_us = ArrivalUs(),
+                           .received_us = reception->NowUs(),
                            .bytes = bytes,
                            .hears_answer = false};
   Admission admission;

@@ -82,7 +82,7 @@ class AdminService : public BoundedService<Rpcs, typename Rpcs::Service> {
     }
     const UnaryCall rpc(method, context, core_->metrics(), core_->gate(), std::move(object));
     if (rpc.is_refused()) return rpc.reactor();
-    const NodeAdmin admin{core_->node(), &SystemClock(), catalog_, rpc.visit().caller,
+    const NodeAdmin admin{core_->node(), &core_->clock(), catalog_, rpc.visit().caller,
                           rpc.AnswerBy()};
     RunCall(function, {rpc, admin, core_, members_}, request, response);
     return rpc.reactor();

@@ -1,6 +1,7 @@
 // The calls about buckets, and about what the cluster has agreed on and does.
 #include <algorithm>
 
+#include "base/time/clock_correction.h"
 #include "ring/state/bucket_ttl.h"
 #include "server/api/admin_call.h"
 #include "server/api/codec.h"
@@ -54,6 +55,13 @@ void ListBuckets(const AdminCall& call, const v1::ListBucketsRequest& /*request*
     bucket->mutable_edges()->set_first_shown(edges.shown.value());
     bucket->mutable_edges()->set_first_stored(edges.stored.value());
     bucket->mutable_edges()->set_first_whole(edges.whole.value());
+  }
+  bool is_skewed = false;
+  call.core->node()->Look([&](const Node& node) { is_skewed = node.clocks().is_skewed(); });
+  if (!is_skewed) {
+    const std::optional<WallTime> settled = call.admin.clock->SettledNow();
+    response->set_time_ms(ClusterTime{.wall = settled.value_or(call.admin.clock->WallNow())}.ms());
+    response->set_time_is_settled(settled.has_value());
   }
   response->set_state_version(state->version.value());
   call.Finish(OkStatus());

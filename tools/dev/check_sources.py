@@ -64,6 +64,7 @@ LAYERS = {
 PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",
         "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
         "tools/postgres/rows/cells", "server/node/",
+        "base/time/clock_correction",
         "base/ingest/", "server/ingest/body_events", "server/ingest/chunk_writes",
         "server/ingest/event_cutter", "server/ingest/post_terms",
         "feed/services/copy/", "feed/services/replication/replicator",

@@ -72,6 +72,10 @@ class MemberClocks {
   bool is_known() const { return state_ != State::kFirst; }
   // How far this machine's clock is ahead of the time that the node uses.
   Duration ahead() const { return ahead_; }
+  // Whether the time that the node uses differs from that of most other nodes, or may do so.
+  bool is_skewed() const {
+    return !is_known() || (skew_ != Duration::zero() && ahead_ == Duration::zero());
+  }
   // Returns how much ahead() has changed since the last call. The node uses this to correct the
   // time that it read before it began to handle its current input.
   Duration TakeChange() { return std::exchange(change_, Duration::zero()); }
