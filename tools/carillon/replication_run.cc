@@ -14,7 +14,7 @@ Status ReplicationRun::Run(const std::function<StatusOr<bool>(ReplicationLink*)>
     ASSIGN_OR_RETURN(const auto from_catalog, Catalog::Connect(source));
     ASSIGN_OR_RETURN(const auto to, Client::Connect(target));
     ASSIGN_OR_RETURN(const auto to_catalog, Catalog::Connect(target));
-    ReplicationLink link(SystemEnvironment(), named, from.get(), from_catalog.get(), to.get(),
+    ReplicationLink link(environment, named, from.get(), from_catalog.get(), to.get(),
                          to_catalog.get());
     ASSIGN_OR_RETURN(goes_on, work(&link));
   }

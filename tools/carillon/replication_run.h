@@ -11,6 +11,7 @@ struct ReplicationRun {
   LinkOptions options;
   ClientOptions source;
   ClientOptions target;
+  Environment* environment = SystemEnvironment();
 
   // Connects to the source and the target cluster, and calls `work`. As long as `work` returns
   // true, it reconnects and calls `work` again.

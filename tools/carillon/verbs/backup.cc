@@ -8,6 +8,7 @@
 #include "base/text/units.h"
 #include "base/time/backoff.h"
 #include "feed/services/backup/backup_passes.h"
+#include "tools/carillon/cluster_environment.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/backup_support.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -146,11 +147,11 @@ class BackupReporter {
   bool is_failing_ = false;
 };
 
-// Reads the cluster state from the endpoints. A service may outlive those nodes, so it falls back
+// Reads the cluster state and the time. A service may outlive its endpoints, so it falls back
 // on the nodes of the last state.
 class ClusterStateReader {
  public:
-  explicit ClusterStateReader(Session* session) : session_(session) {}
+  ClusterStateReader(Session* session, ClusterEnvironment* time) : session_(session), time_(time) {}
 
   StatusOr<ClusterState> operator()() {
     StatusOr<ClusterView> view = substitute_ == nullptr ? AskEndpoints() : substitute_->View();
@@ -166,6 +167,7 @@ class ClusterStateReader {
       substitute_ = *std::move(admin);
     }
     RETURN_IF_ERROR(view.status());
+    time_->Refresh();
     last_ = view->state;
     return *last_;
   }
@@ -177,6 +179,7 @@ class ClusterStateReader {
   }
 
   Session* session_;
+  ClusterEnvironment* time_;
   std::shared_ptr<const ClusterState> last_;
   std::shared_ptr<ClusterAdmin> substitute_;  // null: the endpoints are asked
 };
@@ -184,13 +187,14 @@ class ClusterStateReader {
 class BackupRun {
  public:
   BackupRun(Session* session, Client* client, Catalog* catalog, backup::Repository* repository,
-            BackupPasses::Options options, const BackupTimes& times)
+            ClusterEnvironment* time, BackupPasses::Options options, const BackupTimes& times)
       : session_(session),
+        clock_(time),
         place_(repository->place()),
         times_(times),
         reporter_(catalog, repository->place(), options.only_bucket.value_or(""),
                   times.max_lag_seconds),
-        passes_(client, catalog, ClusterStateReader(session), repository,
+        passes_(client, catalog, ClusterStateReader(session, time), repository,
                 WithProgress(std::move(options))) {}
 
   Outcome RunOnce() {
@@ -257,7 +261,7 @@ class BackupRun {
   }
 
   BackupPassResult RunPass() {
-    const Epoch began = Now();
+    const Instant began = clock_->Now();
     meter_.emplace("saving");
     BackupPassResult pass = passes_.RunPass();
     meter_.reset();
@@ -266,12 +270,15 @@ class BackupRun {
       for (const std::string& warning : pass.warnings) PrintWarning(warning);
     }
     if (pass.failure.code() != StatusCode::kCancelled) {
-      reporter_.HandlePass(began, pass, TroubleOfPass(*session_, pass));
+      // The pass may have corrected the time.
+      const Epoch second(WallSeconds(clock_->WallNow() - (clock_->Now() - began)));
+      reporter_.HandlePass(second, pass, TroubleOfPass(*session_, pass));
     }
     return pass;
   }
 
   Session* const session_;
+  const Clock* const clock_;
   const std::string place_;
   const BackupTimes times_;
   StopSignal stop_;
@@ -286,13 +293,16 @@ Outcome RunBackup(Session* session, const BackupOptions& options, bool names_buc
     return UsageError(InvalidArgument("give a destination, or one of status, verify, and prune"));
   }
   ASSIGN_OR_USAGE(const BackupTimes times, BackupTimesOf(options));
-  const StatusOr<OpenedBackup> opened = OpenBackup(*session, options.destination);
+  ClusterEnvironment time(UnsettledTime::kUseIfEarlier);
+  const StatusOr<OpenedBackup> opened = OpenBackup(*session, options.destination, &time);
   if (!opened.ok()) return OutcomeOfRequest(opened.status());
   session->BePatient();
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
+  ASSIGN_OR_RETURN(ClientOptions of_time, session->MakeClientOptions());
+  RETURN_IF_ERROR(time.Connect(std::move(of_time)));
   BackupRun run(
-      session, client, catalog, opened->repository.get(),
+      session, client, catalog, opened->repository.get(), &time,
       {.only_bucket = names_bucket ? std::optional(session->options.bucket) : std::nullopt,
        .saves_accounts = !options.no_accounts},
       times);

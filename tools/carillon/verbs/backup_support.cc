@@ -12,20 +12,22 @@
 
 namespace carillon {
 
-StatusOr<OpenedBackup> OpenRepository(const Session& session, const std::string& destination) {
+StatusOr<OpenedBackup> OpenRepository(const Session& session, const std::string& destination,
+                                      Environment* environment) {
   ASSIGN_OR_RETURN(const double seconds,
                    ParseSecondsArgument("--timeout", session.options.timeout));
   OpenedBackup opened;
   ASSIGN_OR_RETURN(opened.destination, Destination::Open(destination));
   opened.repository = std::make_unique<backup::Repository>(
-      opened.destination.get(), SystemEnvironment(),
+      opened.destination.get(), environment,
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds)));
   return opened;
 }
 
-StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination) {
+StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination,
+                                  Environment* environment) {
   ::umask(::umask(S_IRWXO) | S_IRWXO);
-  return OpenRepository(session, destination);
+  return OpenRepository(session, destination, environment);
 }
 
 std::string BackupReportName(const std::string& place, const std::string& bucket) {

@@ -22,10 +22,12 @@ struct OpenedBackup {
 };
 // Opens the backup at `destination` without accessing it yet. Later requests to the destination are
 // retried until --timeout. Errors: as Destination::Open.
-StatusOr<OpenedBackup> OpenRepository(const Session& session, const std::string& destination);
+StatusOr<OpenedBackup> OpenRepository(const Session& session, const std::string& destination,
+                                      Environment* environment = SystemEnvironment());
 // Like OpenRepository, but also sets the umask so that other users cannot access the files that the
 // process creates from now on.
-StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination);
+StatusOr<OpenedBackup> OpenBackup(const Session& session, const std::string& destination,
+                                  Environment* environment = SystemEnvironment());
 
 // Adds status, verify, prune, and forget below `backup`.
 void AddBackupUpkeep(Command* backup, const CommandParser* parser, Session* session);

@@ -16,6 +16,7 @@
 #include "feed/services/exports/export_service.h"
 #include "feed/services/exports/table_sql.h"
 #include "tools/carillon/batch_reader.h"
+#include "tools/carillon/cluster_environment.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/export_table.h"
 #include "tools/carillon/verbs/type_hint.h"
@@ -129,10 +130,9 @@ Status CheckTablePlan(const Group& group) {
 }
 
 StatusOr<Plan> MakeExportPlan(const Session& session, const ExportOptions& options,
-                              const std::string& place) {
+                              const std::string& place, Epoch now) {
   constexpr char kUsual[] = "10m";
   Plan plan;
-  const Epoch now = Now();
   plan.once = !options.to.empty() || options.every.empty();
   if (plan.once && options.from.empty()) {
     return InvalidArgument("use --from -1d for a range, or --every 10m for a service");
@@ -204,15 +204,15 @@ struct ExportResult {
 };
 
 ExportResult Export(Session* session, const ExportSettings& settings,
-                    ExportService::Options options, ExportMember* source,
-                    Destination* destination) {
+                    ExportService::Options options, ClusterEnvironment* environment,
+                    ExportMember* source, Destination* destination) {
   const bool draws = MayDrawProgress();
   const auto erase = [draws] {
     if (draws) std::fputs("\r\033[K", stderr);
   };
   StopSignal stop;
   std::function<std::string()> describe;
-  options.environment = SystemEnvironment();
+  options.environment = environment;
   options.warn = [&](const std::string& text) {
     erase();
     PrintError(text);
@@ -220,7 +220,9 @@ ExportResult Export(Session* session, const ExportSettings& settings,
   options.explain = [session](const Status& status) { return session->ExplainFailure(status); };
   options.wait_until = [&](Instant time) {
     if (draws) std::fprintf(stderr, "\r\033[K%s", describe().c_str());
-    return stop.WaitUntil(time);
+    if (stop.WaitUntil(time)) return true;
+    environment->RefreshIfDue();
+    return false;
   };
   ExportService service(settings, std::move(options), source, destination);
   const ExportCounts& counts = service.counts();
@@ -260,11 +262,14 @@ bool ForgetRangeExports(Catalog* catalog, const std::string& bucket, const std::
 }
 
 StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& options,
-                                     const std::string& place, Destination* destination) {
+                                     const std::string& place, ClusterEnvironment* time,
+                                     Destination* destination) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
-  ASSIGN_OR_RETURN(const Plan plan, MakeExportPlan(*session, options, place));
   ASSIGN_OR_RETURN(const Uuid cluster, client->GetClusterId());
+  time->Refresh();
+  const auto now = [time] { return Epoch(time->NowSeconds()); };
+  ASSIGN_OR_RETURN(const Plan plan, MakeExportPlan(*session, options, place, now()));
   v1::Group wanted;
   WriteGroupMessage(plan.group, &wanted);
   StatusOr<v1::OpenExportResponse> opened = catalog->OpenExport(wanted, std::nullopt);
@@ -274,7 +279,7 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
   }
   RETURN_IF_ERROR(opened.status());
   if (opened->created()) GiveTypeHints(client, plan.group.bucket, plan.group.types);
-  const auto first_whole = [&] { return FirstWholeSecond(client, plan.group.bucket, Now()); };
+  const auto first_whole = [&] { return FirstWholeSecond(client, plan.group.bucket, now()); };
   const ExportSettings settings{
       .group = GroupOfMessage(opened->group()),
       .cluster = ToString(cluster),
@@ -293,7 +298,7 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
   const ExportResult result = Export(
       session, settings,
       {.range = plan.once ? std::optional(plan.range) : std::nullopt, .threads = options.parallel},
-      member.get(), destination);
+      time, member.get(), destination);
   member.reset();
   if (!result.status.ok() && settings.is_new && !result.has_written) {
     (void)catalog->RemoveGroup(plan.group.name);  // best effort: a mistake leaves nothing behind
@@ -304,25 +309,30 @@ StatusOr<ExportResult> OpenAndExport(Session* session, const ExportOptions& opti
 Outcome RunExport(Session* session, const ExportOptions& options) {
   ASSIGN_OR_USAGE(const auto destination, Destination::Open(options.destination));
   if (options.propose_columns) {  // it needs no range
-    const StatusOr<Plan> planned = MakeExportPlan(*session, options, destination->place());
+    const StatusOr<Plan> planned = MakeExportPlan(*session, options, destination->place(), Now());
     return PrintProposedColumns(session, TypesOfExport(options),
                                 planned.ok() ? planned->SampledSeconds() : kEveryEpoch);
   }
   if (!options.schema_for.empty()) {
     return PrintTableSql(session, destination.get(), TypesOfExport(options), options.schema_for);
   }
-  ASSIGN_OR_USAGE(const Plan plan, MakeExportPlan(*session, options, destination->place()));
+  ASSIGN_OR_USAGE(const Plan plan, MakeExportPlan(*session, options, destination->place(), Now()));
   session->BePatient();
+  // A service stores the second at which it begins.
+  ClusterEnvironment time(plan.once ? UnsettledTime::kUse : UnsettledTime::kUseIfEarlier);
+  ASSIGN_OR_RETURN(ClientOptions of_time, session->MakeClientOptions());
+  RETURN_IF_ERROR(time.Connect(std::move(of_time)));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   const std::string place = KnownNameOf(catalog, *destination, plan.group);
   const bool was_empty = destination->IsEmpty();
-  ASSIGN_OR_RETURN(ExportResult result, OpenAndExport(session, options, place, destination.get()));
+  ASSIGN_OR_RETURN(ExportResult result,
+                   OpenAndExport(session, options, place, &time, destination.get()));
   if (result.status.code() == StatusCode::kDataLoss && was_empty &&
       ForgetRangeExports(catalog, plan.group.bucket, place)) {
     ExportOptions again = options;
     // What the first run has written, such as late events, is written again with the rest.
     again.overwrite = result.has_written;
-    ASSIGN_OR_RETURN(result, OpenAndExport(session, again, place, destination.get()));
+    ASSIGN_OR_RETURN(result, OpenAndExport(session, again, place, &time, destination.get()));
   }
   if (result.status.ok() || result.has_written) {
     RETURN_IF_ERROR(session->out().Write(result.summary + "\n"));

@@ -9,6 +9,7 @@
 #include "base/time/moment.h"
 #include "feed/services/replication/deletions_to_repeat.h"
 #include "feed/services/replication/replication_service.h"
+#include "tools/carillon/cluster_environment.h"
 #include "tools/carillon/http_get.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/replication_run.h"
@@ -66,9 +67,7 @@ StatusOr<LinkOptions> LinkOptionsOf(const Session& session, const ReplicateOptio
                    .dc = options.dc,
                    .bytes_per_second = options.bandwidth,
                    .max_lag_seconds = options.max_lag};
-  if (!options.from.empty()) {
-    ASSIGN_OR_RETURN(link.since, ParseMoment("--from", options.from, Now()));
-  }
+  if (!options.from.empty()) RETURN_IF_ERROR(ParseMoment("--from", options.from, Now()).status());
   return link;
 }
 
@@ -122,11 +121,21 @@ Outcome RunReplicate(Session* session, const ReplicateOptions& options) {
   // A single pass dies of a signal at once until it begins to copy.
   std::optional<StopSignal> stop;
   if (!options.once) stop.emplace();
+  ClusterEnvironment environment(UnsettledTime::kUseIfEarlier);
+  RETURN_IF_ERROR(environment.Connect(to));
+  environment.Refresh();
+  if (!options.from.empty()) {
+    ASSIGN_OR_USAGE(link_options.since,
+                    ParseMoment("--from", options.from, Epoch(environment.NowSeconds())));
+  }
   ReplicationService service({.print = PrintError, .wait_until = [&](Instant time) {
-                                return (stop ? *stop : stop.emplace()).WaitUntil(time);
+                                if ((stop ? *stop : stop.emplace()).WaitUntil(time)) return true;
+                                environment.RefreshIfDue();
+                                return false;
                               }});
   ExitCode code = ExitCode::kDone;
-  const ReplicationRun run{.options = link_options, .source = from, .target = to};
+  const ReplicationRun run{
+      .options = link_options, .source = from, .target = to, .environment = &environment};
   RETURN_IF_ERROR(run.Run([&](ReplicationLink* link) -> StatusOr<bool> {
     if (!options.once) return service.Serve(link);
     ASSIGN_OR_RETURN(const auto pass, service.CopyOnce(link));
