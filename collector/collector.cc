@@ -429,6 +429,7 @@ class Collector {
                             .name = [this] { return Name(); },
                             .today = [this] { return UsedToday(); },
                             .problems = [this] { return Problems(); },
+                            .clock = &clock_,
                             .spool_limit_bytes = config_.spool_mib * kMiB,
                             .version = CARILLON_VERSION},
         SystemClock().Now());

@@ -61,6 +61,16 @@ std::string SpoolJson(const PipelineStats& stats, std::uint64_t limit_bytes) {
     AddNumber(object, "oldest_seconds", Seconds(stats.oldest));
     AddCount(object, "dead_letter_bytes", stats.dead_letter_bytes);
     object->AddText("id", fmt::format("{:08x}", stats.spool_id));
+    if (stats.chunks_waiting > 0 && !stats.refusal.ok()) {
+      object->AddText("refusal", Message(stats.refusal));
+    }
+  });
+}
+
+std::string ClockJson(const ClockError& error) {
+  return Object([&](JsonObjectWriter* object) {
+    AddNumber(object, "ahead_seconds", error.ahead_seconds);
+    object->Add("corrected", error.is_corrected ? "true" : "false");
   });
 }
 
@@ -166,6 +176,9 @@ std::string StatusPage::Render(Instant now) const {
   object.AddText("not_ready", not_ready);
   if (sources_.problems) object.Add("problems", ProblemsJson(sources_.problems()));
   object.Add("ring", RingJson(sources_.ring()));
+  if (const auto error = sources_.clock != nullptr ? sources_.clock->error() : std::nullopt) {
+    object.Add("clock", ClockJson(*error));
+  }
   object.Add("tenants", TenantsJson(*sources_.tenants()));
   object.Add("today", TodayJson(sources_.today()));
   AppendRates(point, object.Begin("per_second"));

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/time/clock.h"
+#include "base/time/cluster_clock.h"
 #include "collector/edge/collector_metrics.h"
 #include "collector/edge/tenant_directory.h"
 #include "collector/pipeline/pipeline.h"
@@ -51,6 +52,7 @@ class StatusPage {
     std::function<std::string()> name;          // no other collector has it
     std::function<DayUses()> today;             // of tenants with a quota per day
     std::function<ClusterProblems()> problems;  // may be empty
+    const ClusterClock* clock = nullptr;        // may be null
     std::uint64_t spool_limit_bytes = 0;
     std::string version;
   };

@@ -231,8 +231,8 @@ ClusterProblems FromMessage(const v1::ProblemList& message) {
                         .stops_node = one.stops_node()});
   };
   std::ranges::for_each(message.problems(), add);
-  std::ranges::for_each(message.load_advice(), add);
   std::ranges::for_each(message.advice(), add);
+  std::ranges::for_each(message.later_advice(), add);
   std::ranges::stable_sort(problems, std::greater(), &ClusterProblem::severity);
   return problems;
 }

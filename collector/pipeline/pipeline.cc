@@ -558,6 +558,7 @@ PipelineStats SpoolPipeline::stats() const {
   stats.failures = sent.failures;
   stats.trouble = sent.trouble;
   stats.troubled = sent.troubled;
+  stats.refusal = sent.refusal;
   stats.requests_watched = watch_.requests();
   stats.deduplicated = deduplicator_->stats();
   const PackerStats packed = packer_->stats();

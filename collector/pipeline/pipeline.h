@@ -103,6 +103,7 @@ struct PipelineStats {
   std::uint64_t failures = 0;      // puts and commits that did not succeed: tried again
   Status trouble;                  // of the last put or commit; OK: it succeeded
   Duration troubled{0};            // since one succeeded, if there is trouble
+  Status refusal;                  // as in SenderStats
   std::uint64_t renumbered = 0;    // chunks whose number was somebody else's
   std::uint64_t dead_letters = 0;  // chunks given up
   std::uint64_t dead_letter_events = 0;

@@ -3,8 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/model/epoch_refusal.h"
+
 namespace carillon {
 namespace {
+
+// A series of refusals is reported when it has lasted so long, and ends after such a pause.
+constexpr Duration kLastingRefusal = std::chrono::seconds(5);
+constexpr Duration kRefusalsEndAfter = std::chrono::minutes(1);
+
+// The store works, but does not take the chunk.
+bool IsRefusalOfChunk(const Status& status) {
+  const StatusCode code = status.code();
+  return SaysEpochIsAhead(status) || code == StatusCode::kOutOfRange ||
+         code == StatusCode::kNotFound || code == StatusCode::kInvalidArgument ||
+         code == StatusCode::kPermissionDenied || code == StatusCode::kUnauthenticated;
+}
 
 // It looks at the clock at least this often: the wall clock may jump.
 constexpr Duration kMaxWait = std::chrono::seconds(1);
@@ -78,6 +92,10 @@ SenderStats Sender::stats() const {
   const std::lock_guard lock(mutex_);
   SenderStats stats = stats_;
   if (!stats.trouble.ok()) stats.troubled = options_.clock->Now() - troubled_since_;
+  if (refused_at_ - refused_since_ < kLastingRefusal ||
+      options_.clock->Now() - refused_at_ > kRefusalsEndAfter) {
+    stats.refusal = OkStatus();
+  }
   return stats;
 }
 
@@ -178,6 +196,11 @@ void Sender::NoteAnswer(const Status& status) {
   const std::lock_guard lock(mutex_);
   if (stats_.trouble.ok()) troubled_since_ = options_.clock->Now();
   stats_.trouble = status.code() == StatusCode::kAlreadyExists ? OkStatus() : status;
+  if (status.ok() || !IsRefusalOfChunk(status)) return;
+  const Instant now = options_.clock->Now();
+  if (stats_.refusal.ok() || now - refused_at_ > kRefusalsEndAfter) refused_since_ = now;
+  refused_at_ = now;
+  stats_.refusal = status;
 }
 
 void Sender::DropValue(OutboxId id) {

@@ -58,6 +58,8 @@ struct SenderStats {
   std::uint64_t failures = 0;
   Status trouble;        // the store's last answer; OK: it has taken what it was given
   Duration troubled{0};  // since it last took something, if there is trouble
+  // The last refusal of a chunk, while refusals repeat. Other chunks may be stored meanwhile.
+  Status refusal;
 };
 
 // The one thread that talks to the store: carries out what SendSchedule decides.
@@ -113,6 +115,8 @@ class Sender {
   mutable std::mutex mutex_;  // guards what follows
   SenderStats stats_;
   Instant troubled_since_;
+  Instant refused_since_;  // the first refusal of a series
+  Instant refused_at_;     // its last one
 
   MailboxThread<Input> thread_;  // last: it uses all of the above
 };

@@ -15,19 +15,33 @@ namespace carillon {
 inline constexpr char kCollectorSilent[] = "collector_silent";
 inline constexpr char kSourceUnreadable[] = "source_unreadable";
 inline constexpr std::chrono::seconds kCollectorSilence{45};
+// A collector's clock is wrong, its events are refused, or it has dead letters.
+inline constexpr char kCollectorClock[] = "collector_clock";
+inline constexpr char kCollectorRefused[] = "collector_refused";
+inline constexpr char kDeadLetters[] = "dead_letters";
 // `not_ready` in the status of a collector that was told to stop: its goodbye.
 inline constexpr char kCollectorStopping[] = "stopping";
 
 // The kind of problem that says that a node's writes succeed, but stay slow.
 inline constexpr char kOverloaded[] = "overloaded";
 
-// Clients of version 0.6 and older take this kind for a failure, so ProblemList has it apart.
 inline bool IsAboutLoad(const ClusterProblem& problem) {
   return problem.kind == kOverloaded;
 }
 
+inline bool IsAboutDelivery(const ClusterProblem& problem) {
+  return problem.kind == kCollectorClock || problem.kind == kCollectorRefused ||
+         problem.kind == kDeadLetters;
+}
+
 inline bool IsAboutSenders(const ClusterProblem& problem) {
-  return problem.kind == kCollectorSilent || problem.kind == kSourceUnreadable;
+  return problem.kind == kCollectorSilent || problem.kind == kSourceUnreadable ||
+         IsAboutDelivery(problem);
+}
+
+// Clients of version 0.6 and older take these kinds for failures, so ProblemList has them apart.
+inline bool IsLaterAdvice(const ClusterProblem& problem) {
+  return IsAboutLoad(problem) || IsAboutDelivery(problem);
 }
 
 // Clients of version 0.5 and older take these kinds for failures, so ProblemList has them apart.

@@ -167,7 +167,7 @@ void ToProto(const ClusterView& view, v1::GetClusterViewResponse* message) {
 
 void ToProto(const ClusterProblems& problems, v1::ProblemList* message) {
   for (const ClusterProblem& problem : problems) {
-    v1::ClusterProblem* one = IsAboutLoad(problem)                 ? message->add_load_advice()
+    v1::ClusterProblem* one = IsLaterAdvice(problem)               ? message->add_later_advice()
                               : IsAboutSendersOrFollowers(problem) ? message->add_advice()
                                                                    : message->add_problems();
     one->set_kind(problem.kind);

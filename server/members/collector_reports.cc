@@ -7,9 +7,11 @@
 #include <set>
 #include <utility>
 
+#include "base/text/controls.h"
 #include "base/text/json_writer.h"
 #include "base/text/split.h"
 #include "base/text/units.h"
+#include "base/time/clock_correction.h"
 #include "ring/report/advice.h"
 
 namespace carillon {
@@ -47,6 +49,33 @@ ClusterProblems ProblemsIn(simdjson::dom::element report, std::string_view colle
   return problems;
 }
 
+// The advice that follows from the numbers in a report.
+ClusterProblems AdviceIn(simdjson::dom::element report, std::string_view name) {
+  ClusterProblems advice;
+  const ClockError clock{.ahead_seconds = ValueAt<double>(report, "/clock/ahead_seconds"),
+                         .is_corrected = ValueAt<bool>(report, "/clock/corrected")};
+  if (clock.ahead_seconds != 0) {
+    advice.push_back({.kind = kCollectorClock,
+                      .text = fmt::format("on the collector {}, the {}", name, ToString(clock)),
+                      .next = "set the clock that is wrong"});
+  }
+  if (const std::string refusal = StringAt(report, "/spool/refusal"); !refusal.empty()) {
+    advice.push_back(
+        {.kind = kCollectorRefused,
+         .text = fmt::format("events of the collector {} are refused, and wait in its spool: {}",
+                             name, EscapeControls(refusal)),
+         .next = kListCollectors});
+  }
+  if (const auto bytes = ValueAt<std::uint64_t>(report, "/spool/dead_letter_bytes"); bytes > 0) {
+    advice.push_back(
+        {.kind = kDeadLetters,
+         .text = fmt::format("the collector {} has {} of dead letters: events that are not stored",
+                             name, FormatBytes(bytes)),
+         .next = "on its machine, carillon-collector dead list"});
+  }
+  return advice;
+}
+
 double SecondsIn(Duration time) {
   return std::chrono::duration<double>(time).count();
 }
@@ -77,6 +106,7 @@ StatusOr<CollectorReports::Report> CollectorReports::Parse(std::string_view repo
                 .json = simdjson::minify(json),
                 .problems = ProblemsIn(json, name, /*of_sources=*/false),
                 .source_problems = ProblemsIn(json, name, /*of_sources=*/true),
+                .advice = AdviceIn(json, name),
                 .spool_id = StringAt(json, "/spool/id"),
                 .uptime = std::chrono::duration_cast<Duration>(uptime),
                 .has_stopped = StringAt(json, "/not_ready") == kCollectorStopping,
@@ -236,6 +266,7 @@ ClusterProblems CollectorReports::Advice(Instant now) const {
   ClusterProblems problems;
   std::size_t silent = 0;
   std::size_t unreadable = 0;
+  std::map<std::string, std::size_t> advised;  // by kind
   for (const Report* report : Shown(now)) {
     if (IsSilent(*report) && ++silent <= kMaxNamed) {
       problems.push_back(
@@ -244,6 +275,10 @@ ClusterProblems CollectorReports::Advice(Instant now) const {
     const ClusterProblems& of_sources = report->source_problems;
     if (IsCurrent(*report, now) && !of_sources.empty() && ++unreadable <= kMaxNamed) {
       problems.insert(problems.end(), of_sources.begin(), of_sources.end());
+    }
+    if (!IsCurrent(*report, now)) continue;
+    for (const ClusterProblem& advice : report->advice) {
+      if (++advised[advice.kind] <= kMaxNamed) problems.push_back(advice);
     }
   }
   const auto count_rest = [&problems](const char* kind, std::size_t all, std::string_view what) {
@@ -255,6 +290,9 @@ ClusterProblems CollectorReports::Advice(Instant now) const {
   };
   count_rest(kCollectorSilent, silent, "do not report");
   count_rest(kSourceUnreadable, unreadable, "cannot read a source");
+  count_rest(kCollectorClock, advised[kCollectorClock], "have a wrong clock");
+  count_rest(kCollectorRefused, advised[kCollectorRefused], "have refused events");
+  count_rest(kDeadLetters, advised[kDeadLetters], "have dead letters");
   return problems;
 }
 

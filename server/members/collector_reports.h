@@ -61,7 +61,7 @@ class CollectorReports {
   // The problems that collectors have listed in status reports of the last 30 s. Each becomes a
   // problem of the cluster with the kind "collector".
   ClusterProblems Problems(Instant now) const;
-  // The problems of the kinds kCollectorSilent and kSourceUnreadable.
+  // The problems for which IsAboutSenders holds.
   ClusterProblems Advice(Instant now) const;
   // For the metrics, by name: for how many seconds each silent collector has been silent, and how
   // many errors of its sources each running agent lists.
@@ -74,7 +74,8 @@ class CollectorReports {
     std::string json;  // in one line
     ClusterProblems problems;
     ClusterProblems source_problems;
-    std::string spool_id;  // empty: a version before 0.6
+    ClusterProblems advice;  // at most one of each kind
+    std::string spool_id;    // empty: a version before 0.6
     Duration uptime{0};
     bool has_stopped = false;
     bool is_forgotten = false;

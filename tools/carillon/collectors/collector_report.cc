@@ -7,6 +7,7 @@
 #include "base/text/controls.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
+#include "base/time/clock_correction.h"
 #include "ring/report/advice.h"
 #include "tools/carillon/output/table.h"
 
@@ -180,6 +181,9 @@ StatusOr<CollectorStatus> ParseCollectorStatus(std::string_view json) {
       (is_advice ? status.advice : status.problems).push_back(TextAt(problem, "/text"));
     }
   }
+  const ClockError clock{.ahead_seconds = NumberAt(root, "/clock/ahead_seconds"),
+                         .is_corrected = FlagAt(root, "/clock/corrected", false)};
+  if (clock.ahead_seconds != 0) status.advice.push_back("its " + ToString(clock));
   simdjson::dom::object refused;
   if (root["refused"].get(refused) == simdjson::SUCCESS) {
     for (const auto& [reason, value] : refused) {

@@ -22,7 +22,7 @@ TEST(RingCodecTest, NewKindsOfAdviceReachOnlyClientsThatKnowThem) {
   ASSERT_EQ(message.problems_size(), 2);
   EXPECT_EQ(message.problems(0).kind(), "disk_full");
   EXPECT_EQ(message.problems(1).kind(), "gossip_key");
-  EXPECT_EQ(message.load_advice_size(), 1);  // version 0.6 judges `advice` by kind too
+  EXPECT_EQ(message.later_advice_size(), 1);  // version 0.6 judges `advice` by kind too
   EXPECT_EQ(FromMessage(message), problems);
 }
 
