@@ -194,9 +194,7 @@ ClusterProblems Agent::Problems() const {
     std::string text = EscapeControls(error);
     if (text.size() > kMaxBytes) text.replace(kMaxBytes / 2, text.size() - kMaxBytes, "...");
     MakeValidUtf8(&text);
-    problems.push_back({.kind = kSourceUnreadable,
-                        .text = std::move(text),
-                        .next = "give the agent access, or change its configuration"});
+    problems.push_back({.kind = kSourceUnreadable, .text = std::move(text), .next = kFixSource});
   }
   return problems;
 }

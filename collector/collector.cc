@@ -19,6 +19,7 @@
 #include "client/client.h"
 #include "client/write/dictionary_store.h"
 #include "collector/agent.h"
+#include "collector/agent_reporter.h"
 #include "collector/archive_setup.h"
 #include "collector/certificates.h"
 #include "collector/dialects/forward_session.h"
@@ -179,6 +180,7 @@ class Collector {
         .proxies = std::move(proxies),
         .tls = tls_,
         .reception = reception_.get(),
+        .agents = &relay_,
         .serve_metrics = config_.admin.empty() && IsLoopback(config_.http),
         .mirror = mirror_.get(),
         .mirror_per_million = static_cast<std::uint32_t>(config_.mirror_percent * 10'000),
@@ -227,7 +229,7 @@ class Collector {
 
   // Until a signal to stop, or the pipeline's failure.
   Status Serve(const sigset_t& signals) {
-    follower_->SetStatus(page_->Render(SystemClock().Now()));
+    Report();
     watchdog_.Start([this](Duration waited) {
       spool_hangs_ = waited >= DiskStall::kGiveUpAfter;
       follower_->SetStatus(page_->Render(SystemClock().Now()));  // the loop below may hang too
@@ -254,7 +256,7 @@ class Collector {
       LogClockError();
       certificates_->Poll();
       page_->Sample(SystemClock().Now());
-      follower_->SetStatus(page_->Render(SystemClock().Now()));
+      Report();
       if (quotas_->IsDue(SystemClock().Now())) KeepQuotas();
     }
   }
@@ -275,6 +277,7 @@ class Collector {
       }
     }
     replica_->Stop();
+    if (reporter_ != nullptr) reporter_->SayGoodbye(page_->Render(SystemClock().Now()));
     follower_->SayGoodbye(page_->Render(SystemClock().Now()));
     if (admin_ != nullptr) admin_->Stop(Duration(0));
     if (drained.code() == StatusCode::kDeadlineExceeded) {
@@ -297,6 +300,8 @@ class Collector {
       ASSIGN_OR_RETURN(auto others, ConnectToOthers(config_));
       others_ = others.get();
       store_ = std::move(others);
+      if (IsAlone(config_) || IsForwardUrl(config_.peers.send.to.front())) return OkStatus();
+      ASSIGN_OR_RETURN(reporter_, AgentReporter::Open(config_.peers.send, &clock_));
       return OkStatus();
     }
     ASSIGN_OR_RETURN(ClientOptions ring, RingOptions(config_));
@@ -372,6 +377,12 @@ class Collector {
     }
   }
 
+  void Report() {
+    std::string status = page_->Render(SystemClock().Now());
+    if (reporter_ != nullptr) return reporter_->Report(std::move(status));
+    follower_->SetStatus(std::move(status));
+  }
+
   void LogClockError() {
     const std::optional<ClockError> error = clock_.error();
     if (!std::exchange(is_clock_wrong_, error.has_value()) && error) {
@@ -412,7 +423,7 @@ class Collector {
     const std::string directory = SpoolOf(config_);
     quotas_ = std::make_unique<QuotaKeeper>(MachineFileSystem(), directory);
     tenants_->RestoreDays(quotas_->Load());
-    ASSIGN_OR_RETURN(auto asks, TenantAsksOf(config_, tenants_.get(), &clock_));
+    ASSIGN_OR_RETURN(auto asks, TenantAsksOf(config_, tenants_.get(), &clock_, &relay_));
     follower_ = std::make_unique<TenantFollower>(TenantFollower::Options{
         .asks = std::move(asks),
         .hear = [this](const RingTenants& tenants) { tenants_->HearRing(tenants); },
@@ -491,6 +502,8 @@ class Collector {
   std::atomic<bool> stopping_{false};
   ClusterClock clock_{UnsettledTime::kIgnore};
   bool is_clock_wrong_ = false;  // as the log has it
+  AgentRelay relay_{&clock_};
+  std::unique_ptr<AgentReporter> reporter_;  // null unless it sends to collectors
   CollectorMetrics metrics_;
   UserAgentRules user_agents_;
   DiskWatchdog watchdog_;

@@ -27,7 +27,7 @@ Status LastingTrouble(const PipelineStats& stats) {
 
 StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& config,
                                                         TenantDirectory* tenants,
-                                                        ClusterClock* clock) {
+                                                        ClusterClock* clock, AgentRelay* agents) {
   std::vector<TenantFollower::Ask> asks;
   // Who sends to collectors knows no ring.
   if (!config.peers.send.to.empty() || IsAlone(config)) return asks;
@@ -37,10 +37,14 @@ StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& c
   for (const std::string& endpoint : config.endpoint) {
     options.endpoints = {endpoint};
     ASSIGN_OR_RETURN(auto connected, ClusterAdmin::Connect(options));
-    asks.emplace_back([tenants, clock, source = asks.size(),
+    asks.emplace_back([tenants, clock, agents, source = asks.size(),
                        admin = std::shared_ptr<ClusterAdmin>(std::move(connected))](
                           const RingTenants& known, const std::string& status) {
-      auto answer = admin->Tenants(known, status);
+      StatusOr<std::optional<RingTenants>> answer;
+      agents->Forward([&](const std::vector<std::string>& reports) {
+        answer = admin->Tenants(known, status, reports);
+        return answer.ok();
+      });
       if (!answer.ok()) return answer;
       const Instant asked = clock->Now();
       // After an error, the last ttls stay in force.

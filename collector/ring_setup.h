@@ -7,6 +7,7 @@
 #include "base/time/cluster_clock.h"
 #include "collector/chunk_client.h"
 #include "collector/config.h"
+#include "collector/edge/agent_relay.h"
 #include "collector/pipeline/pipeline.h"
 #include "collector/status_page.h"
 #include "collector/tenant_follower.h"
@@ -17,10 +18,11 @@ namespace carillon {
 
 // Returns one function for each configured address of a node, which fetches the list of tenants
 // from that node. Returns none if the collector has no cluster. After a successful fetch, the
-// function also updates the buckets' ttls in `tenants`, and `clock`. Both outlive the functions.
+// function also updates the buckets' ttls in `tenants`, and `clock`. The request carries the
+// reports of `agents`. All three outlive the functions.
 StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& config,
                                                         TenantDirectory* tenants,
-                                                        ClusterClock* clock);
+                                                        ClusterClock* clock, AgentRelay* agents);
 
 // Returns the client through which a collector without a cluster sends its chunks to peers, or a
 // stub if it only writes an archive. Requires: the configuration is of one of these two kinds.

@@ -61,13 +61,15 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     return left;
   }
 
-  StatusOr<std::optional<RingTenants>> Tenants(const RingTenants& known,
-                                               const std::string& collector_status) override {
+  StatusOr<std::optional<RingTenants>> Tenants(
+      const RingTenants& known, const std::string& collector_status,
+      const std::vector<std::string>& agent_statuses) override {
     v1::ListTenantsRequest request;
     request.set_known_cluster_uuid(ToString(known.cluster));
     request.set_known_generation(known.generation);
     request.set_known_version(known.section.changed.value());
     request.set_collector_status(collector_status);
+    for (const std::string& status : agent_statuses) request.add_agent_statuses(status);
     ASSIGN_OR_RETURN(const auto response, calls_->Call(request));
     if (response.unchanged()) return std::optional<RingTenants>();
     ASSIGN_OR_RETURN(RingTenants tenants, FromMessage(response));

@@ -66,9 +66,10 @@ class ClusterAdmin {
 
   // Tenants and keys as the node that answers has them; nullopt: they are those of `known`, of
   // which only the cluster, the generation, and section.changed are looked at. `collector_status`:
-  // what a collector tells the node of itself.
+  // what a collector tells the node of itself; `agent_statuses`: of its agents.
   virtual StatusOr<std::optional<RingTenants>> Tenants(
-      const RingTenants& known = {}, const std::string& collector_status = {}) = 0;
+      const RingTenants& known = {}, const std::string& collector_status = {},
+      const std::vector<std::string>& agent_statuses = {}) = 0;
   virtual StatusOr<TtlsAndTime> GetTtlsAndTime();
 
   // Each returns the version of the cluster state it made.

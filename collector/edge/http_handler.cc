@@ -8,6 +8,7 @@
 #include "collector/dialects/grpc_call.h"
 #include "collector/dialects/native_chunk.h"
 #include "collector/dialects/otlp.h"
+#include "collector/edge/agent_relay.h"
 #include "collector/edge/answer_text.h"
 #include "collector/edge/http_caller.h"
 #include "collector/edge/mirror.h"
@@ -60,6 +61,11 @@ bool IsOfAPage(const EdgeRequest& request) {
   return false;
 }
 
+std::string ClientAddressOf(const EdgeHost& host, Exchange* exchange) {
+  return host.options().proxies.ClientAddress(exchange->connection->socket().address(),
+                                              exchange->request.HeaderList("X-Forwarded-For"));
+}
+
 // Answered with 200 when events are taken.
 bool IsReadyPage(std::string_view path) {
   return path == "/readyz" || path == "/healthz" || path == "/health" || path == "/ready";
@@ -88,6 +94,10 @@ void HttpHandler::Receive(HttpExchange* received) {
         ProblemAnswer(404, "this port serves only /livez, /readyz, /metrics, and /status"));
   }
   exchange->received_us = host_->options().reception->NowUs();
+  if (host_->options().agents != nullptr && exchange->path == kAgentStatusPath &&
+      exchange->method == "POST") {
+    return ServeAgentStatus(exchange);
+  }
   ServeDialect(exchange);
 }
 
@@ -130,6 +140,27 @@ void HttpHandler::ServeCopies(Exchange* exchange) {
     exchange->copy_reply = std::move(reply);
     Complete(exchange);
   });
+}
+
+// A report uses no quota, so an agent that is over its quota still reports.
+void HttpHandler::ServeAgentStatus(Exchange* exchange) {
+  const std::string key = NativeChunk().KeyOf(*exchange);
+  const std::string address = ClientAddressOf(*host_, exchange);
+  Admission admission;
+  const EdgeOutcome known =
+      host_->options().reception->Identify({.key = key,
+                                            .origin = exchange->Header("Origin"),
+                                            .address = address,
+                                            .received_us = exchange->received_us},
+                                           &admission);
+  if (!known.status.ok()) return Write(exchange, ProblemAnswer(401, Message(known.status)));
+  const Tenant& tenant = admission.snapshot->table->tenant(admission.tenant);
+  if (!tenant.packed_chunks) {
+    return Write(exchange, ProblemAnswer(403, "an agent needs a tenant with packed_chunks"));
+  }
+  StatusOr<std::string> body = host_->options().agents->Hear(tenant.name, exchange->body);
+  if (!body.ok()) return Write(exchange, ProblemAnswer(400, Message(body.status())));
+  Write(exchange, {.content_type = "application/json", .body = *std::move(body)});
 }
 
 // False: it could not be unpacked, and is answered.
@@ -213,8 +244,7 @@ void HttpHandler::ServeDialect(Exchange* exchange) {
 void HttpHandler::Try(Exchange* exchange) {
   exchange->waits = false;
   const std::string key = exchange->dialect->KeyOf(*exchange);
-  const std::string address = host_->options().proxies.ClientAddress(
-      exchange->connection->socket().address(), exchange->request.HeaderList("X-Forwarded-For"));
+  const std::string address = ClientAddressOf(*host_, exchange);
   const EventSource source{.key = key,
                            .origin = exchange->Header("Origin"),
                            .address = address,

@@ -31,6 +31,7 @@ class HttpHandler final : public HttpService {
   std::unique_ptr<HttpExchange> NewExchange() override { return std::make_unique<Exchange>(); }
   void Answer(HttpExchange* exchange) override;
   bool ServePage(Exchange* exchange);
+  void ServeAgentStatus(Exchange* exchange);
   void ServeCopies(Exchange* exchange);
   bool Unpack(Exchange* exchange);
   bool TakeMemory(Exchange* exchange, std::size_t bytes);

@@ -118,7 +118,7 @@ EdgeOutcome Reception::WrongKey(const EventSource& source, std::string_view why)
       .retry_after = *wait};
 }
 
-EdgeOutcome Reception::Admit(const EventSource& source, Admission* admission) const {
+EdgeOutcome Reception::Identify(const EventSource& source, Admission* admission) const {
   admission->snapshot = tenants_->Current();
   const TenantSnapshot& snapshot = *admission->snapshot;
   const std::size_t otherwise =
@@ -129,7 +129,7 @@ EdgeOutcome Reception::Admit(const EventSource& source, Admission* admission) co
             .key_missing = true};
   }
   admission->tenant = otherwise;
-  const TenantKey* key = nullptr;
+  admission->key = nullptr;
   if (!source.key.empty()) {
     const auto holder =
         snapshot.table->Authenticate(source.key, source.origin, source.received_us / kMicros);
@@ -139,9 +139,16 @@ EdgeOutcome Reception::Admit(const EventSource& source, Admission* admission) co
     if (holder.ok()) {
       admission->tenant = holder->tenant;
       admission->key_is_known = true;
-      key = &snapshot.table->tenant(holder->tenant).keys[holder->key];
+      admission->key = &snapshot.table->tenant(holder->tenant).keys[holder->key];
     }
   }
+  return {};
+}
+
+EdgeOutcome Reception::Admit(const EventSource& source, Admission* admission) const {
+  if (EdgeOutcome known = Identify(source, admission); !known.status.ok()) return known;
+  const TenantSnapshot& snapshot = *admission->snapshot;
+  const TenantKey* const key = admission->key;
   const Tenant& tenant = snapshot.table->tenant(admission->tenant);
   TenantState* state = snapshot.states[admission->tenant].get();
   const QuotaUse use{.requests = 1, .bytes = source.bytes};

@@ -41,7 +41,8 @@ struct EventSource {
 struct Admission {
   std::shared_ptr<const TenantSnapshot> snapshot;
   std::size_t tenant = 0;
-  bool key_is_known = false;  // the key that was shown is somebody's
+  bool key_is_known = false;       // the key that was shown is somebody's
+  const TenantKey* key = nullptr;  // that key, in `snapshot`
 };
 
 // Addresses that show wrong keys. Threads: any.
@@ -100,6 +101,8 @@ class Reception {
   // The outcome's status is OK, and `admission` set; or UNAUTHENTICATED, PERMISSION_DENIED,
   // RESOURCE_EXHAUSTED (a quota, or too many wrong keys of this address).
   EdgeOutcome Admit(const EventSource& source, Admission* admission) const;
+  // The same, without using a quota or counting the request.
+  EdgeOutcome Identify(const EventSource& source, Admission* admission) const;
 
   // Keeps the events that the tenant's rules let through, and then calls `done` once, from any
   // thread, perhaps at once: OK, RESOURCE_EXHAUSTED (quota), UNAVAILABLE. Events that may not be

@@ -14,6 +14,7 @@ namespace carillon {
 // for kCollectorSilence, or an agent cannot read a file, a directory, or the journal.
 inline constexpr char kCollectorSilent[] = "collector_silent";
 inline constexpr char kSourceUnreadable[] = "source_unreadable";
+inline constexpr char kFixSource[] = "give the agent access, or change its configuration";
 inline constexpr std::chrono::seconds kCollectorSilence{45};
 // A collector's clock is wrong, its events are refused, or it has dead letters.
 inline constexpr char kCollectorClock[] = "collector_clock";

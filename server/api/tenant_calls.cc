@@ -52,6 +52,9 @@ void ListTenants(const AdminCall& call, const v1::ListTenantsRequest& request,
   if (call.members != nullptr && !request.collector_status().empty()) {
     // What it says is for people: it gets its tenants in any case.
     (void)call.members->collectors()->Hear(request.collector_status(), SystemClock().Now());
+    for (const std::string& status : request.agent_statuses()) {
+      (void)call.members->collectors()->Hear(status, SystemClock().Now());
+    }
   }
   const SharedState state = call.state();
   const TenantSection& section = state->tenants;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/text/controls.h"
@@ -111,6 +112,7 @@ StatusOr<CollectorReports::Report> CollectorReports::Parse(std::string_view repo
                 .uptime = std::chrono::duration_cast<Duration>(uptime),
                 .has_stopped = StringAt(json, "/not_ready") == kCollectorStopping,
                 .is_forgotten = ValueAt<bool>(json, "/forgotten"),
+                .is_relayed = ValueAt<bool>(json, "/relayed"),
                 .holds_events = ValueAt<double>(json, "/spool/chunks_waiting") > 0 ||
                                 ValueAt<double>(json, "/spool/dead_letter_bytes") > 0,
                 .heard = {}};
@@ -150,10 +152,13 @@ bool CollectorReports::MakeRoom(const Report& report, Instant now) {
   const std::vector<const Report*> shown = Shown(now);
   const std::set<const Report*> is_shown(shown.begin(), shown.end());
   const auto least = std::ranges::min_element(by_name_, {}, [&](const auto& one) {
-    return std::pair(is_shown.contains(&one.second), one.second.heard);
+    return std::tuple(is_shown.contains(&one.second), !one.second.is_relayed, one.second.heard);
   });
   const Report& old = least->second;
-  if (old.heard >= report.heard || (is_shown.contains(&old) && IsCurrent(old, now))) return false;
+  const bool is_needed =
+      old.heard >= report.heard || (is_shown.contains(&old) && IsCurrent(old, now));
+  const bool is_other_rank = is_shown.contains(&old) && old.is_relayed != report.is_relayed;
+  if (is_other_rank ? report.is_relayed : is_needed) return false;
   by_name_.erase(least);
   return true;
 }
@@ -164,8 +169,9 @@ std::string CollectorReports::Encode(Instant now, std::size_t max_bytes) const {
   for (const auto& [name, report] : by_name_) {
     if (now - report.heard <= kKept) reports.push_back(&report);
   }
-  std::sort(reports.begin(), reports.end(),
-            [](const Report* a, const Report* b) { return a->heard > b->heard; });
+  std::sort(reports.begin(), reports.end(), [](const Report* a, const Report* b) {
+    return std::pair(!a->is_relayed, a->heard) > std::pair(!b->is_relayed, b->heard);
+  });
   std::string lines;
   for (const Report* report : reports) {
     // Rounded up, so that a report does not get younger as it passes between nodes.

@@ -40,7 +40,8 @@ class CollectorReports {
   static constexpr std::size_t kMaxNamed = 10;
 
   // Replaces the collector's previous report. At kMaxCollectors, it displaces the report of a
-  // collector that is not running, preferably one that is not shown.
+  // collector that is not running, preferably one that is not shown. Agents that report through
+  // a collector need only a write key, so they give way to collectors, and displace none.
   // INVALID_ARGUMENT: the report is malformed. RESOURCE_EXHAUSTED: too many collectors are running.
   Status Hear(std::string_view report, Instant now);
 
@@ -79,6 +80,7 @@ class CollectorReports {
     Duration uptime{0};
     bool has_stopped = false;
     bool is_forgotten = false;
+    bool is_relayed = false;    // of an agent that reports through a collector
     bool holds_events = false;  // waiting chunks or dead letters
     Instant heard;
   };

@@ -158,5 +158,36 @@ TEST_F(CollectorReportsTest, SilentCollectorsMakeRoomAndFillNoPage) {
   EXPECT_EQ(advice.back().text, "999 collectors in all do not report");
 }
 
+TEST_F(CollectorReportsTest, AdvisesOfClocksRefusalsAndDeadLettersAndNamesOnlySome) {
+  for (int i = 0; i < 20; ++i) {
+    const std::string report =
+        fmt::format(R"({{"name":"web{}","clock":{{"ahead_seconds":-1200}},)"
+                    R"("spool":{{"refusal":"no bucket","dead_letter_bytes":5}}}})",
+                    i);
+    ASSERT_TRUE(first_.Hear(report, now_).ok());
+  }
+  const ClusterProblems advice = first_.Advice(now_);
+  ASSERT_THAT(advice, SizeIs(3 * (CollectorReports::kMaxNamed + 1)));
+  EXPECT_THAT(advice[0].text, HasSubstr("web0, the clock is 20 min 00 s behind"));
+  EXPECT_EQ(advice[1].kind, kCollectorRefused);
+  EXPECT_EQ(advice[2].kind, kDeadLetters);
+  EXPECT_TRUE(IsClusterWell(advice));
+  EXPECT_THAT(first_.Problems(now_), IsEmpty());
+}
+
+TEST_F(CollectorReportsTest, AgentsBehindACollectorGiveWayToCollectors) {
+  const auto hear_agent = [&](std::size_t number, Instant at) {
+    const std::string name = fmt::format("shop/{}", number);
+    return first_.Hear(ReportOf(name, name, R"(,"relayed":true)"), at).ok();
+  };
+  for (std::size_t i = 0; i < CollectorReports::kMaxCollectors; ++i) {
+    ASSERT_TRUE(hear_agent(i, now_));
+  }
+  EXPECT_FALSE(hear_agent(5000, now_));
+  EXPECT_TRUE(first_.Hear(ReportOf("edge", "e"), now_ - seconds(1)).ok());
+  EXPECT_TRUE(hear_agent(5000, now_ + hours(1)));
+  EXPECT_THAT(first_.Json(now_ + hours(1)), HasSubstr("edge"));
+}
+
 }  // namespace
 }  // namespace carillon

@@ -1,0 +1,84 @@
+#include "collector/agent_reporter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "collector/edge/agent_relay.h"
+
+namespace carillon {
+namespace {
+
+constexpr Duration kAwaitReport = std::chrono::seconds(1);  // at the start and the end
+// A collector before version 0.7 counts each report as a refused request.
+constexpr Duration kPauseAfterRefusedReport = std::chrono::seconds(30);
+
+}  // namespace
+
+StatusOr<std::unique_ptr<AgentReporter>> AgentReporter::Open(const SendConfig& config,
+                                                             ClusterClock* clock) {
+  ASSIGN_OR_RETURN(std::string key, ReadKeyFile(config.key_file, 1));
+  std::unique_ptr<AgentReporter> reporter(new AgentReporter(config, std::move(key), clock));
+  const Instant until = clock->Now() + kAwaitReport;
+  for (std::size_t i = 0; i < config.to.size() && !clock->cluster_time(); ++i) {
+    reporter->Send("");
+    if (!reporter->AwaitResponse(until - clock->Now())) break;
+  }
+  return reporter;
+}
+
+AgentReporter::AgentReporter(const SendConfig& config, std::string key, ClusterClock* clock)
+    : urls_(config.to),
+      key_(std::move(key)),
+      clock_(clock),
+      due_at_(config.to.size()),
+      pool_({.ca_file = config.ca_file, .timeout = ClockCorrection::kMaxRoundTrip}) {}
+
+void AgentReporter::Send(std::string status) {
+  const auto promise = std::make_shared<std::promise<Response>>();
+  response_ = promise->get_future();
+  PoolRequest request{.method = "POST",
+                      .url = urls_[peer_] + kAgentStatusPath,
+                      .headers = {"Content-Type: application/json",
+                                  "Authorization: " + std::string(kBearer) + key_},
+                      .body = SharedBytes(std::move(status))};
+  auto done = [promise, clock = clock_, asked = clock_->Now()](const StatusOr<HttpAnswer>& answer) {
+    const int code = answer.ok() ? answer->status : 0;
+    const auto time = code == 200 ? AgentRelay::TimeOfResponse(answer->body) : std::nullopt;
+    clock->Hear(0, time, asked);
+    promise->set_value({.http_status = code, .has_time = time.has_value()});
+  };
+  pool_.Send(std::move(request), std::move(done));
+}
+
+bool AgentReporter::AwaitResponse(Duration patience) {
+  if (!response_.valid()) return true;
+  if (response_.wait_for(patience) != std::future_status::ready) return false;
+  const Response response = response_.get();
+  has_reported_ = has_reported_ || response.http_status == 200;
+  if (response.http_status / 100 == 4) due_at_[peer_] = clock_->Now() + kPauseAfterRefusedReport;
+  if (!response.has_time) peer_ = (peer_ + 1) % urls_.size();
+  return true;
+}
+
+void AgentReporter::Report(std::string status) {
+  if (!AwaitResponse(Duration(0))) return;
+  const Instant now = clock_->Now();
+  if (due_at_[peer_] > now + kInterval) {
+    peer_ = static_cast<std::size_t>(std::ranges::min_element(due_at_) - due_at_.begin());
+  }
+  if (now < due_at_[peer_]) return;
+  due_at_[peer_] = now + kInterval;
+  Send(std::move(status));
+}
+
+void AgentReporter::SayGoodbye(const std::string& status) {
+  const Instant until = clock_->Now() + 2 * kAwaitReport;
+  AwaitResponse(kAwaitReport);
+  for (std::size_t i = 0; has_reported_ && i < urls_.size(); ++i) {
+    const std::size_t asked = peer_;
+    Send(status);
+    if (!AwaitResponse(until - clock_->Now()) || peer_ == asked) return;
+  }
+}
+
+}  // namespace carillon
