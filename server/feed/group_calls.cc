@@ -227,7 +227,11 @@ void GroupSink::HandOut(const v1::TakeBatchesRequest& request, v1::TakeBatchesRe
     FillBatch(id, request.reading(), response->add_batches());
   };
   std::set<std::pair<std::uint64_t, BatchId>> yielding;
+  // A consumer skips expired chunks permanently, and they may only seem expired to a wrong clock.
+  const Epoch stored = store_->Edges(group_.bucket).stored;
+  const std::uint64_t doubtful_to = store_->clock().SettledNow() ? 0 : stored.value();
   for (const auto& [start, held] : windows_) {
+    if (start + group_.window + kClockToleranceSeconds < doubtful_to) continue;
     for (const GroupBatch& one : held.window.batches()) {
       if (is_full()) return;
       if (!held.window.IsReady(one)) continue;
