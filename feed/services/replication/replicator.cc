@@ -187,6 +187,19 @@ StatusOr<bool> Replicator::CopyBacklog() {
   return true;
 }
 
+// The source withdraws a watermark that it had set while its clock was ahead.
+void Replicator::DropFutureMark(const Lane& lane) {
+  const std::uint64_t now = NowSeconds();
+  if (!source_mark_ || !IsFromFuture(source_mark_->value(), now)) return;
+  const auto& marks = lane.plan->watermarks;
+  const auto mark = marks.find(options_.dc);
+  if (mark == marks.end() ? &lane != &new_ : IsFromFuture(mark->second.value(), now)) return;
+  source_mark_.reset();
+  target_mark_.reset();  // the next step begins again at the target's watermark
+  verified_ = {};
+  sealed_ = Epoch();
+}
+
 // Compares a page if the lane has no plan, and applies a slice of the plan.
 Status Replicator::Advance(Lane* lane) {
   if (!lane->plan) {
@@ -194,6 +207,7 @@ Status Replicator::Advance(Lane* lane) {
     lane->rest.first = lane->plan->range.limit;
     late_.Erase(lane->plan->range);
     lane->has_copied = lane->has_copied || lane->plan->has_repeated;
+    DropFutureMark(*lane);
     if (const auto mark = lane->plan->watermarks.find(options_.dc);
         mark != lane->plan->watermarks.end()) {
       source_mark_ = mark->second;

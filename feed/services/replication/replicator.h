@@ -87,6 +87,7 @@ class Replicator {
   // there are none.
   StatusOr<bool> CopyBacklog();
   void ChooseBacklog();
+  void DropFutureMark(const Lane& lane);
   Status Advance(Lane* lane);
   Status ApplySlice(PendingCopy* plan);
   // The target is known to have all of the source's data for the seconds before this one.
