@@ -140,7 +140,8 @@ const Key kKeys[] = {
      Number{&ServerConfig::scrub_mib_per_second, 0, 10'000}},
     {"clock_settle_seconds",
      "Expired data stays on disk for this long after a start or a jump of the clock, so that a\n"
-     "# wrong clock can be corrected before it removes anything (seconds).",
+     "# wrong clock can be corrected before it removes anything, and before collectors use it\n"
+     "# (seconds).",
      Number{&ServerConfig::clock_settle_seconds, 0, 86'400}},
 };
 
