@@ -130,13 +130,21 @@ Status CollectorReports::Hear(std::string_view report, Instant now) {
 }
 
 Status CollectorReports::Take(Report report, Instant now) {
+  // Behind a load balancer, an agent's goodbye can overtake its last report.
+  const auto is_newer = [](const Report& a, const Report& b) {
+    constexpr Duration kRelayDelay = std::chrono::seconds(3);
+    const bool are_close = std::chrono::abs(a.heard - b.heard) < kRelayDelay &&
+                           std::chrono::abs(a.uptime - b.uptime) < kRelayDelay;
+    return a.is_relayed && b.is_relayed && are_close && a.uptime != b.uptime ? a.uptime > b.uptime
+                                                                             : a.heard > b.heard;
+  };
   const auto known = by_name_.find(report.name);
   if (known == by_name_.end()) {
     if (by_name_.size() >= kMaxCollectors && !MakeRoom(report, now)) {
       return ResourceExhausted("too many collectors: the limit is {}", kMaxCollectors);
     }
     ++changes_;
-  } else if (known->second.heard > report.heard) {
+  } else if (is_newer(known->second, report)) {
     return OkStatus();
   } else if (known->second.has_stopped != report.has_stopped ||
              known->second.is_forgotten != report.is_forgotten) {

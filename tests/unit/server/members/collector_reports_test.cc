@@ -175,6 +175,14 @@ TEST_F(CollectorReportsTest, AdvisesOfClocksRefusalsAndDeadLettersAndNamesOnlySo
   EXPECT_THAT(first_.Problems(now_), IsEmpty());
 }
 
+TEST_F(CollectorReportsTest, AnAgentsGoodbyeOutranksAReportThatItHasOvertaken) {
+  const std::string goodbye = R"(,"relayed":true,"uptime_seconds":61,"not_ready":"stopping")";
+  const std::string earlier = R"(,"relayed":true,"uptime_seconds":60)";
+  ASSERT_TRUE(first_.Hear(ReportOf("shop/a", "a", goodbye), now_).ok());
+  ASSERT_TRUE(first_.Hear(ReportOf("shop/a", "a", earlier), now_ + seconds(1)).ok());
+  EXPECT_THAT(AdviceAfter(seconds(100)), IsEmpty());
+}
+
 TEST_F(CollectorReportsTest, AgentsBehindACollectorGiveWayToCollectors) {
   const auto hear_agent = [&](std::size_t number, Instant at) {
     const std::string name = fmt::format("shop/{}", number);
