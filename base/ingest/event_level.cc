@@ -157,7 +157,7 @@ class LineLevelFinder {
  public:
   explicit LineLevelFinder(std::string_view line) : line_(line) {}
 
-  std::optional<EventLevel> Find() {
+  std::optional<EventLevel> Find(bool may_guess) {
     while (NextWord()) {
       if (IsKey()) {
         if (const auto level = TakeValue()) return level;
@@ -171,7 +171,7 @@ class LineLevelFinder {
       }
       CountWord();
     }
-    return guess_;
+    return may_guess ? guess_ : std::nullopt;
   }
 
  private:
@@ -377,7 +377,12 @@ std::optional<EventLevel> LevelOfNumber(std::string_view digits, LevelScale scal
 
 std::optional<EventLevel> LevelOfLine(std::string_view line) {
   if (const auto level = LevelOfLineStart(line)) return level;
-  return LineLevelFinder(line).Find();
+  return LineLevelFinder(line).Find(/*may_guess=*/true);
+}
+
+std::optional<EventLevel> StatedLevelOfLine(std::string_view line) {
+  if (const auto level = LevelOfLineStart(line)) return level;
+  return LineLevelFinder(line).Find(/*may_guess=*/false);
 }
 
 std::string_view WithoutColors(std::string_view text, std::string* scratch) {

@@ -38,6 +38,8 @@ std::optional<EventLevel> LevelOfNumber(std::string_view digits, LevelScale scal
 //
 // The values of other keys, as in msg="ERROR", and the parts of paths and names never count.
 std::optional<EventLevel> LevelOfLine(std::string_view line);
+// The same without rule 2, which is a guess.
+std::optional<EventLevel> StatedLevelOfLine(std::string_view line);
 
 // Returns `text` without the escape sequences that colour it on a terminal. The result is `text`
 // itself, or is held by `scratch`.

@@ -3,7 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ingest/event_level.h"
+#include "base/ingest/stack_trace.h"
+
 namespace carillon {
+namespace {
+
+// Whether `line` states a warning or an error, which the level of `entry` would hide.
+bool WouldHideLevel(const LogEntry& entry, std::string_view line) {
+  if (IsIndentedLine(line) || BeginsCrash(line) || StatedLevelOfLine(line) < EventLevel::kWarning) {
+    return false;
+  }
+  const std::string_view message = entry.message;
+  return entry.Has("level") || LevelOfLine(message.substr(0, message.find('\n'))).has_value();
+}
+
+}  // namespace
 
 LogJoiner::LogJoiner(const TailLogOptions& options)
     : options_(options), times_(options.time_format) {}
@@ -40,7 +55,8 @@ JoinedLog LogJoiner::Join(const std::vector<FileLine>& lines, const JoinOptions&
       was_open = std::exchange(is_open, true);
       times_.Learn(event.entry.time);
     } else if (options.rule.is_on && (is_open || is_trace) && !events.empty() && !before->cut &&
-               before->entry.message.size() + line.text.size() < options.max_bytes) {
+               before->entry.message.size() + line.text.size() < options.max_bytes &&
+               (is_trace || !WouldHideLevel(before->entry, line.text))) {
       events.back().entry.Continue(line.text);
       events.back().end = line.end;
       events.back().cut = line.cut;

@@ -29,6 +29,13 @@ TEST(LogJoinerTest, JoinsATraceAndGivesItsLateLinesTheSameTime) {
               ::testing::ElementsAre("1798121101 61   at b\n  at c"));
 }
 
+TEST(LogJoinerTest, ALineWithItsOwnLevelIsNotJoined) {
+  LogJoiner joiner({});
+  EXPECT_THAT(
+      JoinLog(&joiner, "Dec 24 14:05:01 web1 app: INFO paid\nin full\nERROR: no card\n", 0),
+      ::testing::ElementsAre(::testing::EndsWith("paid\nin full"), "1798121101 59 ERROR: no card"));
+}
+
 TEST(LogJoinerTest, GivesTheSameEventsForLinesThatAreReadAgain) {
   LogJoiner joiner({});
   const std::vector<std::string> first = JoinLog(&joiner, kFailure, 0);
