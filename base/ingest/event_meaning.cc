@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/ingest/line_pairs.h"
 #include "base/ingest/line_request.h"
 #include "base/ingest/meaning_fields.h"
 #include "base/ingest/stack_trace.h"
@@ -26,13 +27,29 @@ constexpr std::size_t kMaxNestedLines = 2;
 constexpr std::size_t kMaxNestedGroups = 2;
 constexpr std::size_t kMaxMeaningNameBytes = 40;
 
-std::optional<double> DurationOfValue(std::string_view text, double unit_ms) {
-  double number = 0;
-  const char* const end = text.data() + text.size();
-  const std::from_chars_result read = std::from_chars(text.data(), end, number);
-  if (read.ec != std::errc()) return std::nullopt;
-  if (read.ptr != end) return MillisecondsOfText(text);
-  return unit_ms > 0 && number >= 0 ? std::optional(number * unit_ms) : std::nullopt;
+// Of a span of Sentry. Other events can have a start and an end in any unit.
+std::optional<double> DurationOfSpan(JsonValue span, std::string_view start, std::string_view end) {
+  constexpr double kMaxSeconds = 1e10;
+  const auto seconds_of = [](std::string_view text) {
+    double seconds = 0;
+    const char* const limit = text.data() + text.size();
+    return std::from_chars(text.data(), limit, seconds).ptr == limit ? seconds : 0;
+  };
+  const double first = seconds_of(start);
+  const double last = seconds_of(end);
+  const bool is_span = span["span_id"].exists() || span["contexts"]["trace"].exists();
+  if (!is_span || first <= 0 || last < first || last > kMaxSeconds) return std::nullopt;
+  return std::round((last - first) * 1e6) / 1e3;  // a double holds such times to a microsecond
+}
+
+// Whether the event has more than one member besides its time and those that Carillon adds.
+bool HasSeveralOwnMembers(JsonValue event) {
+  int own = 0;
+  for (const JsonMember member : event.members()) {
+    const std::string_view name = member.name.Written();
+    own += name.starts_with('_') || name == "time" || name.ends_with("timestamp") ? 0 : 1;
+  }
+  return own > 1;
 }
 
 std::optional<EventLevel> LevelOfValue(const MeaningField& field, std::string_view text) {
@@ -47,39 +64,28 @@ std::optional<EventLevel> LevelOfValue(const MeaningField& field, std::string_vi
 }
 
 // "java.util.logging" writes the level into the second line.
-std::optional<EventLevel> LevelOfMessage(std::string_view text) {
+std::optional<EventLevel> LevelOfMessage(std::string_view text, bool may_guess) {
   std::string_view rest = text.substr(std::min(text.find_first_not_of("\r\n"), text.size()));
   const std::string_view line = TakeLine(&rest);
   if (BeginsCrash(line)) return EventLevel::kError;
-  if (const auto level = LevelOfLine(line)) return level;
+  if (const auto level = may_guess ? LevelOfLine(line) : StatedLevelOfLine(line)) return level;
   const std::string_view label = rest.substr(0, rest.find(": "));
   const auto is_capital = [](char c) { return c >= 'A' && c <= 'Z'; };
   if (label.size() > 1 && std::ranges::all_of(label, is_capital)) {
     if (const auto level = LevelOfLine(label)) return level;
   }
-  return HasStackTrace(text) ? std::optional(EventLevel::kError) : std::nullopt;
+  return may_guess && HasStackTrace(text) ? std::optional(EventLevel::kError) : std::nullopt;
 }
 
-// Calls `visit(key, value)` for each key=value in `line`. A value in quotes keeps its escapes.
-// The parameters of a URL and the options of a command are no such pairs.
-template <typename Visit>
-void ForEachPairOfLine(std::string_view line, const Visit& visit) {
-  for (std::size_t sign = line.find('='); sign != line.npos; sign = line.find('=')) {
-    std::string_view key = line.substr(0, sign);
-    key.remove_prefix(key.find_last_of(" \t[(,") + 1);
-    line.remove_prefix(sign + 1);
-    const bool is_quoted = line.starts_with('"');
-    std::size_t end = std::min(line.find_first_of(" \t,])"), line.size());
-    if (is_quoted) {
-      line.remove_prefix(1);
-      end = 0;
-      while (end < line.size() && line[end] != '"') end += line[end] == '\\' ? 2 : 1;
-      end = std::min(end, line.size());
-    }
-    const bool is_in_url = key.find_first_of("/?") != key.npos;
-    if (!is_in_url && !key.starts_with('-')) visit(key, line.substr(0, end));
-    line.remove_prefix(end);
+// Whether a crash follows the first line, which a reader of text logs has joined to that line.
+bool HasJoinedCrash(std::string_view text) {
+  for (TakeLine(&text); !text.empty();) {
+    const std::string_view rest = text;
+    const std::string_view line = TakeLine(&text);
+    if (line.starts_with(kTracebackHead) || IsRustPanic(line)) return true;
+    if (BeginsCrash(line)) return !IsExceptionName(LeadingClassName(line)) || HasStackTrace(rest);
   }
+  return false;
 }
 
 }  // namespace
@@ -90,6 +96,8 @@ class MeaningReader::State {
     meaning_ = {};
     ranks_ = {};
     exception_.clear();
+    transport_level_.reset();
+    is_log_line_ = false;
     ReadFields(event, 0);
     // Only the innermost message is for a person.
     for (std::size_t nested = 0; nested < kMaxNestedLines; ++nested) {
@@ -101,6 +109,16 @@ class MeaningReader::State {
       meaning_.message = outer.IsString() ? outer.Text() : std::string(outer.Line(&value_));
     }
     if (message_.exists()) ReadText(WithoutColors(message_.Text(&text_), &plain_text_));
+    // A player reaches level 50, and a car parks on level E.
+    if (ranks_.level != kNoRank && is_level_a_code_ && !IsLogLine() &&
+        HasSeveralOwnMembers(event)) {
+      meaning_.level.reset();
+    }
+    // Docker gives all of a program's standard output the priority "info".
+    if (!meaning_.level.has_value() &&
+        (exception_.empty() || transport_level_ != EventLevel::kInfo)) {
+      meaning_.level = transport_level_;
+    }
     if (!exception_.empty()) {
       meaning_.message = exception_;
       if (!meaning_.level.has_value()) meaning_.level = EventLevel::kError;
@@ -135,6 +153,11 @@ class MeaningReader::State {
     std::string_view prefix = {};  // the plain names of the objects since the last group
   };
 
+  bool IsLogLine() const {
+    return is_log_line_ || !exception_.empty() || meaning_.duration_ms.has_value() ||
+           meaning_.http_status.has_value() || meaning_.trace_id.has_value();
+  }
+
   // The object that the message is, or that it spells.
   JsonValue LineInMessage(NestedLine* nested) const {
     if (!message_.IsString()) return message_;
@@ -161,7 +184,7 @@ class MeaningReader::State {
       const MeaningName* const name = FindMeaningName(plain);
       if (name == nullptr) continue;
       for (const MeaningField& field : name->fields) {
-        if (Counts(field, key, place)) TakeMember(field, member.value, place.rank + field.rank);
+        if (Counts(field, key, place)) TakeMember(field, member.value, place);
       }
       if (!member.value.IsObject()) continue;
       if (name->is_prefix) ReadObject(member.value, {place.event, place.rank, place.groups, plain});
@@ -179,16 +202,52 @@ class MeaningReader::State {
     return field.beside.empty() || place.event[field.beside].exists();
   }
 
-  void TakeMember(const MeaningField& field, JsonValue value, std::size_t rank) {
-    const bool is_scalar = value.IsString() || value.type() == JsonType::kNumber;
-    if (field.role != FieldRole::kMessage) {
-      if (is_scalar) Take(field, value.Text(&value_), rank);
-      return;
+  void TakeMember(const MeaningField& field, JsonValue value, const Place& place) {
+    const std::size_t rank = place.rank + field.rank;
+    if (field.role == FieldRole::kMessage) return TakeMessage(field, value, rank);
+    if (field.role == FieldRole::kExceptions) return TakeExceptions(value, rank);
+    if (value.IsString() || value.type() == JsonType::kNumber) {
+      Take(field, value.Text(&value_), rank, place.event);
     }
-    const bool is_line = value.IsObject() && (field.path == "body" || field.path == "message");
-    if ((!is_scalar && !is_line) || rank >= ranks_.message) return;
+  }
+
+  void TakeMessage(const MeaningField& field, JsonValue value, std::size_t rank) {
+    const bool is_named_line = field.path.ends_with("line");  // as a number, it is a source's line
+    const bool is_line =
+        value.IsObject() && (field.path == "body" || field.path == "message" || is_named_line);
+    const bool is_text = value.IsString() || (value.type() == JsonType::kNumber && !is_named_line);
+    if (!is_text && !is_line) return;
+    is_log_line_ = is_log_line_ || field.path != "event";
+    const bool is_blank = is_text && TrimAny(value.Written(), " ").empty();
+    if (is_blank || rank >= ranks_.message) return;
     message_ = value;
     ranks_.message = rank;
+  }
+
+  // The first exception is the cause of the others in Sentry's lists, and the main one in
+  // PostHog's.
+  void TakeExceptions(JsonValue list, std::size_t rank) {
+    for (const JsonValue one : list.items()) {
+      if (rank >= ranks_.exception || !one["type"].IsString()) return;
+      const std::string value = one["value"].Text();
+      exception_ = one["type"].Text().append(value.empty() ? "" : ": ").append(value);
+      ranks_.exception = rank;
+    }
+  }
+
+  void TakeLevel(const MeaningField& field, std::string_view text, std::size_t rank,
+                 JsonValue event) {
+    const std::optional<EventLevel> level = LevelOfValue(field, text);
+    if (!level.has_value() || rank >= ranks_.level) return;
+    if (field.is_of_transport || (field.path == "severity" && event["facility"].exists())) {
+      transport_level_ = level;
+      return;
+    }
+    meaning_.level = level;
+    ranks_.level = rank;
+    const bool is_everyday_name =
+        field.path == "level" || field.path == "lvl" || field.path == "severity";
+    is_level_a_code_ = is_everyday_name && text.size() <= 2;
   }
 
   // Sets `*part` if `value` has one, and no better field has set it.
@@ -200,15 +259,21 @@ class MeaningReader::State {
     *best = rank;
   }
 
-  void Take(const MeaningField& field, std::string_view text, std::size_t rank) {
+  void Take(const MeaningField& field, std::string_view text, std::size_t rank, JsonValue event) {
     switch (field.role) {
       case FieldRole::kLevelName:
       case FieldRole::kLevelNumber:
       case FieldRole::kPriority:
       case FieldRole::kImpliedLevel:
-        return Keep(LevelOfValue(field, text), rank, &meaning_.level, &ranks_.level);
+        return TakeLevel(field, text, rank, event);
+      case FieldRole::kLoggerMark:
+        is_log_line_ = true;
+        return;
+      case FieldRole::kSpanStart:
+        return Keep(DurationOfSpan(event, text, event[field.beside].Written()), rank,
+                    &meaning_.duration_ms, &ranks_.duration);
       case FieldRole::kDuration:
-        return Keep(DurationOfValue(text, field.unit_ms), rank, &meaning_.duration_ms,
+        return Keep(MillisecondsOfValue(text, field.unit_ms), rank, &meaning_.duration_ms,
                     &ranks_.duration);
       case FieldRole::kTraceParent:
         TakeUntil(&text, '-');
@@ -221,13 +286,14 @@ class MeaningReader::State {
       case FieldRole::kException:
         return TakeException(text, rank);
       case FieldRole::kMessage:
+      case FieldRole::kExceptions:
         return;
     }
   }
 
   // Loggers write zeros or a dash outside of a request.
   void TakeTraceId(std::string_view text, std::size_t rank) {
-    if (text.find_first_not_of("0-") == text.npos || rank >= ranks_.trace_id) return;
+    if (text.find_first_not_of("0- ") == text.npos || rank >= ranks_.trace_id) return;
     meaning_.trace_id = text;
     ranks_.trace_id = rank;
   }
@@ -243,8 +309,17 @@ class MeaningReader::State {
   void ReadText(std::string_view text) {
     constexpr std::size_t kRankOfText = (kMaxNestedLines + 1) * kRankOfLine;
     text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+    if (text.empty() && !message_.IsObject()) return;
     meaning_.message = message_.IsObject() ? message_.Line(&value_) : text;
-    if (!meaning_.level.has_value()) meaning_.level = LevelOfMessage(text);
+    if (!meaning_.level.has_value()) {
+      meaning_.level = LevelOfMessage(text, /*may_guess=*/!transport_level_.has_value());
+    }
+    // A line of JSON is never joined.
+    const bool is_of_json_line = ranks_.level >= kRankOfLine && ranks_.level != kNoRank;
+    if (meaning_.level.value_or(EventLevel::kError) <= EventLevel::kInfo && !is_of_json_line &&
+        HasJoinedCrash(text)) {
+      meaning_.level = EventLevel::kError;
+    }
     TakeException(text, kRankOfText);
     const std::string_view line = text.substr(0, text.find('\n'));
     ReadPairs(line, kRankOfText);
@@ -258,24 +333,31 @@ class MeaningReader::State {
   void ReadPairs(std::string_view line, std::size_t rank) {
     const bool is_logfmt = line.find('=') < line.find_first_of(" \t");
     std::string plain;
-    ForEachPairOfLine(line, [&](std::string_view key, std::string_view value) {
+    LinePairs pairs(line);
+    while (const std::optional<LinePair> pair = pairs.Next()) {
       plain.clear();
-      AppendPlainName(key.substr(0, kMaxMeaningNameBytes), &plain);
-      if (is_logfmt && (plain == "msg" || plain == "message")) {
-        AppendUnescaped(value, &meaning_.message.emplace());
+      AppendPlainName(pair->key.substr(0, kMaxMeaningNameBytes), &plain);
+      if (is_logfmt && !pair->value.empty() && (plain == "msg" || plain == "message")) {
+        AppendUnescaped(pair->value, &meaning_.message.emplace());
       }
       const MeaningName* const name = FindMeaningName(plain);
-      if (name == nullptr) return;
+      if (name == nullptr) continue;
       for (const MeaningField& field : name->fields) {
-        if (field.role >= FieldRole::kDuration && Counts(field, key, {.event = {}})) {
-          Take(field, value, rank + field.rank);
+        const bool is_id =
+            field.role == FieldRole::kTraceId || field.role == FieldRole::kTraceParent;
+        const bool is_taken = pair->is_quoted ? is_id : field.role >= FieldRole::kDuration;
+        if (is_taken && Counts(field, pair->key, {.event = {}})) {
+          Take(field, pair->value, rank + field.rank, {});
         }
       }
-    });
+    }
   }
 
   EventMeaning meaning_;
   Ranks ranks_;
+  std::optional<EventLevel> transport_level_;
+  bool is_level_a_code_ = false;  // a number or a letter, under a name that products use too
+  bool is_log_line_ = false;      // a field shows that a logger wrote the event
   JsonValue message_;
   std::string exception_;
   std::array<NestedLine, kMaxNestedLines> lines_;

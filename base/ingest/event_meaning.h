@@ -14,8 +14,8 @@
 namespace carillon {
 
 struct EventMeaning {
-  // The first of these: kError for an HTTP status of 5xx; a level field; the level in the message;
-  // kError for a stack trace or a panic.
+  // The first of these: kError for an HTTP status of 5xx; a level field; the level that the message
+  // states; the priority of syslog; kError for a stack trace or a panic.
   std::optional<EventLevel> level;
   std::optional<std::string> message;  // without colours; of a stack trace, its exception
   std::optional<double> duration_ms;   // only if the unit is known

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <cstddef>
 #include <utility>
 
@@ -29,6 +30,28 @@ double TakeTimeUnit(std::string_view* text) {
     return milliseconds;
   }
   return 0;
+}
+
+// Removes a duration from the start of `text`. Its parts have falling units.
+std::optional<double> TakeDuration(std::string_view* text) {
+  std::optional<double> sum;
+  double last_unit = HUGE_VAL;
+  for (std::string_view rest = *text; !rest.empty() && IsDigit(rest[0]);) {
+    const bool is_attached = rest.size() == text->size();
+    double number = 0;
+    const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), number);
+    rest.remove_prefix(static_cast<std::size_t>(end - rest.data()));
+    if (rest.starts_with(' ')) rest.remove_prefix(1);
+    const double unit = TakeTimeUnit(&rest);
+    if (error != std::errc() || unit == 0 || unit >= last_unit) {
+      return is_attached ? std::nullopt : sum;
+    }
+    sum = sum.value_or(0) + (number * unit);
+    last_unit = unit;
+    *text = rest;
+    if (rest.starts_with(' ')) rest.remove_prefix(1);
+  }
+  return sum;
 }
 
 // `rest` begins with the status, and a duration may be among its next words.
@@ -79,17 +102,23 @@ std::optional<int> HttpStatusOfText(std::string_view text) {
 }
 
 std::optional<double> MillisecondsOfText(std::string_view text) {
-  std::optional<double> sum;
-  while (!text.empty() && IsDigit(text[0])) {
-    double number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-    if (text.starts_with(' ')) text.remove_prefix(1);
-    const double unit = TakeTimeUnit(&text);
-    if (error != std::errc() || unit == 0) return std::nullopt;
-    sum = sum.value_or(0) + (number * unit);
+  return TakeDuration(&text);
+}
+
+std::optional<double> MillisecondsOfValue(std::string_view text, double unit_ms) {
+  constexpr double kTenYearsMs = 10 * 365 * 86'400e3;
+  double number = 0;
+  const char* const end = text.data() + text.size();
+  const std::from_chars_result read = std::from_chars(text.data(), end, number);
+  if (read.ec != std::errc() || (read.ptr == end && unit_ms == 0)) return std::nullopt;
+  double milliseconds = number * unit_ms;
+  if (read.ptr != end) {
+    milliseconds = TakeDuration(&text).value_or(-1);
+    text = TrimAny(text, " ,:");
+    if (text.starts_with("and ") || (!text.empty() && IsDigit(text[0]))) return std::nullopt;
   }
-  return sum;
+  const bool is_possible = milliseconds >= 0 && milliseconds <= kTenYearsMs;
+  return is_possible ? std::optional(milliseconds) : std::nullopt;
 }
 
 std::optional<LineRequest> RequestOfLine(std::string_view line) {

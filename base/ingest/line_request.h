@@ -9,9 +9,13 @@ namespace carillon {
 // The status that `text` consists of, from 100 to 599. nullopt: it is none.
 std::optional<int> HttpStatusOfText(std::string_view text);
 
-// The milliseconds of a duration that states its unit, such as "12ms", "0.4 s", or "1m30s". Other
+// The milliseconds of a duration that states its unit, such as "12ms", "0.4 s", or "1m 30s". Other
 // text may follow it. nullopt: `text` begins with no such duration.
 std::optional<double> MillisecondsOfText(std::string_view text);
+// The milliseconds of a field's value: such a duration, or a number of `unit_ms`, if that is not 0.
+// nullopt: also if a further number follows, as in "2m 30", or if the result exceeds ten years, as
+// it does for a Unix time.
+std::optional<double> MillisecondsOfValue(std::string_view text, double unit_ms);
 
 struct LineRequest {
   int status = 0;

@@ -17,6 +17,7 @@ class MeaningNames {
     AddMessages();
     AddDurations();
     AddRequests();
+    AddOwnFormats();
     for (const std::string_view group :
          {"attributes", "attr", "context", "contextMap", "extra", "fields", "labels", "mdc",
           "metadata", "properties", "span", "State"}) {
@@ -63,6 +64,7 @@ class MeaningNames {
            .beside = beside,
            .is_exact = path == "PRIORITY",
            .is_outermost = true,
+           .is_of_transport = scale == LevelScale::kSyslog,
            .scale = scale});
     };
     Add({.path = "span_status", .role = kLevelName, .beside = "span_kind", .is_outermost = true});
@@ -79,7 +81,13 @@ class MeaningNames {
       add_number(path, LevelScale::kPino);
     }
     add_number("PRIORITY", LevelScale::kSyslog);  // journald
-    Add({.path = "priority", .role = kPriority, .beside = "program", .is_outermost = true});
+    Add({.path = "priority",
+         .role = kPriority,
+         .beside = "program",
+         .is_outermost = true,
+         .is_of_transport = true});
+    AddAll({"pid", "hostname", "logger", "thread"},
+           {.path = {}, .role = kLoggerMark, .is_outermost = true});
     AddAll({"@m", "@mt"}, {.path = {}, .role = kImpliedLevel, .beside = "@t"});  // Serilog
     Add({.path = "span_kind", .role = kImpliedLevel, .beside = "span_id", .is_outermost = true});
   }
@@ -148,6 +156,29 @@ class MeaningNames {
             "res.statusCode", "res.status", "response.status", "response.status_code",
             "response_code", "httpRequest.status", "DownstreamStatus"},
            {.path = {}, .role = kHttpStatus});
+  }
+
+  // Of the formats that collectors and `carillon load` parse.
+  void AddOwnFormats() {
+    // W3C logs. IIS writes milliseconds, where CloudFront and the standard have seconds.
+    Add({.path = "sc-status", .role = kHttpStatus});
+    Add({.path = "time-taken", .role = kDuration, .beside = "x-edge-location", .unit_ms = 1e3});
+    for (const std::string_view of_iis : {"sc-win32-status", "sc-substatus", "s-sitename"}) {
+      Add({.path = "time-taken", .role = kDuration, .beside = of_iis, .unit_ms = 1});
+    }
+    // Sentry, and PostHog's $exception.
+    AddAll({"exception.values", "$exception_list"}, {.path = {}, .role = kExceptions});
+    AddAll({"logentry.formatted", "logentry.message", "transaction"},
+           {.path = {}, .role = kMessage, .beside = "event_id", .is_outermost = true});
+    Add({.path = "name", .role = kMessage, .beside = "is_segment", .is_outermost = true});
+    Add({.path = "contexts.trace.trace_id", .role = kTraceId});
+    Add({.path = "contexts.response.status_code", .role = kHttpStatus});
+    for (const std::string_view end : {"end_timestamp", "timestamp"}) {
+      Add({.path = "start_timestamp", .role = kSpanStart, .beside = end, .is_outermost = true});
+    }
+    // Docker's driver for Splunk.
+    Add({.path = "line", .role = kMessage, .beside = "tag", .is_outermost = true});
+    Add({.path = "event.line", .role = kMessage, .is_outermost = true});
   }
 
   std::unordered_map<std::string, MeaningName> names_;

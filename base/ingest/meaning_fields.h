@@ -23,7 +23,10 @@ enum class FieldRole : std::uint8_t {
   kPriority,      // facility * 8 + severity, of syslog
   kImpliedLevel,  // a logger that writes this field leaves out the level "info"
   kMessage,
-  kException,  // counts only if its value is a stack trace
+  kException,   // counts only if its value is a stack trace
+  kExceptions,  // an array of objects with `type` and `value`
+  kSpanStart,   // seconds since 1970; the field `beside` has the end
+  kLoggerMark,  // loggers write it, and the events of a product do not
   kDuration,
   kTraceId,
   kTraceParent,  // of W3C's Trace Context
@@ -36,6 +39,7 @@ struct MeaningField {
   std::string_view beside = {};  // the field counts only in an event that also has this one
   bool is_exact = false;         // case and punctuation matter
   bool is_outermost = false;     // the field does not count within a group such as `attributes`
+  bool is_of_transport = false;  // a level that counts only if the line itself states none
   LevelScale scale = LevelScale::kPino;  // of kLevelNumber
   double unit_ms = 0;                    // of kDuration; 0: only a value such as "12ms" counts
   std::size_t rank = 0;                  // of two fields with one role, the lower counts

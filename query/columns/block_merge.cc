@@ -73,6 +73,7 @@ StatusOr<BlockInMemory> MergeBlocks(const BlockInMemory& base, const BlockInMemo
     }
   }
   BlockInMemory merged{.block = base.block, .bytes = {}};
+  merged.block.has_log_columns = base.block.has_log_columns || more.block.has_log_columns;
   Bytes* const out = &merged.bytes;
   ASSIGN_OR_RETURN(merged.block.times, CopyColumn(base, base.block.times, out));
   ASSIGN_OR_RETURN(merged.block.texts, CopyColumn(base, base.block.texts, out));

@@ -14,7 +14,8 @@
 namespace carillon::sql {
 namespace {
 
-constexpr std::string_view kMagic = "CRLNCOL5";
+constexpr std::string_view kMagic = "CRLNCOL6";
+constexpr std::string_view kMagicOfVersion5 = "CRLNCOL5";
 constexpr std::string_view kMagicOfVersion4 = "CRLNCOL4";
 constexpr std::string_view kMagicOfVersion3 = "CRLNCOL3";
 constexpr std::string_view kMagicOfVersion2 = "CRLNCOL2";
@@ -29,6 +30,7 @@ constexpr std::uint8_t kHasSearchPart = 32;
 // The flags of a block.
 constexpr std::uint8_t kIsOldBlock = 1;
 constexpr std::uint8_t kHasSearchParts = 2;
+constexpr std::uint8_t kHasLogColumns = 4;
 
 // "a_b" of b in a.
 std::string JoinPath(const std::vector<std::string>& path) {
@@ -99,7 +101,8 @@ void PutEntry(const ColumnBlock& block, Bytes* out) {
   PutEntry(block.table, out);
   PutEntry(block.times, out);
   PutFixed(out, static_cast<std::uint8_t>((block.is_old ? kIsOldBlock : 0) |
-                                          (block.has_search_parts ? kHasSearchParts : 0)));
+                                          (block.has_search_parts ? kHasSearchParts : 0) |
+                                          (block.has_log_columns ? kHasLogColumns : 0)));
   PutEntry(block.texts, out);
 }
 
@@ -188,10 +191,12 @@ bool TakeBlock(Decoder* decoder, ByteSpan trailer, ColumnBlock* block) {
     block->table = TakePart(decoder);
   }
   block->times = TakePart(decoder);
-  const bool is_current = trailer.ends_with(kMagic) || trailer.ends_with(kMagicOfVersion4);
+  const bool is_current =
+      !trailer.ends_with(kMagicOfVersion3) && !trailer.ends_with(kMagicOfVersion2);
   const std::uint8_t flags = is_current ? decoder->Fixed<std::uint8_t>() : kIsOldBlock;
   block->is_old = (flags & kIsOldBlock) != 0;
   block->has_search_parts = (flags & kHasSearchParts) != 0;
+  block->has_log_columns = (flags & kHasLogColumns) != 0;
   block->texts = is_current ? TakePart(decoder) : FilePart{.offset = block->offset};
   return !decoder->failed();
 }
@@ -341,8 +346,9 @@ Bytes EncodeColumnDirectory(const ColumnFile& file) {
   const std::uint32_t crc = Crc32c(out);
   PutFixed(&out, size);
   PutFixed(&out, crc);
+  if (std::ranges::any_of(file.blocks, &ColumnBlock::has_log_columns)) return out += kMagic;
   const bool is_of_version_5 = std::ranges::any_of(file.blocks, &ColumnBlock::has_search_parts);
-  return out += is_of_version_5 ? kMagic : kMagicOfVersion4;
+  return out += is_of_version_5 ? kMagicOfVersion5 : kMagicOfVersion4;
 }
 
 StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_bytes) {
@@ -350,8 +356,8 @@ StatusOr<FilePart> FindColumnDirectory(ByteSpan trailer, std::uint64_t file_byte
   const auto size = decoder.Fixed<std::uint32_t>();
   const auto crc = decoder.Fixed<std::uint32_t>();
   const ByteSpan magic = decoder.Take(kMagic.size());
-  const bool is_known = magic == kMagic || magic == kMagicOfVersion4 || magic == kMagicOfVersion3 ||
-                        magic == kMagicOfVersion2;
+  const bool is_known = magic == kMagic || magic == kMagicOfVersion5 || magic == kMagicOfVersion4 ||
+                        magic == kMagicOfVersion3 || magic == kMagicOfVersion2;
   if (!is_known && magic.starts_with(kMagic.substr(0, kMagic.size() - 1))) {
     return DataLoss("the column file has another format version");
   }

@@ -64,6 +64,9 @@ struct ColumnBlock {
   bool is_old = false;
   // Some field has a search part, so the block's file needs format version 5.
   bool has_search_parts = false;
+  // It has a log column (log_columns.h) that release 0.6.0 would take for a field of the events, so
+  // the block's file needs format version 6.
+  bool has_log_columns = false;
   // Format version 2 lists a block's fields in the file's directory, not in the block. For such a
   // file this holds that list, as EncodeFieldTable writes it.
   Bytes held_table = {};

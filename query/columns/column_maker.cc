@@ -462,7 +462,7 @@ void ColumnMaker::State::Clear() {
 ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file,
                                 std::span<const FieldPath> used) {
   state_->Flush();
-  ColumnBlock block{.offset = offset};
+  ColumnBlock block{.has_log_columns = !state_->log_paths.empty(), .offset = offset};
   const std::uint64_t origin = offset - file->size();  // of `file`; it may wrap around
   const auto append = [&](const EncodedColumn& column) {
     const FilePart head = HeadOf(column, origin + file->size());

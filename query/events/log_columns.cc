@@ -8,9 +8,10 @@
 namespace carillon::sql {
 namespace {
 
-// A node does not know the names of other rules, so a new rule also needs a new SQL version.
-// SearchEvents must then still skip the columns of this rule, which older column files have.
-constexpr std::string_view kLogRuleSuffix = " (rule 1)";
+// A node does not know the names of later rules, so a new rule also needs a new kVersionOfLogRule,
+// and a new version of the column files that hold its values.
+constexpr std::string_view kLogRuleSuffix = " (rule 2)";
+constexpr std::string_view kFirstLogRuleSuffix = " (rule 1)";
 
 Value TextOrNull(const std::optional<std::string>& text) {
   return text.has_value() ? Value::Text(*text) : Value::Null();
@@ -24,8 +25,9 @@ FieldPath ResolveLogColumn(FieldPath written) {
 }
 
 std::optional<LogColumn> LogColumnAt(std::span<const std::string> parts) {
-  if (parts.size() != 1 || !parts[0].ends_with(kLogRuleSuffix)) return std::nullopt;
+  if (parts.size() != 1) return std::nullopt;
   std::string_view name = parts[0];
+  if (!name.ends_with(kLogRuleSuffix) && !name.ends_with(kFirstLogRuleSuffix)) return std::nullopt;
   name.remove_suffix(kLogRuleSuffix.size());
   const auto* const found = std::ranges::find(kLogColumns, name, &LogColumnName::name);
   if (found == kLogColumns.end()) return std::nullopt;

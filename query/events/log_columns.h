@@ -23,7 +23,8 @@ inline constexpr char kIsErrorSql[] = "coalesce(_level = 'error', _http_status >
 
 // The reserved path if `written` names such a column in a query; otherwise `written`.
 FieldPath ResolveLogColumn(FieldPath written);
-// The column that has the reserved path `parts`; nullopt: it is the path of an ordinary field.
+// The column that has the reserved path `parts`, also by an earlier rule. nullopt: it is the path
+// of an ordinary field.
 std::optional<LogColumn> LogColumnAt(std::span<const std::string> parts);
 // The reverse of ResolveLogColumn. An event's own field at the result wins over the computed value.
 FieldPath OwnFieldOf(FieldPath path);

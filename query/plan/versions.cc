@@ -6,6 +6,7 @@
 
 #include <re2/re2.h>
 
+#include "base/text/split.h"
 #include "base/time/event_time.h"
 #include "query/events/log_columns.h"
 #include "query/functions/functions.h"
@@ -53,6 +54,17 @@ constexpr auto kNewColumns = std::to_array<NewName>({
     {"_trace_id", 6},
     {"_http_status", 6},
 });
+
+// Version 0.6 has these columns too, but computes some of their values in another way.
+constexpr SqlVersion kVersionOfLogRule = 7;
+
+// Whether `part` reads such a column. Above a subquery, a function takes it out of the event.
+bool ReadsLogColumn(const Query& query, const Expression& part) {
+  if (part.op == Op::kSlot) return LogColumnAt(query.columns[part.slot].path.parts).has_value();
+  if (part.function == nullptr || part.function->name != "a field") return false;
+  return LogColumnAt(std::array{std::string(TrimAny(part.arguments[2].constant.text, "[\"]"))})
+      .has_value();
+}
 
 SqlVersion VersionOfName(std::span<const NewName> names, std::string_view name) {
   const auto found = std::ranges::find(names, name, &NewName::name);
@@ -171,6 +183,7 @@ SqlVersion VersionNeededBy(const Query& query) {
       version = std::max(version, VersionOfFunction(part.function->name));
     if (part.op == Op::kAnyElement && part.arguments.size() > 2)
       version = std::max<SqlVersion>(version, 5);
+    if (ReadsLogColumn(query, part)) version = std::max(version, kVersionOfLogRule);
     if (part.op != Op::kFoldElements) return;
     version = std::max<SqlVersion>(version, 6);
     note_aggregate(static_cast<AggregateKind>(part.slot % kFoldsDistinct));

@@ -7,6 +7,7 @@
 #include "base/checksum.h"
 #include "base/coding.h"
 #include "base/model/epoch_set.h"
+#include "query/events/log_columns.h"
 
 namespace carillon {
 namespace {
@@ -77,6 +78,8 @@ void UsedFields::Restore(ByteSpan bytes) {
     for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
       path.parts.emplace_back(decoder.String());
     }
+    // An earlier release has saved the names of its own rule.
+    if (sql::LogColumnAt(path.parts)) path = sql::ResolveLogColumn(sql::OwnFieldOf(path));
     if (!decoder.failed()) Note(bucket, {&path, 1}, at);
   }
   const std::scoped_lock lock(mutex_);

@@ -77,6 +77,9 @@ TEST(EventMeaningTest, TheLinesOwnLevelBeatsAWordInsideIt) {
       {"the user has typed the word ERROR twice level=info", "info"},
       {"[error-handler] DEBUG started", "debug"},
       {"WARN retrying\njava.io.IOException: closed\n\tat a.B.c(B.java:1)", "warning"},
+      {"INFO paid\nTraceback (most recent call last):\n  File \"a.py\"\nKeyError: 1", "error"},
+      {"DEBUG paid\npanic: no card", "error"},
+      {"INFO the last result:\nKeyError: 1", "info"},
       {"ValueError: INFO is missing", "error"},
       {"Dec 24, 2026 2:05:01 PM Pay main\nWARNING: low", "warning"},
       {"<4>ERROR is near", "warning"},
@@ -105,6 +108,78 @@ TEST(EventMeaningTest, ADurationNeedsAKnownUnit) {
         R"({"duration":"12 months"})", R"({"duration_ms":1e308})", R"({"duration_ms":"nan"})"}) {
     EXPECT_EQ(MeaningOfJson(json).duration_ms, std::nullopt) << json;
   }
+}
+
+TEST(EventMeaningTest, TheProgramsLevelBeatsTheTransports) {
+  for (const std::string_view transport :
+       {R"("facility":"daemon","severity":"err","message")", R"("PRIORITY":"3","MESSAGE")",
+        R"("level":3,"short_message")", R"("priority":27,"program":"shop","message")"}) {
+    const auto level_of = [&](std::string_view line) {
+      return LevelOfJson(fmt::format("{{{}:{}}}", transport, JsonString(line)));
+    };
+    EXPECT_EQ(level_of("INFO:root:order placed"), "info") << transport;
+    EXPECT_EQ(level_of(R"({"level":"warn","msg":"low"})"), "warning") << transport;
+    EXPECT_EQ(level_of("could not read the reply to INFO from the cache"), "error") << transport;
+  }
+}
+
+TEST(EventMeaningTest, ANumberOrALetterIsALevelOnlyInALogLine) {
+  for (const std::string_view json :
+       {R"({"type":"level_up","level":50})", R"({"level":"E","slot":12})",
+        R"({"event":"level_up","level":50})"}) {
+    EXPECT_EQ(LevelOfJson(json), "") << json;
+  }
+  for (const std::string_view json :
+       {R"({"level":50,"pid":7,"order":1})", R"({"level":"E","msg":"","order":1})",
+        R"({"level":"error","order":1})"}) {
+    EXPECT_EQ(LevelOfJson(json), "error") << json;
+  }
+}
+
+TEST(EventMeaningTest, AQuotationSaysNothingAboutItsLine) {
+  for (const std::string_view line :
+       {"LOG:  statement: select 1 from jobs where status=500",
+        "LOG:  statement: UPDATE jobs SET a=1, duration_ms=9, status=500",
+        R"(INFO searched for "x status=500 took=9ms today")"}) {
+    EXPECT_EQ(LevelOfJson(JsonOfMessage(line)), "info") << line;
+    EXPECT_EQ(MeaningOfJson(JsonOfMessage(line)).duration_ms, std::nullopt) << line;
+  }
+  for (const std::string_view line :
+       {"INFO update done status=500", R"(INFO "GET /?a=" "b=1" status=500)",
+        R"(sql="select 1 where a=1" status=500)"}) {
+    EXPECT_EQ(MeaningOfJson(JsonOfMessage(line)).http_status, 500) << line;
+  }
+}
+
+TEST(EventMeaningTest, ABlankPartlyReadOrAbsurdValueIsNull) {
+  EXPECT_EQ(MeaningOfJson(R"({"elapsed":"2m 30s"})").duration_ms, 150'000);
+  EXPECT_EQ(MeaningOfJson(JsonOfMessage("done elapsed=2m 30s")).duration_ms, 150'000);
+  EXPECT_EQ(MeaningOfJson(JsonOfMessage("done took=2s 30 rows")).duration_ms, 2000);
+  for (const std::string_view json :
+       {R"({"request_time":1798871818})", R"({"elapsed":"2m 30"})", R"({"took":"2m, 30 sec"})",
+        R"({"msg":"done duration_ms=1,200"})", R"({"duration_ms":""})"}) {
+    EXPECT_EQ(MeaningOfJson(json).duration_ms, std::nullopt) << json;
+  }
+  EXPECT_EQ(MeaningOfJson(R"({"message":"","msg":"paid"})").message, "paid");
+  EXPECT_EQ(MeaningOfJson(R"({"message":"\n"})").message, std::nullopt);
+  EXPECT_EQ(MeaningOfJson(R"({"trace_id":" "})").trace_id, std::nullopt);
+}
+
+TEST(EventMeaningTest, KnowsTheFormatsThatCarillonParses) {
+  const EventMeaning iis = MeaningOfJson(R"({"sc-status":500,"sc-substatus":0,"time-taken":1200})");
+  EXPECT_EQ(iis.level, EventLevel::kError);
+  EXPECT_EQ(iis.duration_ms, 1200);
+  const EventMeaning sentry =
+      MeaningOfJson(R"({"exception":{"values":[{"type":"TypeError","value":"no total"}]},)"
+                    R"("contexts":{"trace":{"trace_id":"ab"}}})");
+  EXPECT_EQ(sentry.message, "TypeError: no total");
+  EXPECT_EQ(sentry.trace_id, "ab");
+  EXPECT_EQ(MeaningOfJson(R"({"span_id":"a","start_timestamp":1798871818.1,)"
+                          R"("end_timestamp":1798871818.35})")
+                .duration_ms,
+            250);
+  EXPECT_EQ(LevelOfJson(R"({"properties":{"$exception_list":[{"type":"Error"}]}})"), "error");
+  EXPECT_EQ(LevelOfJson(R"({"line":"WARN low","source":"stdout","tag":"4f"})"), "warning");
 }
 
 RC_GTEST_PROP(EventMeaningTest, ColorsChangeNothing, ()) {
