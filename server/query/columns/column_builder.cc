@@ -12,6 +12,7 @@
 #include "base/model/expiry.h"
 #include "base/process/compute_turns.h"
 #include "query/columns/column_maker.h"
+#include "query/events/log_columns.h"
 #include "ring/changes/bucket_change.h"
 
 namespace carillon {
@@ -26,6 +27,7 @@ struct ColumnBuilder::Survey {
   std::shared_ptr<const HourColumns> columns;  // before the list; null: there were none
   std::vector<sql::FieldPath> used;
   bool makes_search_parts = false;
+  bool makes_log_columns = false;                                    // with all fields
   std::map<const OpenColumnFile::Block*, std::uint64_t> found = {};  // its chunks that are ours
   std::vector<ChunkInfo> missing = {};
   std::vector<const OpenColumnFile::Block*> lacking = {};  // of the files that are replaced
@@ -128,7 +130,7 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
   if (is_brief && goal != ColumnGoal::kClose) goal = ColumnGoal::kCheck;
   const std::uint64_t now = buckets_->NowSeconds();
   for (const auto name : absl::StrSplit(bucket->pinned_fields, ',', absl::SkipEmpty())) {
-    used.push_back({.parts = absl::StrSplit(name, '.')});
+    used.push_back(sql::ResolveLogColumn({.parts = absl::StrSplit(name, '.')}));
   }
   Survey survey{.hour = hour,
                 .goal = goal,
@@ -137,7 +139,8 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
                 .recent_from = now - ColumnUpkeep::kFreshRest - ColumnUpkeep::kFreshDelay,
                 .columns = files_->Find(hour),
                 .used = std::move(used),
-                .makes_search_parts = level >= kLevel6};
+                .makes_search_parts = level >= kLevel6,
+                .makes_log_columns = level >= kLevel7};
   if (goal == ColumnGoal::kCheck && survey.columns == nullptr) {
     return ColumnUpkeep::Look{.result = Looked::kNeedsNone};
   }
@@ -414,6 +417,12 @@ Status ColumnBuilder::AddChunks(const ColumnPlan& plan, Survey* survey, Output* 
   const bool has_all_fields = !survey->is_busy && AffordsAllFields(survey->missing, survey->goal);
   std::vector<sql::FieldPath> used = survey->used;
   if (!AffordsSearch(survey->missing)) std::erase(used, sql::FieldPath());
+  // The dashboard asks for these when it opens. The other two would take 36 bytes an event.
+  for (const char* name : {"_level", "_http_status", "_duration_ms"}) {
+    if (has_all_fields && survey->makes_log_columns) {
+      used.push_back(sql::ResolveLogColumn({.parts = {name}}));
+    }
+  }
   std::vector<Slice> slices;
   for (auto& chunks : SliceByBlocks(std::exchange(survey->missing, {}), plan, threads_.count)) {
     slices.push_back(
@@ -443,7 +452,7 @@ Status ColumnBuilder::AddSomeTypes(const ColumnPlan& plan, const Survey& survey,
   sql::ColumnMaker maker =
       slice->has_all_fields ? sql::ColumnMaker() : sql::ColumnMaker(slice->used);
   if (!survey.makes_search_parts) maker.OmitSearchParts();
-  maker.ComputeLogColumns(survey.used);
+  maker.ComputeLogColumns(slice->used);
   std::set<std::pair<std::string_view, std::string_view>> types;
   bool takes_new_types = true;
   for (const ChunkInfo& chunk : chunks) {
