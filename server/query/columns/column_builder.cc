@@ -33,6 +33,8 @@ struct ColumnBuilder::Survey {
   std::vector<const OpenColumnFile::Block*> lacking = {};  // of the files that are replaced
   std::uint64_t recent_seconds = 0;
   std::uint64_t recent_raw_bytes = 0;  // of our chunks
+  std::uint64_t raw_bytes = 0;         // the same in all listed seconds
+  bool rebuilds_all = false;           // to add the fields that are not in use
   Digest ours = {};                    // all chunks that this node computes
   std::uint64_t listed = 0;            // chunks of all nodes
   std::uint64_t left_out = 0;          // bytes of chunks that cannot be read or made into columns
@@ -169,6 +171,7 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
   const bool is_busy = goal == ColumnGoal::kExtend && !survey.used.empty() &&
                        IsBusy(survey.recent_raw_bytes, survey.recent_seconds, step.is_busy);
   survey.is_busy = survey.is_busy || is_busy;
+  survey.rebuilds_all = step.adds_other_fields && AffordsAllFieldsOfHour(survey.raw_bytes);
   if (stamp && stamp->listed) {
     // Otherwise two members could have the same token for lists before and after a commit.
     const StatusOr<HoursAnswer> after = buckets_->ListTokens(hour.bucket, EpochsOfHour(hour.hour));
@@ -234,6 +237,7 @@ Status ColumnBuilder::List(const ChunkOwners& owners, Survey* survey) {
       survey->recent_seconds += is_recent ? 1 : 0;
       for (const ChunkInfo& chunk : second.chunks) {
         if (!owners.IsSelf(owners.PrimaryOf(bucket, chunk.key))) continue;
+        survey->raw_bytes += chunk.raw_bytes;
         survey->recent_raw_bytes += is_recent ? chunk.raw_bytes : 0;
         RETURN_IF_ERROR(Sort(chunk, survey));
       }
@@ -298,7 +302,8 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
   const auto lacks_fields = [&](const std::shared_ptr<const OpenColumnFile>& file) {
     return !files_->LackingBlocks(survey->hour, file->number()).empty();
   };
-  const bool adds_fields = goal != ColumnGoal::kCheck && std::ranges::any_of(files, lacks_fields);
+  const bool adds_fields = survey->rebuilds_all ||
+                           (goal != ColumnGoal::kCheck && std::ranges::any_of(files, lacks_fields));
   if (is_stamped && survey->missing.empty() && !may_merge && !adds_fields) return OkStatus();
 
   std::vector<ColumnAmount> amounts;
@@ -312,11 +317,12 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
   }
   // A block that lacks a field does not wait for enough new chunks.
   if (adds_fields) goal = std::max(goal, ColumnGoal::kComplete);
-  const auto plan = PlanColumnFile(amounts, missing, goal,
-                                   {.listed_chunks = survey->listed,
-                                    .is_busy = survey->is_busy,
-                                    .needs_one_file = !buckets_->IsUpgraded()});
+  auto plan = PlanColumnFile(amounts, missing, goal,
+                             {.listed_chunks = survey->listed,
+                              .is_busy = survey->is_busy,
+                              .needs_one_file = !buckets_->IsUpgraded()});
   if (!plan) return OkStatus();
+  if (survey->rebuilds_all) std::ranges::fill(plan->uses, ColumnPlan::Use::kRebuilt);
 
   ASSIGN_OR_RETURN(auto writer, files_->Write(survey->hour));
   Output output(std::move(writer), survey->hour);
@@ -327,6 +333,7 @@ Status ColumnBuilder::Write(ColumnGoal goal, std::optional<ColumnStamp> stamp, S
     replaced.insert(files[i]->number());
     RETURN_IF_ERROR(
         TakeOver(*files[i], plan->uses[i] == ColumnPlan::Use::kRebuilt, survey, &output));
+    if (survey->missing.size() >= kMaxMissing) RETURN_IF_ERROR(AddChunks(*plan, survey, &output));
   }
   RETURN_IF_ERROR(AddFields(survey, &output));
   RETURN_IF_ERROR(AddChunks(*plan, survey, &output));

@@ -9,6 +9,7 @@ namespace carillon {
 namespace {
 
 constexpr std::uint64_t kRawBytesPerSecond = 8'000'000;  // for all fields
+constexpr std::uint64_t kBusyRawBytesPerSecond = 2'000'000;
 constexpr std::uint64_t kSearchedRawBytesPerSecond = 64'000'000;
 
 std::uint64_t RawBytesOfChunks(std::span<const ChunkInfo> chunks) {
@@ -94,6 +95,10 @@ bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal) {
   return RawBytesOfChunks(chunks) <= seconds * kRawBytesPerSecond;
 }
 
+bool AffordsAllFieldsOfHour(std::uint64_t raw_bytes) {
+  return raw_bytes <= kHourSeconds * kRawBytesPerSecond;
+}
+
 bool AffordsSearch(std::span<const ChunkInfo> chunks) {
   return chunks.empty() ||
          RawBytesOfChunks(chunks) <= SecondsSpannedBy(chunks) * kSearchedRawBytesPerSecond;
@@ -101,7 +106,7 @@ bool AffordsSearch(std::span<const ChunkInfo> chunks) {
 
 bool IsBusy(std::uint64_t raw_bytes, std::uint64_t seconds, bool was_busy) {
   const std::uint64_t least_seconds = was_busy ? 1 : 3;
-  return seconds >= least_seconds && raw_bytes > seconds * kRawBytesPerSecond;
+  return seconds >= least_seconds && raw_bytes > seconds * kBusyRawBytesPerSecond;
 }
 
 std::vector<std::vector<ChunkInfo>> SliceByBlocks(std::vector<ChunkInfo> chunks,

@@ -72,15 +72,17 @@ std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
 // over the chunks' time span, or over the whole hour once it has ended. Requires: the chunks are of
 // one hour, and ordered by key.
 bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal);
+// The same for a whole hour, of which the node is the primary for `raw_bytes` of events.
+bool AffordsAllFieldsOfHour(std::uint64_t raw_bytes);
 
 // Whether new blocks of `chunks` get all fields because people search the whole event. They do if
 // that costs at most about half a core. Otherwise only the blocks that a search reads get them, so
 // that the other fields in use do not fall behind. Requires: the chunks are ordered by key.
 bool AffordsSearch(std::span<const ChunkInfo> chunks);
 
-// Whether a node receives events too fast to build columns for all fields. It has received
-// `raw_bytes` of events for the newest `seconds` seconds that have chunks. One or two seconds may
-// be a burst, so they count only if the bucket `was_busy` before.
+// Whether a node receives events so fast that the fields in use must not wait for the others. It
+// has received `raw_bytes` of events for the newest `seconds` seconds that have chunks. One or two
+// seconds may be a burst, so they count only if the bucket `was_busy` before.
 bool IsBusy(std::uint64_t raw_bytes, std::uint64_t seconds, bool was_busy = false);
 
 // Splits `chunks` into at most `count` consecutive slices. Each slice fills about the same number

@@ -116,6 +116,7 @@ std::optional<ColumnUpkeep::Step> ColumnUpkeep::LookAt(const HourName& hour, con
     return std::nullopt;
   }
   step.is_busy = known.is_busy && step.goal == ColumnGoal::kExtend;
+  step.adds_other_fields = known.lacks_other_fields && step.goal == ColumnGoal::kClose;
   return step;
 }
 
@@ -211,6 +212,8 @@ void ColumnUpkeep::HandleLooked(const Step& step, const Digest& state, const Loo
   known.fresh_since = is_reached ? began : 0;
   if (!is_reached || !step.is_fresh) known.looked_since = known.fresh_since;
   known.is_busy = is_reached && look.is_busy;
+  if (step.is_busy || look.is_busy) known.lacks_other_fields = true;
+  if (step.adds_other_fields && is_reached) known.lacks_other_fields = false;
   if (!is_reached || step.from == 0) known.listed_entries = is_reached ? state.count : 0;
   if (is_reached && (step.goal >= ColumnGoal::kComplete || known.expires_at <= began)) {
     known.expires_at = look.expires_at;

@@ -21,7 +21,8 @@ namespace carillon {
 //   An hour that is over waits at most kLongRest for that, since late events may never stop.
 // * The rest after a look at the whole hour grows with the hour's chunks. During that rest, looks
 //   list only the newest seconds. A busy hour also gets a *fresh* look at its last few seconds
-//   every kFreshRest. A new hour is busy if the hour before it is.
+//   every kFreshRest. A new hour is busy if the hour before it is. It gets only the fields in use,
+//   and the others when it is over.
 // * Listing a whole growing hour needs a reason: a removal, a ring change, or a query that found
 //   late chunks without columns. Growth by an eighth is a reason too, but not in a busy hour, where
 //   the list would delay the fresh looks by many seconds.
@@ -44,6 +45,8 @@ class ColumnUpkeep {
     bool is_fresh = false;
     bool purges = false;  // the hour has files, and has changed since chunks may have been removed
     std::uint64_t must_outlast = 0;  // no files if an entry expires by this second
+    bool adds_other_fields =
+        false;  // the hour is over, and was busy: it has only the fields in use
   };
 
   // The following durations are in seconds.
@@ -139,8 +142,9 @@ class ColumnUpkeep {
     std::uint64_t expires_at = 0;                 // as Look::expires_at
     std::optional<std::uint64_t> expiry_look_at;  // set while the hour is expiring
     bool is_busy = false;
-    bool may_have_removed = true;  // the files may hold removed chunks
-    bool needs_whole_look = true;  // also while the hour is busy
+    bool lacks_other_fields = false;  // it has been busy since it was last closed
+    bool may_have_removed = true;     // the files may hold removed chunks
+    bool needs_whole_look = true;     // also while the hour is busy
     bool needs_none = false;
   };
   // The hour whose column files are being updated in the background, and whether chunks were

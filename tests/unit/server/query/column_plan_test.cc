@@ -48,7 +48,7 @@ TEST(ColumnPlanTest, CopiesTheLightFilesOfABusyHourAndRebuildsNone) {
   EXPECT_EQ(UsesOf(files, 20'000, ColumnGoal::kExtend, {.is_busy = true}),
             "s" + std::string(16, 'c'));
   EXPECT_TRUE(IsBusy(60'000'000, 6));
-  EXPECT_FALSE(IsBusy(42'000'000, 6));
+  EXPECT_FALSE(IsBusy(10'000'000, 6));
   EXPECT_FALSE(IsBusy(100'000'000, 1));
   EXPECT_TRUE(IsBusy(100'000'000, 1, /*was_busy=*/true));
   EXPECT_FALSE(IsBusy(0, 0, /*was_busy=*/true));
