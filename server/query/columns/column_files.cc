@@ -213,6 +213,16 @@ std::set<std::uint64_t> ColumnFiles::LackingBlocks(const HourName& hour,
   return known->second.at(number).lacking_blocks;
 }
 
+std::set<HourName> ColumnFiles::LackingHours() const {
+  const std::lock_guard lock(mutex_);
+  const auto is_lacking = [](const auto& file) { return !file.second.lacking_blocks.empty(); };
+  std::set<HourName> hours;
+  for (const auto& [hour, files] : known_) {
+    if (std::ranges::any_of(files, is_lacking)) hours.insert(hour);
+  }
+  return hours;
+}
+
 std::set<HourName> ColumnFiles::TakeOutdated() {
   const std::lock_guard lock(mutex_);
   return std::exchange(outdated_, {});

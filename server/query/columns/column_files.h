@@ -53,6 +53,8 @@ class ColumnFiles {
   // The offsets of the blocks in the hour's file `number` that lack a column which a query needed
   // (ReportLacking).
   std::set<std::uint64_t> LackingBlocks(const HourName& hour, std::uint32_t number) const;
+  // The hours that have such a block. Cost: O(files).
+  std::set<HourName> LackingHours() const;
   // Returns the hours whose column files need an update: since the last call, a query found them
   // outdated or without a needed column, or they were found damaged or were all removed.
   std::set<HourName> TakeOutdated();

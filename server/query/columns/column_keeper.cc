@@ -27,16 +27,19 @@ ColumnKeeper::ColumnKeeper(const NodeContext& parts, const Store* store, ColumnF
       files_(files),
       options_(options),
       tasks_(parts.scheduler),
-      urgent_builder_(parts.store, store, files,
-                      {.scheduler = parts.scheduler,
-                       .lane = TaskLane::kColumns,
-                       .count = options.threads,
-                       .stopping = &tasks_.stopping()}),
-      slow_builder_(parts.store, store, files,
-                    {.scheduler = parts.scheduler,
-                     .lane = TaskLane::kBlocks,
-                     .count = options.threads,
-                     .stopping = &tasks_.stopping()}) {}
+      urgent_builder_(BuilderIn(TaskLane::kColumns)),
+      awaited_builder_(BuilderIn(TaskLane::kColumns)),
+      slow_builder_(BuilderIn(TaskLane::kBlocks)) {}
+
+ColumnBuilder ColumnKeeper::BuilderIn(TaskLane lane) {
+  return {parts_.store,
+          store_,
+          files_,
+          {.scheduler = parts_.scheduler,
+           .lane = lane,
+           .count = options_.threads,
+           .stopping = &tasks_.stopping()}};
+}
 
 void ColumnKeeper::Start() {
   const std::lock_guard lock(mutex_);
@@ -198,6 +201,12 @@ bool ColumnKeeper::IsUrgent(const ColumnUpkeep::Step& step) const {
          !files_->used_fields()->Of(step.hour.bucket, Now()).empty();
 }
 
+void ColumnKeeper::NoteAwaited(std::uint64_t now) {
+  const std::set<HourName> lacking = files_->LackingHours();
+  std::erase_if(awaited_, [&](const auto& one) { return !lacking.contains(one.first); });
+  for (const HourName& hour : lacking) awaited_.try_emplace(hour, now);
+}
+
 // Starts a slow look unless one runs, and takes one urgent step. False: none was due.
 bool ColumnKeeper::KeepNext() {
   for (const HourName& hour : files_->TakeOutdated()) {
@@ -212,11 +221,18 @@ bool ColumnKeeper::KeepNext() {
     return upkeep_.Next(files, room, now,
                         [&](const ColumnUpkeep::Step& one) { return IsUrgent(one) == is_urgent; });
   };
+  NoteAwaited(now);
   if (!has_slow_look_) {
-    if (const auto slow = next(/*is_urgent=*/false)) StartSlowLook(*slow);
+    auto slow = upkeep_.Next(files, room, now, [this](const ColumnUpkeep::Step& one) {
+      return awaited_.contains(one.hour) && !IsUrgent(one);
+    });
+    if (!slow) slow = next(/*is_urgent=*/false);
+    if (slow) StartSlowLook(*slow);
   }
   const auto step = next(/*is_urgent=*/true);
-  waiting_since_ = upkeep_.WaitingSince(now).value_or(0);
+  std::optional<std::uint64_t> oldest = upkeep_.WaitingSince(now);
+  for (const auto& [hour, since] : awaited_) oldest = std::min(oldest.value_or(since), since);
+  waiting_since_ = oldest.value_or(0);
   if (!step) {
     idle_until_ = upkeep_.NextDeadline(now);
     has_busy_hour_ = upkeep_.HasBusyHour(now);
@@ -236,8 +252,9 @@ void ColumnKeeper::StartSlowLook(const ColumnUpkeep::Step& step) {
   upkeep_.HandleStarted(step.hour);
   has_slow_look_ = true;
   const Look look{.step = step, .state = upkeep_.StateOf(step.hour), .began = Now()};
-  tasks_.Run(TaskLane::kBlocks, [this, look] {
-    Look ended = Run(look, &slow_builder_);
+  const bool is_awaited = awaited_.contains(step.hour);
+  tasks_.Run(is_awaited ? TaskLane::kColumns : TaskLane::kBlocks, [this, look, is_awaited] {
+    Look ended = Run(look, is_awaited ? &awaited_builder_ : &slow_builder_);
     std::unique_lock lock(mutex_);
     ended_slow_look_ = std::move(ended);
     const TaskGroup::TaskId task = task_;

@@ -15,7 +15,8 @@ namespace carillon {
 // Makes column files from the chunks whose primary this node is. ColumnUpkeep decides which work is
 // due. One background task, with a larger share than queries, does the urgent work: it removes
 // files, clears them of deleted events, and adds the new chunks of buckets that are being queried.
-// It passes all other updates, one at a time, to a thread with a small share.
+// It passes all other updates, one at a time, to another thread. That has a small share, unless
+// queries lack the columns that it builds.
 class ColumnKeeper {
  public:
   struct Options {
@@ -33,7 +34,7 @@ class ColumnKeeper {
   void Stop();
 
   // The age in seconds of the oldest change in this node's store that its column files do not
-  // reflect yet. Any thread may call it.
+  // reflect yet, or of the oldest need of a query for a further column. Any thread may call it.
   std::uint64_t LagSeconds() const;
 
  private:
@@ -52,7 +53,9 @@ class ColumnKeeper {
   StatusOr<Digest> SumOfStore() const;
   void Tidy();
   void KnowFiles();
+  ColumnBuilder BuilderIn(TaskLane lane);
   bool IsUrgent(const ColumnUpkeep::Step& step) const;
+  void NoteAwaited(std::uint64_t now);
   bool KeepNext();
   void StartSlowLook(const ColumnUpkeep::Step& step);
   void EndSlowLook();
@@ -76,6 +79,7 @@ class ColumnKeeper {
   std::uint64_t written_ = 0;
   std::map<std::string, std::uint64_t> removed_;
   std::atomic<std::uint64_t> waiting_since_{0};  // 0: nothing waits
+  std::map<HourName, std::uint64_t> awaited_;    // since when queries have lacked a column of each
   bool has_slow_look_ = false;
   bool has_busy_hour_ = false;
   std::uint64_t idle_until_ = 0;  // no step is due before this second; any change resets it
@@ -84,6 +88,7 @@ class ColumnKeeper {
   std::optional<Look> ended_slow_look_;
   TaskGroup tasks_;
   ColumnBuilder urgent_builder_;
+  ColumnBuilder awaited_builder_;
   ColumnBuilder slow_builder_;
 };
 
