@@ -42,7 +42,7 @@ struct ServerConfig {
   std::uint64_t ballast_mib = 64;
   std::uint64_t min_free_percent = 5;
   std::uint64_t watermark_free_percent = 0;
-  std::uint64_t columns_percent = 10;
+  std::uint64_t columns_percent = 50;
   std::uint64_t index_cache_mib = 0;   // 0: a share of the memory (MemoryPlan)
   std::uint64_t index_buffer_mib = 0;  // likewise
   std::uint64_t read_threads = 4;

@@ -118,7 +118,7 @@ QueryOptions QueryOptionsOf(const ServerConfig& config, const ServerCoreOptions&
           .column_directories = core.directories,
           .column_percent = config.columns_percent,
           .column_threads = core.memory.column_threads,
-          .min_free = core.store.min_free};
+          .min_free = std::max(core.store.min_free, core.store.watermark_free)};
 }
 
 // One for each core: they read, check, encrypt, and send the chunks of their connections.

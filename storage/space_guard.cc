@@ -26,7 +26,14 @@ StatusOr<std::uint64_t> SpaceGuard::Room() const {
   ASSIGN_OR_RETURN(const DiskSpace space, files_->Space(directory_));
   const auto kept =
       static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules_.min_free);
-  return space.free_bytes - std::min(space.free_bytes, kept);
+  std::uint64_t usable = space.free_bytes;
+  // Column files (docs/FORMATS.md) give way to events, so they must not stop a change of the ring.
+  const std::string columns = directory_ + "/columns";
+  for (const std::string& name : files_->List(columns).value_or(std::vector<std::string>())) {
+    const auto file = files_->OpenReadable(fmt::format("{}/{}", columns, name));
+    if (file.ok()) usable += (*file)->Size().value_or(0);
+  }
+  return usable - std::min(usable, kept);
 }
 
 StatusOr<DiskSpace> SpaceGuard::Check() {

@@ -307,15 +307,28 @@ std::uint64_t QueryService::ColumnLagSeconds() const {
 
 ClusterProblems QueryService::ColumnProblems(const std::string& node) const {
   constexpr std::uint64_t kMaxLagSeconds = kHourSeconds;
-  const std::uint64_t lag = ColumnLagSeconds();
-  if (lag <= kMaxLagSeconds) return {};
   // Only queries are slower, so `ring status` keeps its exit code.
-  return {{.kind = "columns_behind",
-           .severity = Severity::kInfo,
-           .node = node,
-           .text = fmt::format("the column files of {} are {} behind, so queries are slower", node,
-                               FormatSeconds(static_cast<double>(lag))),
-           .next = "carillon top"}};
+  ClusterProblems problems;
+  if (const std::uint64_t lag = ColumnLagSeconds(); lag > kMaxLagSeconds) {
+    problems.push_back(
+        {.kind = "columns_behind",
+         .severity = Severity::kInfo,
+         .node = node,
+         .text = fmt::format("the column files of {} are {} behind, so queries are slower", node,
+                             FormatSeconds(static_cast<double>(lag))),
+         .next = "carillon top"});
+  }
+  if (const std::size_t hours = column_keeper_->hours_without_room(); hours > 0) {
+    problems.push_back(
+        {.kind = "columns_lack_room",
+         .severity = Severity::kInfo,
+         .node = node,
+         .text = fmt::format("{} has no room for the column files of {}, so queries of old events "
+                             "are slower: add disk space, or check columns_percent",
+                             node, Counted(hours, "hour")),
+         .next = "carillon bucket list"});
+  }
+  return problems;
 }
 
 std::uint64_t QueryService::column_bytes() const {

@@ -233,6 +233,7 @@ bool ColumnKeeper::KeepNext() {
   std::optional<std::uint64_t> oldest = upkeep_.WaitingSince(now);
   for (const auto& [hour, since] : awaited_) oldest = std::min(oldest.value_or(since), since);
   waiting_since_ = oldest.value_or(0);
+  hours_without_room_ = upkeep_.CountWithoutRoom();
   if (!step) {
     idle_until_ = upkeep_.NextDeadline(now);
     has_busy_hour_ = upkeep_.HasBusyHour(now);

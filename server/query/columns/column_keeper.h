@@ -21,7 +21,7 @@ class ColumnKeeper {
  public:
   struct Options {
     std::uint64_t percent = 0;  // the share of the disks that column files may take
-    double min_free = 0;        // the node refuses new data below this free share of a disk
+    double min_free = 0;        // below this free share of a disk, events are refused or removed
     std::size_t threads = 1;
   };
 
@@ -36,6 +36,8 @@ class ColumnKeeper {
   // The age in seconds of the oldest change in this node's store that its column files do not
   // reflect yet, or of the oldest need of a query for a further column. Any thread may call it.
   std::uint64_t LagSeconds() const;
+  // The hours whose column files do not fit on the disks. Any thread may call it.
+  std::size_t hours_without_room() const { return hours_without_room_; }
 
  private:
   // A step of ColumnUpkeep that updates an hour's files, and its result once it has run.
@@ -80,6 +82,7 @@ class ColumnKeeper {
   std::map<std::string, std::uint64_t> removed_;
   std::atomic<std::uint64_t> waiting_since_{0};  // 0: nothing waits
   std::map<HourName, std::uint64_t> awaited_;    // since when queries have lacked a column of each
+  std::atomic<std::size_t> hours_without_room_{0};
   bool has_slow_look_ = false;
   bool has_busy_hour_ = false;
   std::uint64_t idle_until_ = 0;  // no step is due before this second; any change resets it

@@ -196,6 +196,13 @@ std::optional<std::uint64_t> ColumnUpkeep::WaitingSince(std::uint64_t now) const
   return since;
 }
 
+std::size_t ColumnUpkeep::CountWithoutRoom() const {
+  return static_cast<std::size_t>(std::ranges::count_if(hours_, [this](const auto& one) {
+    const bool needs_files = !one.second.needs_none && !one.second.expiry_look_at;
+    return needs_files && (!has_room_ || one.first.hour < first_);
+  }));
+}
+
 void ColumnUpkeep::HandleLooked(const Step& step, const Digest& state, const Look& look,
                                 std::uint64_t began) {
   Running missed;

@@ -120,6 +120,9 @@ class ColumnUpkeep {
   // nullopt: no change waits, or only in hours that get no files.
   std::optional<std::uint64_t> WaitingSince(std::uint64_t now) const;
 
+  // The number of hours that get no files for lack of room, as of the last call of Next.
+  std::size_t CountWithoutRoom() const;
+
   // Whether the node stores data of `hour`, according to the list last passed to HandleHours.
   bool Knows(const HourName& hour) const { return hours_.contains(hour); }
   // Requires: Knows(hour).

@@ -214,7 +214,7 @@ TEST_F(ColumnFilesTest, LeaveRoomForNewData) {
   EXPECT_EQ(files.RoomFor(0, 0.05), 0u);
   ASSERT_TRUE(Write(&files, Hour(7), Bytes(950'000, 'x')).ok());
   ReachDisk();
-  // 5 % and a margin of 2 % are to be free, on each disk.
+  EXPECT_LE(files.RoomFor(99, 0.05), 850'000u);  // 5 % and a margin are to be free, on each disk
   EXPECT_LT(files.RoomFor(99, 0.05), files.List()[Hour(7)]);
   EXPECT_LT(Open({"/a", "/b"}).RoomFor(99, 0.05), files.List()[Hour(7)]);
 }
