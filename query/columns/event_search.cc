@@ -1,6 +1,7 @@
 #include "query/columns/event_search.h"
 
 #include <algorithm>
+#include <charconv>
 #include <iterator>
 #include <string>
 
@@ -21,6 +22,35 @@ enum class Hit : std::uint8_t {
   // The row may have an irregular array. A pattern then sees the event's stored text, even in the
   // other fields.
   kIrregular,
+};
+
+// Finds a needle of digits in integers without spelling them.
+class DigitSearch {
+ public:
+  explicit DigitSearch(std::string_view needle) {
+    constexpr std::size_t kMaxDigits = 18;
+    const char* const end = needle.data() + needle.size();
+    if (needle.size() > kMaxDigits || std::from_chars(needle.data(), end, sought_).ptr != end)
+      return;
+    for (std::size_t i = 0; i < needle.size(); ++i) modulus_ *= 10;
+    low_bits_ = (std::uint64_t{1} << needle.size()) - 1;
+  }
+
+  // Always true if the needle has other characters, or too many.
+  bool MayBeIn(std::int64_t number) const {
+    if (modulus_ == 1 || sought_ == 0) return true;
+    const auto bits = static_cast<std::uint64_t>(number);
+    for (std::uint64_t left = number < 0 ? 0 - bits : bits; left >= sought_; left /= 10) {
+      // 2^n divides 10^n, so the low bits spare most divisions.
+      if (((left - sought_) & low_bits_) == 0 && left % modulus_ == sought_) return true;
+    }
+    return false;
+  }
+
+ private:
+  std::uint64_t sought_ = 0;
+  std::uint64_t modulus_ = 1;
+  std::uint64_t low_bits_ = 0;
 };
 
 // The search for one needle in some rows of a block.
@@ -128,9 +158,11 @@ Status NeedleSearch::AddNumbers(const ColumnBlock::Field& field, ColumnValues* v
   if (needle_.text().size() > spellings.longest()) return OkStatus();
   RETURN_IF_ERROR(values->LoadRows());
   std::string text;
+  // An odd spelling of an integer has leading zeros, which the search allows for.
+  const DigitSearch digits(values->scaling().scale == 0 ? needle_.text() : "");
   Raise([&](std::uint32_t row) {
     const std::uint64_t number = values->numbers()[row];
-    if (number == 0) return Hit::kNone;
+    if (number == 0 || !digits.MayBeIn(values->scaling().Scaled(number))) return Hit::kNone;
     if (!spellings.are_known() && values->scaling().scale != 0) return Hit::kNeedle;
     spellings.Spell(number, &text);
     if (!spellings.are_known()) return HitOfInteger(text);
