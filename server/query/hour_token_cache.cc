@@ -1,8 +1,20 @@
 #include "server/query/hour_token_cache.h"
 
+#include <utility>
 #include <vector>
 
 namespace carillon {
+namespace {
+
+void EraseChangedSpans(const ChangeWatch& change, HourTokenCache::Spans* spans) {
+  if (change.has_gap) spans->clear();
+  for (const EpochRange& range : change.changed.ranges()) {
+    spans->erase(spans->lower_bound(SpanOfEpoch(range.first.value())),
+                 spans->lower_bound(range.limit.value()));
+  }
+}
+
+}  // namespace
 
 std::shared_ptr<const ChangeWatch> ChangeWatches::Start() {
   auto watch = std::make_shared<ChangeWatch>();
@@ -39,6 +51,7 @@ void HourTokenCache::HandleNews(const Feed::News& news) {
   for (auto& [name, bucket] : buckets_) {
     const ChangeWatch change = ChangeOf(news, name);
     bucket.watches.Notify(change);
+    EraseChangedSpans(change, &bucket.spans);
     if (change.has_gap) bucket.known = {};
     for (const EpochRange& range : change.changed.ranges()) bucket.known.Erase(WholeHoursOf(range));
   }
@@ -52,6 +65,7 @@ HourTokenCache::Bucket& HourTokenCache::FindUnexpired(const std::string& bucket,
   if (const Instant now = store_->clock().Now(); cached.expires_at <= now || cached.ttl != ttl) {
     cached.tokens.clear();
     cached.known = {};
+    cached.spans.clear();
     cached.expires_at = now + kLifetime;
     cached.ttl = ttl;
   }
@@ -106,10 +120,38 @@ StatusOr<HoursAnswer> HourTokenCache::Refresh(const std::string& bucket, const E
   return read;
 }
 
+HourTokenCache::KnownSpans HourTokenCache::FindSpans(const std::string& bucket,
+                                                     const ChunkOwners::Shares& shares,
+                                                     const EpochRange& range) {
+  const std::optional<BucketProperties> properties = store_->FindBucket(bucket);
+  if (!properties || !feed_->SeesAll(bucket)) return {};
+  const std::lock_guard lock(mutex_);
+  Bucket& cached = FindUnexpired(bucket, properties->ttl_seconds);
+  if (std::exchange(cached.shares, shares) != shares) cached.spans.clear();
+  KnownSpans known{.spans = {}, .watch = cached.watches.Start()};
+  for (auto span = cached.spans.lower_bound(range.first.value());
+       span != cached.spans.end() && span->first + kSpanSeconds <= range.limit.value(); ++span) {
+    known.spans.insert(*span);
+  }
+  return known;
+}
+
+void HourTokenCache::KeepSpans(const std::string& bucket, const ChunkOwners::Shares& shares,
+                               Spans spans, const ChangeWatch& watch) {
+  constexpr std::size_t kMaxSpans = 4 * kHourSeconds / kSpanSeconds;
+  const std::lock_guard lock(mutex_);
+  Bucket& cached = buckets_[bucket];
+  if (cached.shares != shares) return;
+  EraseChangedSpans(watch, &spans);
+  for (auto& [span, digests] : spans) cached.spans[span] = std::move(digests);
+  while (cached.spans.size() > kMaxSpans) cached.spans.erase(cached.spans.begin());
+}
+
 void HourTokenCache::Forget(const std::string& bucket) {
   const std::lock_guard lock(mutex_);
   buckets_[bucket].tokens.clear();
   buckets_[bucket].known = {};
+  buckets_[bucket].spans.clear();
 }
 
 }  // namespace carillon

@@ -7,6 +7,8 @@
 #include <string>
 
 #include "feed/shared_feed.h"
+#include "server/local/chunk_owners.h"
+#include "server/query/columns/column_stamp.h"
 
 namespace carillon {
 
@@ -38,7 +40,8 @@ ChangeWatch ChangeOf(const Feed::News& news, const std::string& bucket);
 // Computing a digest takes time in proportion to the writes that the store's index has not flushed,
 // so reading all tokens could cost more than a query. A token therefore stays in memory until the
 // change feed reports a commit to its hour. It also expires after some minutes, because the feed
-// does not report repairs.
+// does not report repairs. By the same rules it keeps the digests of the spans (column_stamp.h)
+// that queries have listed, since the token of a growing hour changes all the time.
 //
 // Threads: any, at once. Errors are those of BucketStore::ListHours.
 class HourTokenCache {
@@ -57,6 +60,21 @@ class HourTokenCache {
   // bypasses the cache and asks the nodes, so the tokens also reflect repairs and lost data.
   StatusOr<HoursAnswer> Refresh(const std::string& bucket, const EpochRange& range);
 
+  // For each span, the digest of its chunks by their primary. A span without chunks has no digests.
+  using Spans = std::map<std::uint64_t, std::map<std::size_t, Digest>>;
+  struct KnownSpans {
+    Spans spans;
+    std::shared_ptr<const ChangeWatch> watch;  // null: the feed may miss commits, so none is kept
+  };
+  // Returns the spans within `range` that are unchanged as of the last call of Read, and were
+  // listed under the ring `shares`.
+  KnownSpans FindSpans(const std::string& bucket, const ChunkOwners::Shares& shares,
+                       const EpochRange& range);
+  // Keeps the spans of a complete list that began after FindSpans returned `watch`. A bucket keeps
+  // its newest four hours' worth.
+  void KeepSpans(const std::string& bucket, const ChunkOwners::Shares& shares, Spans spans,
+                 const ChangeWatch& watch);
+
   void Forget(const std::string& bucket);
 
  private:
@@ -65,6 +83,8 @@ class HourTokenCache {
     EpochSet known;     // whole hours without a commit since their tokens were read
     Instant expires_at;
     std::uint64_t ttl = 0;  // the bucket's ttl when the tokens were read; older hours had no token
+    Spans spans;
+    ChunkOwners::Shares shares;  // of the ring that `spans` belong to
     ChangeWatches watches;
   };
   void HandleNews(const Feed::News& news);

@@ -280,7 +280,8 @@ void QueryService::Compute(const SharedBytes& request, std::function<bool()> kee
                    .now_us = decoded->now_us,
                    .limits = limits,
                    .hours = decoded->hours,
-                   .share = decoded->share},
+                   .share = decoded->share,
+                   .spans = decoded->spans},
                   reply);
 }
 

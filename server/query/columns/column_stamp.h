@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 
 #include "base/bytes.h"
@@ -18,6 +19,15 @@ struct AskedHour {
   Hash128Value token;      // the hour's entry in HourTokens when the query began
   friend bool operator==(const AskedHour&, const AskedHour&) = default;
 };
+
+// An hour that grows has no stamp, so its files are compared with its list in *spans* of this many
+// seconds. A span is named by its first second, a multiple of that number.
+inline constexpr std::uint64_t kSpanSeconds = 10;
+constexpr std::uint64_t SpanOfEpoch(std::uint64_t epoch) {
+  return epoch / kSpanSeconds * kSpanSeconds;
+}
+// For each span, the sum of DigestOfChunk over the chunks of one primary.
+using SpanDigests = std::map<std::uint64_t, Digest>;
 
 struct ColumnStamp {
   // Present if the column files hold exactly those chunks of the hour whose primary this node is,

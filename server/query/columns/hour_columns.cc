@@ -12,16 +12,19 @@ namespace {
 OpenColumnFile::Block SumUp(const OpenColumnFile* file, const sql::ColumnBlock& block) {
   std::uint64_t first = kMaxEpoch;
   std::uint64_t last = 0;
-  Digest chunks;
+  SpanDigests spans;
   for (const sql::ColumnBlock::Chunk& chunk : block.chunks) {
     first = std::min(first, chunk.epoch);
     last = std::max(last, chunk.epoch);
-    chunks.Add(DigestOfChunk(chunk.key_hash, chunk.value_crc));
+    spans[SpanOfEpoch(chunk.epoch)].Add(DigestOfChunk(chunk.key_hash, chunk.value_crc));
   }
+  Digest chunks;
+  for (const auto& [span, digest] : spans) chunks.Add(digest);
   return {.file = file,
           .content = &block,
           .seconds = EpochsFrom(std::min(first, last), last + 1),
-          .chunks = chunks};
+          .chunks = chunks,
+          .spans = {spans.begin(), spans.end()}};
 }
 
 }  // namespace
@@ -49,7 +52,8 @@ StatusOr<std::shared_ptr<const OpenColumnFile>> OpenColumnFile::Open(FileSystem*
     opened->events_ += block.events();
     opened->memory_ += block.chunks.size() * (sizeof(sql::ColumnBlock::Chunk) + kIndexBytes) +
                        block.names.size() * kNameBytes + block.held_table.size() + sizeof block +
-                       sizeof(Block);
+                       sizeof(Block) +
+                       opened->blocks_.back().spans.size() * sizeof(SpanDigests::value_type);
   }
   opened->memory_ = std::max(opened->memory_, kLeastMemory);
   return opened;

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -21,8 +22,9 @@ class OpenColumnFile {
   struct Block {
     const OpenColumnFile* file = nullptr;
     const sql::ColumnBlock* content = nullptr;
-    EpochRange seconds;  // of its chunks
-    Digest chunks;       // the sum of their DigestOfChunk
+    EpochRange seconds;                                        // of its chunks
+    Digest chunks;                                             // the sum of their DigestOfChunk
+    std::vector<std::pair<std::uint64_t, Digest>> spans = {};  // the same by span, ascending
   };
 
   // `number`: the file's number within its hour. DATA_LOSS: the file is not a column file, is

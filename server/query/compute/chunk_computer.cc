@@ -54,7 +54,7 @@ class ChunkComputer::Job {
   // The most threads that can work on the job at once.
   std::size_t pieces() const {
     const std::vector<ChunkInfo>& chunks = task_.chunks;
-    if (!task_.hours.empty()) return computer_->width_;
+    if (!task_.hours.empty() || !task_.spans.empty()) return computer_->width_;
     if (chunks.empty()) return 0;
     const std::uint64_t seconds =
         chunks.back().key.epoch.value() - chunks.front().key.epoch.value();
@@ -112,6 +112,13 @@ class ChunkComputer::Job {
       hours_.hours.push_back(asked.hour);
       hours_.events += CutHour(columns, source_.times, &pieces_);
     }
+    std::set<std::uint64_t> hours_of_spans;
+    for (const auto& [span, digest] : task_.spans) hours_of_spans.insert(span / kHourSeconds);
+    for (const std::uint64_t hour : hours_of_spans) {
+      if (const std::shared_ptr<const HourColumns> columns = find(hour)) {
+        hours_.events += CutSpans(columns, task_.spans, source_.times, &hours_.spans, &pieces_);
+      }
+    }
     // Once the newest blocks have filled a list, the older ones are skipped.
     const bool descends = !source_.groups && !source_.order.empty() && source_.order[0].descending;
     if (descends) std::ranges::reverse(pieces_);
@@ -149,7 +156,8 @@ class ChunkComputer::Job {
     const StampMatch match = MatchStamp(
         columns.stamp(), {.token = asked.token, .share = task_.share, .chunks = columns.chunks()},
         static_cast<std::uint64_t>(task_.now_us / kSecondUs));
-    if (match == StampMatch::kOutdated && !columns.has_left_out()) {
+    // Files without any stamp get one as soon as their hour stops growing.
+    if (match == StampMatch::kOutdated && columns.stamp() && !columns.has_left_out()) {
       computer_->columns_->ReportOutdated({.bucket = task_.bucket, .hour = asked.hour});
     }
     return match == StampMatch::kMatches;

@@ -38,6 +38,7 @@ struct ComputeTask {
   sql::Limits limits;
   std::vector<AskedHour> hours = {};  // as ComputeRequest::hours
   std::uint64_t share = 0;
+  SpanDigests spans = {};
 };
 struct Computed {
   std::unique_ptr<sql::Partial> partial;

@@ -19,13 +19,19 @@ Bytes Encode(const ComputeRequest& request) {
     PutVarint(&out, chunk.value_bytes);
     PutFixed(&out, chunk.value_crc);
   }
-  if (request.hours.empty()) return out;
+  if (request.hours.empty() && request.spans.empty()) return out;
   PutFixed(&out, request.share);
   PutVarint(&out, request.hours.size());
   for (const AskedHour& hour : request.hours) {
     PutVarint(&out, hour.hour);
     PutFixed(&out, hour.token.low);
     PutFixed(&out, hour.token.high);
+  }
+  for (const auto& [span, digest] : request.spans) {
+    PutVarint(&out, span);
+    PutVarint(&out, digest.count);
+    PutFixed(&out, digest.sum.low);
+    PutFixed(&out, digest.sum.high);
   }
   return out;
 }
@@ -56,6 +62,12 @@ StatusOr<ComputeRequest> DecodeComputeRequest(ByteSpan bytes) {
       hour.token.high = decoder.Fixed<std::uint64_t>();
     }
   }
+  while (decoder.remaining() > 0 && !decoder.failed()) {
+    Digest& digest = request.spans[decoder.Varint()];
+    digest.count = decoder.Varint();
+    digest.sum.low = decoder.Fixed<std::uint64_t>();
+    digest.sum.high = decoder.Fixed<std::uint64_t>();
+  }
   if (!decoder.Done()) return InvalidArgument("malformed compute request");
   return request;
 }
@@ -79,15 +91,19 @@ Bytes Encode(const ComputeReply& reply) {
   for (const std::uint32_t place : reply.missing) PutVarint(&out, place);
   PutString(&out, reply.partial);
   const std::set<std::string>& fields = reply.counts.without_column;
-  if (reply.hours.hours.empty() && fields.empty()) return out;
+  const std::set<std::uint64_t>& spans = reply.hours.spans;
+  if (reply.hours.hours.empty() && fields.empty() && spans.empty()) return out;
   PutVarint(&out, reply.hours.hours.size());
   for (const std::uint64_t hour : reply.hours.hours) PutVarint(&out, hour);
   PutVarint(&out, reply.hours.events);
   PutVarint(&out, reply.hours.missing.size());
   for (const ChunkKey& key : reply.hours.missing) PutString(&out, ToString(key));
-  if (fields.empty()) return out;
+  if (fields.empty() && spans.empty()) return out;
   PutVarint(&out, fields.size());
   for (const std::string& field : fields) PutString(&out, field);
+  if (spans.empty()) return out;
+  PutVarint(&out, spans.size());
+  for (const std::uint64_t span : spans) PutVarint(&out, span);
   return out;
 }
 
@@ -118,6 +134,10 @@ StatusOr<ComputeReply> DecodeComputeReply(ByteSpan bytes) {
     for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
       reply.counts.without_column.emplace(decoder.String());
     }
+  }
+  for (std::uint64_t left = decoder.remaining() > 0 ? decoder.Varint() : 0;
+       left > 0 && !decoder.failed(); --left) {
+    reply.hours.spans.insert(decoder.Varint());
   }
   if (!decoder.Done()) return DataLoss("malformed compute response");
   return reply;

@@ -31,6 +31,8 @@ struct ComputeRequest {
   // (kLevel3).
   std::vector<AskedHour> hours = {};
   std::uint64_t share = 0;  // of the member that is asked, as of ChunkOwners::Shares
+  // Instead of `chunks`: spans that the node computes if its column files match. From kLevel7 on.
+  SpanDigests spans = {};
 };
 
 // A request's `sql` begins with a zero byte and the version that the query needs by its sender's
@@ -67,6 +69,7 @@ struct ComputedHours {
   std::vector<std::uint64_t> hours;  // those whose stamp matched; nothing of the others is computed
   std::uint64_t events = 0;          // in those hours, within the query's time range
   std::vector<ChunkKey> missing;     // needed chunks of those hours that are not intact here
+  std::set<std::uint64_t> spans = {};  // those that matched; they count in the two above
   friend bool operator==(const ComputedHours&, const ComputedHours&) = default;
 };
 

@@ -106,4 +106,37 @@ std::uint64_t CutHour(const std::shared_ptr<const HourColumns>& columns,
   return events;
 }
 
+std::uint64_t CutSpans(const std::shared_ptr<const HourColumns>& columns, const SpanDigests& asked,
+                       const sql::TimeRange& times, std::set<std::uint64_t>* matched,
+                       std::vector<ComputePiece>* pieces) {
+  SpanDigests held;
+  for (const OpenColumnFile::Block* block : columns->blocks()) {
+    for (const auto& [span, digest] : block->spans) held[span].Add(digest);
+  }
+  for (const auto& [span, digest] : held) {
+    const auto wanted = asked.find(span);
+    if (wanted != asked.end() && wanted->second == digest) matched->insert(span);
+  }
+  std::uint64_t events = 0;
+  for (const OpenColumnFile::Block* block : columns->blocks()) {
+    ComputePiece piece{.places = {}, .columns = columns, .block = block};
+    for (const auto& [span, digest] : block->spans) {
+      if (!matched->contains(span)) continue;
+      piece.chunks.Add(digest);
+      piece.is_whole = piece.is_whole && LiesWithin(EpochsFrom(span, span + kSpanSeconds), times);
+    }
+    if (piece.chunks.count == 0) continue;
+    const bool takes_all = piece.chunks == block->chunks;
+    const std::vector<sql::ColumnBlock::Chunk>& chunks = block->content->chunks;
+    events += takes_all ? block->content->events() : 0;
+    for (std::uint32_t i = 0; i < chunks.size() && !takes_all; ++i) {
+      if (!matched->contains(SpanOfEpoch(chunks[i].epoch))) continue;
+      piece.in_block.push_back(i);
+      events += chunks[i].events;
+    }
+    pieces->push_back(std::move(piece));
+  }
+  return events;
+}
+
 }  // namespace carillon

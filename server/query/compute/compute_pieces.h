@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "base/model/chunk_info.h"
@@ -49,5 +50,12 @@ bool HasLateEvents(const std::vector<ComputePiece>& pieces, const std::vector<Ch
 // of blocks that overlap only in part.
 std::uint64_t CutHour(const std::shared_ptr<const HourColumns>& columns,
                       const sql::TimeRange& times, std::vector<ComputePiece>* pieces);
+
+// Appends pieces for those of the `asked` spans of which an hour's column files hold exactly the
+// asked chunks, and adds these spans to `matched`. Returns the number of their events. Cost: O(the
+// chunks of the blocks that have such a span).
+std::uint64_t CutSpans(const std::shared_ptr<const HourColumns>& columns, const SpanDigests& asked,
+                       const sql::TimeRange& times, std::set<std::uint64_t>* matched,
+                       std::vector<ComputePiece>* pieces);
 
 }  // namespace carillon

@@ -4,7 +4,9 @@
 #include <tuple>
 #include <utility>
 
+#include "base/contains.h"
 #include "ring/changes/bucket_change.h"
+#include "server/query/run/span_reader.h"
 
 namespace carillon {
 namespace {
@@ -86,16 +88,36 @@ Status ColumnReader::ReadBatch(const EpochRange& range, std::span<const AskedHou
     }
   }
   ASSIGN_OR_RETURN(const Hours computed, ComputeHours(range, std::move(asked)));
-  if (computed.empty() && state_->WantsNewest()) {
-    return NewestReader(state_, lists_).Read(range).status();
-  }
-  // Computed rows may be older than listed ones, so the lists cannot stop early.
+  // Computed rows may be older than listed ones, so then the lists cannot stop early.
+  const bool may_stop_early = computed.empty() && state_->WantsNewest();
+  const bool has_columns = bucket && !IsClosed(*bucket) && bucket->columns;
+  const EpochRange spans = has_columns ? RangeOfSpans(hours, computed) : EpochRange();
   EpochSet to_list;
   to_list.Add(range);
   for (const AskedHour& hour : computed) to_list.Erase(EpochsOfHour(hour.hour));
   state_->explanation.unlisted += computed.size();
-  for (const EpochRange& one : to_list.ranges()) RETURN_IF_ERROR(lists_->Read(one).status());
+  for (const EpochRange& one : to_list.ranges()) {
+    RETURN_IF_ERROR(SpanReader(state_, tokens_, shares_, spans, may_stop_early).Read(one).status());
+  }
   return OkStatus();
+}
+
+// The past seconds of the newest hour without a stamp, and of the hour before it.
+EpochRange ColumnReader::RangeOfSpans(std::span<const AskedHour> hours,
+                                      const Hours& computed) const {
+  constexpr std::uint64_t kExpiryMarginSeconds = 60;
+  if (level_ < kLevel7 || shares_->owners().CountDown() > 0 || !shares_->SilentMembers().empty()) {
+    return {};
+  }
+  std::uint64_t newest = 0;
+  for (const AskedHour& hour : hours) {
+    if (!Contains(computed, hour) && hour.hour <= state_->now / kHourSeconds) newest = hour.hour;
+  }
+  if (newest == 0) return {};
+  const BucketEdges edges = state_->store->Edges(state_->source->bucket);
+  return {.first = std::max(
+              {EpochsOfHour(newest - 1).first, edges.whole, edges.ShownFor(kExpiryMarginSeconds)}),
+          .limit = std::min(EpochsOfHour(newest).limit, Epoch(state_->now))};
 }
 
 // Returns the hours of which all shares are in the result. The others are left out entirely: a

@@ -47,6 +47,10 @@ sql::Result Explanation::ToResult(const sql::Query& source) const {
   if (unlisted > 0) {
     lines.push_back(fmt::format("{} hours come from column files, and are not listed", unlisted));
   }
+  if (unlisted_seconds > 0) {
+    lines.push_back(
+        fmt::format("{} seconds are unchanged since an earlier list", unlisted_seconds));
+  }
   if (kept > 0)
     lines.push_back(fmt::format("{} hours and days come from the stored results of view {}", kept,
                                 source.view));

@@ -18,14 +18,15 @@ struct Explanation {
     ComputeCounts read;
     bool failed = false;  // other nodes took over its chunks
   };
-  std::uint64_t seconds = 0;   // that have events
-  std::uint64_t chunks = 0;    // listed in them
-  std::uint64_t skipped = 0;   // of the chunks: their keys show that no event matches
-  std::uint64_t counted = 0;   // of the chunks: counted from the manifests
-  std::uint64_t fetched = 0;   // of the chunks: read by the node that was asked
-  std::uint64_t summed = 0;    // events that come from blocks of counts
-  std::uint64_t kept = 0;      // hours and days of a view
-  std::uint64_t unlisted = 0;  // hours that come from column files alone
+  std::uint64_t seconds = 0;           // that have events
+  std::uint64_t chunks = 0;            // listed in them
+  std::uint64_t skipped = 0;           // of the chunks: their keys show that no event matches
+  std::uint64_t counted = 0;           // of the chunks: counted from the manifests
+  std::uint64_t fetched = 0;           // of the chunks: read by the node that was asked
+  std::uint64_t summed = 0;            // events that come from blocks of counts
+  std::uint64_t kept = 0;              // hours and days of a view
+  std::uint64_t unlisted = 0;          // hours that come from column files alone
+  std::uint64_t unlisted_seconds = 0;  // the same, of hours that grow
   std::map<std::string, Share> shares;
   std::uint64_t fetched_bytes = 0;  // of the values that were really fetched
 

@@ -40,6 +40,7 @@ struct ShareRunner::Share {
   std::size_t member = 0;  // kNobody: no replica is left, and the chunks are fetched
   std::vector<ChunkInfo> chunks = {};
   std::vector<AskedHour> hours = {};
+  SpanDigests spans = {};
   std::uint64_t partitions = 0;         // as of ChunkOwners::Shares, if there are hours
   std::set<std::size_t> replaced = {};  // the members that had these chunks before
   Instant began = {};
@@ -66,6 +67,7 @@ struct ShareRunner::Share {
 struct ShareRunner::Round {
   std::shared_ptr<Mailbox<Reply>> replies = std::make_shared<Mailbox<Reply>>();
   Instant report_at;
+  SpansByMember spans = {};
   std::vector<ChunkInfo> to_fetch = {};
   MembersByHour hours = {};
   Status failure = {};  // ends the wait for all shares
@@ -133,7 +135,16 @@ StatusOr<ShareRunner::MembersByHour> ShareRunner::ComputeHours(const std::vector
   return Run(std::move(shares));
 }
 
-StatusOr<ShareRunner::MembersByHour> ShareRunner::Run(Shares shares) {
+StatusOr<ShareRunner::SpansByMember> ShareRunner::ComputeSpans(
+    const std::map<std::size_t, SpanDigests>& spans) {
+  Shares shares;
+  for (const auto& [member, its] : spans) shares.push_back({.member = member, .spans = its});
+  SpansByMember computed;
+  RETURN_IF_ERROR(Run(std::move(shares), &computed).status());
+  return computed;
+}
+
+StatusOr<ShareRunner::MembersByHour> ShareRunner::Run(Shares shares, SpansByMember* spans) {
   Round round{.report_at = node_->clock->Now() + kReportEvery};
   for (Share& share : shares) Start(&share, &round);
   Status status;
@@ -146,6 +157,7 @@ StatusOr<ShareRunner::MembersByHour> ShareRunner::Run(Shares shares) {
   RETURN_IF_ERROR(status);
   state_->explanation.fetched += round.to_fetch.size();
   RETURN_IF_ERROR(state_->FetchAndCompute(round.to_fetch));
+  if (spans != nullptr) *spans = std::move(round.spans);
   return std::move(round.hours);
 }
 
@@ -186,7 +198,8 @@ void ShareRunner::Start(Share* share, Round* round) {
                                               .bucket = state_->source->bucket,
                                               .chunks = share->chunks,
                                               .hours = share->hours,
-                                              .share = share->partitions});
+                                              .share = share->partitions,
+                                              .spans = share->spans});
   share->id = ComputeIdOf(request);
   const auto done = [share, replies = round->replies, clock = node_->clock,
                      budget = node_->limits.budget](const StatusOr<SharedBytes>& body) {
@@ -228,7 +241,8 @@ void ShareRunner::StartHere(Share* share, Round* round) {
                           .now_us = work_.now_us,
                           .limits = std::move(limits),
                           .hours = share->hours,
-                          .share = share->partitions},
+                          .share = share->partitions,
+                          .spans = share->spans},
                          done);
 }
 
@@ -313,7 +327,9 @@ Status ShareRunner::Take(Share* share, Round* round) {
   Reply& reply = *share->reply;
   const ComputeReply& result = *reply.result;
   Explanation::Share& explained = Explain(*share);
-  if (share->chunks.empty() && result.hours.hours.empty()) return OkStatus();
+  if (share->chunks.empty() && result.hours.hours.empty() && result.hours.spans.empty()) {
+    return OkStatus();
+  }
   RETURN_IF_ERROR(reply.local ? state_->partial->Merge(std::move(*reply.local))
                               : state_->partial->Merge(result.partial));
   state_->answer.progress.read.Add(result.counts);
@@ -324,6 +340,7 @@ Status ShareRunner::Take(Share* share, Round* round) {
     if (index < share->chunks.size()) round->to_fetch.push_back(share->chunks[index]);
   }
   for (const std::uint64_t hour : result.hours.hours) ++round->hours[hour];
+  round->spans[share->member] = result.hours.spans;
   for (const ChunkKey& key : result.hours.missing) round->to_fetch.push_back({.key = key});
   return OkStatus();
 }

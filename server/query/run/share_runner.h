@@ -35,6 +35,10 @@ class ShareRunner {
 
   // Has the replicas of `chunks` run the query on them. Requires: `chunks` are sorted by epoch.
   Status ComputeChunks(std::vector<ChunkInfo> chunks);
+  // Asks each node to run the query on those of its `spans` that its column files match. Returns
+  // the spans that each has computed. A node that does not respond has computed none.
+  using SpansByMember = std::map<std::size_t, std::set<std::uint64_t>>;
+  StatusOr<SpansByMember> ComputeSpans(const std::map<std::size_t, SpanDigests>& spans);
   // Asks each of the nodes `members` to run the query on its column files (its own events of an
   // hour, stored by field) for `hours`, where those files are up to date. Returns for each hour the
   // number of nodes that did so. No other replica is asked in place of a node that does not
@@ -55,7 +59,7 @@ class ShareRunner {
   using SharedProbe = std::shared_ptr<std::atomic<ProbeState>>;
 
   Shares Assign(std::vector<ChunkInfo> chunks, const std::set<std::size_t>& avoided) const;
-  StatusOr<MembersByHour> Run(Shares shares);
+  StatusOr<MembersByHour> Run(Shares shares, SpansByMember* spans = nullptr);
   Status Await(const Share& share, Shares* all, Round* round);
   void Start(Share* share, Round* round);
   void StartHere(Share* share, Round* round);
