@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,6 +27,9 @@ inline constexpr std::uint32_t kMaxChunkBytesLimit = 8u << 20;
 inline constexpr std::uint64_t kMaxTtlSeconds = 100ull * 366 * 86400;
 inline constexpr std::size_t kMaxPinnedFieldsBytes = 4096;
 
+// An SQL expression over one event for some of the columns of log lines, by names such as "_level".
+using LogColumnDefinitions = std::map<std::string, std::string>;
+
 struct BucketProperties {
   std::uint32_t n_val = 3;                // replicas, 1..7
   std::uint32_t w = 0;                    // acknowledgements before a write is; 0: quorum of n_val
@@ -39,6 +43,7 @@ struct BucketProperties {
   bool columns = true;  // nodes build column files
   // Fields that get columns before any query uses them, separated by commas: "url,user.name".
   std::string pinned_fields = {};
+  LogColumnDefinitions log_columns = {};  // they replace the built-in rules
 
   std::uint32_t AcksWanted() const { return w != 0 ? w : n_val / 2 + 1; }
   friend bool operator==(const BucketProperties&, const BucketProperties&) = default;
@@ -55,6 +60,7 @@ struct BucketChange {
   std::optional<bool> rack_quorum = {};
   std::optional<bool> columns = {};
   std::optional<std::string> pinned_fields = {};
+  LogColumnDefinitions log_columns = {};  // an empty expression removes its definition
 };
 
 // INVALID_ARGUMENT names the property and its range.

@@ -175,6 +175,7 @@ v1::BucketProperties ToMessage(const BucketChange& change) {
   if (change.rack_quorum) message.set_rack_quorum(*change.rack_quorum);
   if (change.columns) message.set_columns(*change.columns);
   if (change.pinned_fields) message.set_pinned_fields(*change.pinned_fields);
+  message.mutable_log_columns()->insert(change.log_columns.begin(), change.log_columns.end());
   return message;
 }
 
@@ -239,7 +240,8 @@ NamedBucket FromMessage(const v1::Bucket& message) {
                          .quota_bytes_per_second = from.quota_bytes_per_second(),
                          .rack_quorum = from.rack_quorum(),
                          .columns = !from.has_columns() || from.columns(),
-                         .pinned_fields = from.pinned_fields()},
+                         .pinned_fields = from.pinned_fields(),
+                         .log_columns = {from.log_columns().begin(), from.log_columns().end()}},
           .edges = message.has_edges() ? std::optional(edges) : std::nullopt};
 }
 

@@ -14,8 +14,10 @@
 #include "base/hash.h"
 #include "base/model/warning_kind.h"
 #include "base/text/spelling.h"
+#include "query/functions/functions.h"
 #include "query/functions/warnings.h"
 #include "query/parser/field_names.h"
+#include "query/parser/log_definitions.h"
 #include "query/plan/query_edits.h"
 #include "query/values/compound.h"
 
@@ -149,6 +151,8 @@ void FieldCheck::DropAlternatives() {
   std::vector<FieldPath> needed;
   VisitEventExpressions(*source_, [&](const Expression* part) {
     if (part->op == Op::kSlot) needed.push_back(source_->columns[part->slot].path);
+    // The query's author did not write these names.
+    if (part->function != nullptr && part->function->name == kLogColumnFunction) return true;
     return part->op == Op::kCoalesce && part->arguments.size() > 1 &&
            ReadsField(*source_, *part, is_found);
   });

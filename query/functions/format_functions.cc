@@ -12,6 +12,8 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
+#include "base/ingest/event_level.h"
+#include "base/ingest/line_request.h"
 #include "base/time/event_time.h"
 #include "query/functions/functions.h"
 #include "query/values/compound.h"
@@ -192,7 +194,32 @@ Value ObjectOfEntries(Arguments a, Scratch* scratch) {
   return Value::Json(json->append("}"));
 }
 
+// The name of a log column, the event's own field of that name, and the value of a definition.
+Value AsLogColumn(Arguments a, Scratch* scratch) {
+  if (!a[1].is_null()) return a[1];
+  const std::string_view name = a[0].kind == Kind::kText ? a[0].text : "";
+  std::string* const text = scratch->New();
+  AppendText(a[2], text);
+  if (text->find_first_not_of(" \t\r\n") == std::string::npos) return Value::Null();
+  if (name == "_level") {
+    const std::optional<EventLevel> level = LevelOfName(*text);
+    return level ? Value::Text(NameOfLevel(*level)) : Value::Null();
+  }
+  if (name == "_http_status") {
+    const std::optional<int> status = HttpStatusOfText(*text);
+    return status ? Value::Integer(*status) : Value::Null();
+  }
+  if (name != "_duration_ms") return Value::Text(*text);
+  const std::optional<double> milliseconds = MillisecondsOfValue(*text, 1);
+  if (!milliseconds) return Value::Null();
+  const Value duration = Value::Double(std::round(*milliseconds * 1e6) / 1e6);
+  const std::optional<std::int64_t> whole = ToInteger(duration);
+  return whole ? Value::Integer(*whole) : duration;
+}
+
 constexpr Function kFormatFunctions[] = {
+    {"log_column", 3, 3, "a", Kind::kNull, AsLogColumn, Function::kNoSubject,
+     Function::Nulls::kTaken},
     {"to_char of a number", 2, 2, "ns", Kind::kText, NumberByTemplate, 0},
     {"repeat", 2, 2, "sn", Kind::kText, RepeatText},
     {"pg_size_pretty", 1, 1, "n", Kind::kText, PrettySize},

@@ -13,6 +13,8 @@
 
 namespace carillon::sql {
 
+class StatementDefinitions;  // log_definitions.h
+
 struct SqlOptions {
   std::int64_t now_us = 0;             // what now() is
   std::vector<Value> parameters = {};  // $1, $2, ...
@@ -23,6 +25,7 @@ struct SqlOptions {
   // expression that this release refuses then yields null with a warning, so that the view's stored
   // results stay readable.
   bool was_accepted = false;
+  StatementDefinitions* definitions = nullptr;  // null: log columns have their built-in rules
 };
 
 // Parses one SELECT, or EXPLAIN [ANALYZE] SELECT, in PostgreSQL's syntax. FROM names a bucket or a

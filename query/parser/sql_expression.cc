@@ -6,6 +6,7 @@
 #include "base/time/event_time.h"
 #include "query/functions/functions.h"
 #include "query/functions/pattern.h"
+#include "query/parser/log_definitions.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/versions.h"
 
@@ -147,7 +148,10 @@ StatusOr<Expression> ExpressionReader::Read(const Node& node) {
   const bool before = null_is_false_;
   null_is_false_ = before && (node.type == "SubLink" ||
                               (node.type == "BoolExpr" && node.Text("boolop") != "NOT_EXPR"));
+  const bool was_in_log_column = in_log_column_;
+  if (node.type == "FuncCall" && NameOf(node) == kLogColumnFunction) in_log_column_ = true;
   StatusOr<Expression> expression = ReadKind(node);
+  in_log_column_ = was_in_log_column;
   null_is_false_ = before;
   --depth_;
   if (!expression.ok() && options_.was_accepted && !NeedsStages(expression.status())) {

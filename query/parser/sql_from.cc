@@ -3,6 +3,7 @@
 
 #include "base/contains.h"
 #include "base/time/event_time.h"
+#include "query/parser/log_definitions.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/query_edits.h"
 #include "query/plan/versions.h"
@@ -326,6 +327,7 @@ Status SelectReader::ReadNamedTable(const Node& item, bool is_nullable) {
   table.is_bucket = true;
   table.bucket = types ? types->bucket : name;
   inputs_.back().bucket = table.bucket;
+  if (options.definitions != nullptr) options.definitions->AddBucket(table.bucket);
   if (types) {
     table.types = types->types;
     inputs_.back().filters.push_back(

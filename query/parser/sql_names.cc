@@ -8,7 +8,9 @@
 #include "query/events/log_columns.h"
 #include "query/functions/functions.h"
 #include "query/parser/field_names.h"
+#include "query/parser/log_definitions.h"
 #include "query/parser/sql_select.h"
+#include "query/plan/query_edits.h"
 #include "query/plan/versions.h"
 #include "query/values/compound.h"
 
@@ -225,6 +227,8 @@ StatusOr<Expression> ExpressionReader::ReadNameIn(std::uint32_t number, FieldPat
                                         parts[0]));
   }
   if (!HasRulesOfVersion4(sql_) && (!table.bucket.empty() || table.events() != nullptr)) {
+    ASSIGN_OR_RETURN(std::optional<Expression> defined, ReadDefined(number, name, location));
+    if (defined) return *std::move(defined);
     name = ResolveLogColumn(std::move(name));
     query_->Require(VersionOfColumn(Column{.path = name}));  // above a subquery, it gets no Column
   }
@@ -246,6 +250,52 @@ StatusOr<Expression> ExpressionReader::ReadNameIn(std::uint32_t number, FieldPat
   for (const Output& column : table.columns) names.emplace_back(column.name);
   return Refuse(location,
                 fmt::format("no column {}; the columns are {}", parts[0], fmt::join(names, ", ")));
+}
+
+StatusOr<std::optional<Expression>> ExpressionReader::ReadDefined(std::uint32_t number,
+                                                                  const FieldPath& name,
+                                                                  int location) {
+  if (options_.definitions == nullptr || in_log_column_ || name.parts.size() != 1)
+    return std::nullopt;
+  const std::string& bucket = scope_->tables()[number].bucket;
+  ASSIGN_OR_RETURN(const std::string definition, options_.definitions->Use(bucket, name.parts[0]));
+  if (definition.empty()) return std::nullopt;
+  // The joined subqueries of expressions add tables later, which must not change the column's form.
+  const auto is_in_from = [](const Table& one) { return one.is_bucket || !one.columns.empty(); };
+  std::string_view witness = std::ranges::count_if(scope_->tables(), is_in_from) > 1 ? "type" : "";
+  if (bucket.empty()) witness = "event";
+  ASSIGN_OR_RETURN(const auto defined, QueryOfLogColumn(name.parts[0], definition, witness));
+  std::vector<Expression> columns;
+  for (const Column& column : defined->columns) {
+    ASSIGN_OR_RETURN(columns.emplace_back(), ColumnOfTable(number, column, location));
+  }
+  Expression value = defined->outputs[0].value;
+  ReplaceParts(&value, [&](Expression* part) {
+    const bool is_column = part->op == Op::kSlot;
+    if (is_column) *part = columns[part->slot];
+    part->location = location;
+    return is_column;
+  });
+  query_->Require(defined->needs_version);
+  RETURN_IF_ERROR(CountCopy(value));
+  return value;
+}
+
+// `column` is one of a bucket. A subquery has it by its name, or within its `event`.
+StatusOr<Expression> ExpressionReader::ColumnOfTable(std::uint32_t number, Column column,
+                                                     int location) {
+  const Table& table = scope_->tables()[number];
+  column.table = number;
+  if (!table.bucket.empty()) return ColumnOf(std::move(column));
+  if (column.source == Column::Source::kField) {
+    return FieldOfValue(table.events()->value, column.path, location);
+  }
+  if (const Output* const own = table.Find(NameOfColumn(column))) return own->value;
+  return Refuse(
+      location,
+      fmt::format(
+          "the bucket's definition of this column needs {}: select that in the subquery too",
+          NameOfColumn(column)));
 }
 
 StatusOr<Expression> ExpressionReader::FieldOfValue(Expression object, const FieldPath& path,

@@ -234,6 +234,11 @@ class ExpressionReader {
   StatusOr<Expression> ReadArrow(std::string_view sign, Expression left, Expression right,
                                  int location);
   StatusOr<Expression> FieldOfValue(Expression object, const FieldPath& path, int location);
+  // The log column `name` of the table `number`, by its bucket's definition. nullopt: there is
+  // none.
+  StatusOr<std::optional<Expression>> ReadDefined(std::uint32_t number, const FieldPath& name,
+                                                  int location);
+  StatusOr<Expression> ColumnOfTable(std::uint32_t number, Column column, int location);
   Expression ColumnOf(Column column);
   Expression Field(std::uint32_t table, FieldPath path);
   Expression SecondOf(const Expression& time);
@@ -315,6 +320,7 @@ class ExpressionReader {
   int open_cases_ = 0;  // within CASE, a failing constant is no error: it may never be evaluated
   int open_coalesces_ = 0;
   bool null_is_false_ = false;
+  bool in_log_column_ = false;  // within a call of kLogColumnFunction
   bool in_aggregate_ = false;
   bool in_window_ = false;
 };

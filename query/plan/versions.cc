@@ -28,6 +28,7 @@ struct NewName {
 
 // By their names in SQL, or in the table of functions.
 constexpr auto kNewFunctions = std::to_array<NewName>({
+    {"log_column", 7},
     {"::jsonb", 5},
     {"regexp_matches of a string", 5},
     {kCastToStoredText, 5},

@@ -21,6 +21,10 @@ BucketProperties Apply(BucketProperties properties, const BucketChange& change) 
   if (change.rack_quorum) properties.rack_quorum = *change.rack_quorum;
   if (change.columns) properties.columns = *change.columns;
   if (change.pinned_fields) properties.pinned_fields = *change.pinned_fields;
+  for (const auto& [name, expression] : change.log_columns) {
+    properties.log_columns.erase(name);
+    if (!expression.empty()) properties.log_columns.emplace(name, expression);
+  }
   return properties;
 }
 
@@ -28,7 +32,9 @@ Status CheckForLevel(const BucketProperties& properties, RingLevel level) {
   const char* unknown = properties.rack_quorum ? "rack_quorum" : nullptr;
   if (!properties.columns) unknown = "columns";
   if (!properties.pinned_fields.empty()) unknown = "pinned_fields";
-  if (unknown != nullptr && level < kLevel4) {
+  if (level >= kLevel4) unknown = nullptr;
+  if (!properties.log_columns.empty() && level < kLevel7) unknown = "log_columns";
+  if (unknown != nullptr) {
     return FailedPrecondition(
         "{} cannot be set before the upgrade is finished: carillon ring upgrade --finish", unknown);
   }

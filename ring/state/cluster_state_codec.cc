@@ -1,5 +1,6 @@
 // The canonical bytes of a cluster state (docs/FORMATS.md, "Cluster state").
 #include "base/coding.h"
+#include "base/model/bucket_codec.h"
 #include "base/model/chunk_key.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/changes/user_change.h"
@@ -76,6 +77,7 @@ class Reader {
   }
   Uuid TakeUuid() { return carillon::TakeUuid(&decoder_); }
   std::string Text() { return std::string(decoder_.String()); }
+  LogColumnDefinitions LogColumns() { return TakeLogColumns(&decoder_); }
   template <typename T>
   T Fixed() {
     return decoder_.Fixed<T>();
@@ -317,6 +319,7 @@ Bytes EncodeClusterState(const ClusterState& state) {
     PutVarint(&bytes, properties.rack_quorum ? 1 : 0);
     PutVarint(&bytes, properties.columns ? 1 : 0);
     PutString(&bytes, properties.pinned_fields);
+    if (state.level >= kLevel7) PutLogColumns(&bytes, properties.log_columns);
   }
   PutVarint(&bytes, state.staged.size());
   for (const StagedChange& change : state.staged) PutStaged(&bytes, change);
@@ -362,6 +365,7 @@ StatusOr<ClusterState> DecodeClusterState(ByteSpan bytes) {
     properties.rack_quorum = reader.Number(1) == 1;
     properties.columns = reader.Number(1) == 1;
     properties.pinned_fields = reader.Text();
+    if (state.level >= kLevel7) properties.log_columns = reader.LogColumns();
   }
   const std::uint64_t staged = reader.Number(kMaxStagedChanges);
   for (std::uint64_t i = 0; i < staged && !reader.failed(); ++i) {

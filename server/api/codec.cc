@@ -101,6 +101,7 @@ StatusOr<BucketChange> FromProto(const v1::BucketProperties& properties) {
   if (properties.has_rack_quorum()) change.rack_quorum = properties.rack_quorum();
   if (properties.has_columns()) change.columns = properties.columns();
   if (properties.has_pinned_fields()) change.pinned_fields = properties.pinned_fields();
+  change.log_columns = {properties.log_columns().begin(), properties.log_columns().end()};
   return change;
 }
 
@@ -166,6 +167,7 @@ void ToProto(const std::string& name, const BucketProperties& properties, v1::Bu
   to->set_rack_quorum(properties.rack_quorum);
   to->set_columns(properties.columns);
   to->set_pinned_fields(properties.pinned_fields);
+  to->mutable_log_columns()->insert(properties.log_columns.begin(), properties.log_columns.end());
 }
 
 void ToProto(const WriteCost& cost, v1::Cost* message) {

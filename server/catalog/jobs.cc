@@ -12,6 +12,7 @@
 #include "feed/jobs/deletion_check.h"
 #include "feed/jobs/deletion_leftovers.h"
 #include "feed/jobs/hidden_events.h"
+#include "query/parser/log_definitions.h"
 #include "query/plan/versions.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/state/bucket_ttl.h"
@@ -181,6 +182,9 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
   RETURN_IF_ERROR(CheckCanRemove(call, "delete events"));
   RETURN_IF_ERROR(CheckAllNodesRead(call, deletion.where.value_or("")));
   RETURN_IF_ERROR(CheckBucketOpen(call, deletion.bucket));
+  if (const auto bucket = store->FindBucket(deletion.bucket); bucket && deletion.where) {
+    deletion.where = sql::WithLogColumnsDefined(*deletion.where, bucket->log_columns);
+  }
   RETURN_IF_ERROR(CheckNoSystemData(store, deletion));
   RETURN_IF_ERROR(CheckNotReplicated(call.host, deletion.bucket, request.dc(), deletion.range));
   ASSIGN_OR_RETURN(const Definitions views, ReadDefinitions(store, kViewKind));

@@ -4,6 +4,7 @@
 
 #include "base/model/expiry.h"
 #include "base/model/system_buckets.h"
+#include "query/parser/log_definitions.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/changes/staged_order.h"
 #include "server/catalog/catalog_host.h"
@@ -142,12 +143,16 @@ void NodeAdmin::Plan(std::optional<Uuid> id, bool accept_loss, Done done) const 
 
 void NodeAdmin::CreateBucket(const std::string& name, const BucketChange& properties,
                              Done done) const {
+  const Status defined = sql::CheckLogColumns(properties.log_columns);
+  if (!defined.ok()) return done(AnswerOfStatus(defined));
   Ask(CreateBucketInput{.name = name, .properties = properties, .deadline = deadline},
       std::move(done));
 }
 
 void NodeAdmin::SetBucket(const std::string& name, const BucketChange& change,
                           DoneWithWarnings done) const {
+  const Status defined = sql::CheckLogColumns(change.log_columns);
+  if (!defined.ok()) return done(AnswerOfStatus(defined), {});
   const auto check = [name, change](const CatalogCall& call) {
     return CheckBucketChange(call.store(), name, change);
   };

@@ -67,6 +67,13 @@ Status ReadMember(std::string_view name, simdjson::dom::element value, BucketCha
     ASSIGN_OR_RETURN(change->pinned_fields, JsonText(name, value));
     return OkStatus();
   }
+  if (name == "log_columns") {
+    return ForEachMember(
+        name, value, [&](std::string_view column, simdjson::dom::element sql) -> Status {
+          ASSIGN_OR_RETURN(change->log_columns[std::string(column)], JsonText(column, sql));
+          return OkStatus();
+        });
+  }
   if (name != "sync") return InvalidArgument("unknown member '{}'", name);
   if (change->sync) return InvalidArgument("member 'sync' is given twice");
   ASSIGN_OR_RETURN(const std::string_view text, JsonText(name, value));
@@ -77,13 +84,19 @@ Status ReadMember(std::string_view name, simdjson::dom::element value, BucketCha
 }  // namespace
 
 std::string BucketJson(std::string_view name, const BucketProperties& properties) {
+  std::string defined;
+  for (const auto& [column, sql] : properties.log_columns) {
+    defined += fmt::format("{}{}:{}", defined.empty() ? R"(,"log_columns":{)" : ",",
+                           JsonString(column), JsonString(sql));
+  }
+  if (!defined.empty()) defined += '}';
   return fmt::format(
       R"({{"name":{},"n_val":{},"w":{},"ttl":"{}","sync":"{}","max_chunk_bytes":{},)"
       R"("quota_bytes_per_second":{},"rack_quorum":{},"columns":{},)"
-      R"("pinned_fields":{}}})",
+      R"("pinned_fields":{}{}}})",
       JsonString(name), properties.n_val, properties.w, FormatTtl(properties.ttl_seconds),
       ToString(properties.sync), properties.max_chunk_bytes, properties.quota_bytes_per_second,
-      properties.rack_quorum, properties.columns, JsonString(properties.pinned_fields));
+      properties.rack_quorum, properties.columns, JsonString(properties.pinned_fields), defined);
 }
 
 StatusOr<BucketChange> ParseBucketJson(ByteSpan body, std::string* warning) {

@@ -10,7 +10,7 @@
 namespace carillon {
 
 // {"name","n_val","w","ttl","sync","max_chunk_bytes","quota_bytes_per_second","rack_quorum",
-// "columns","pinned_fields"};
+// "columns","pinned_fields"}, and "log_columns" if there are any;
 // ttl as FormatTtl writes it.
 std::string BucketJson(std::string_view name, const BucketProperties& properties);
 

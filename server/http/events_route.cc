@@ -4,6 +4,7 @@
 
 #include "query/events/expired_range.h"
 #include "query/functions/work_budget.h"
+#include "query/parser/log_definitions.h"
 #include "server/http/event_stream.h"
 #include "server/http/follow_stream.h"
 #include "server/http/problem_json.h"
@@ -17,12 +18,15 @@ namespace {
 // A condition runs on a thread that serves other clients too.
 constexpr Duration kMaxConditionTime = std::chrono::seconds(5);
 
-StatusOr<EventLines> ParseLines(const QueryString& parameters, const EventFilter::Warn& warn) {
+StatusOr<EventLines> ParseLines(const QueryString& parameters, const BucketProperties* bucket,
+                                const EventFilter::Warn& warn) {
   EventLines lines;
-  if (const auto where = parameters.Find("where")) {
+  if (const auto written = parameters.Find("where")) {
+    const std::string where =
+        bucket == nullptr ? *written : sql::WithLogColumnsDefined(*written, bucket->log_columns);
     const Clock* const clock = &SystemClock();
     auto filter = sql::WithPoll(TimeLimitOfCondition(clock, kMaxConditionTime),
-                                [&] { return EventFilter::Make(*where, clock->WallNow(), warn); });
+                                [&] { return EventFilter::Make(where, clock->WallNow(), warn); });
     if (!filter.ok()) return Annotate(filter.status(), "where");
     (*filter)->LimitTime(clock, kMaxConditionTime);
     if (parameters.Flag("follow").value_or(false)) (*filter)->FollowClock(clock);
@@ -38,7 +42,8 @@ StatusOr<EventLines> ParseLines(const QueryString& parameters, const EventFilter
 
 }  // namespace
 
-StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds) {
+StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds,
+                                  const ClusterState* state) {
   ASSIGN_OR_RETURN(
       const QueryString parameters,
       QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type", "subtype", "limit",
@@ -47,7 +52,9 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   EventsOrder order;
   const auto warnings = std::make_shared<std::vector<std::string>>();
   const auto warn = [warnings](const std::string& warning) { warnings->push_back(warning); };
-  ASSIGN_OR_RETURN(order.lines, ParseLines(parameters, warn));
+  const BucketProperties* const bucket =
+      state == nullptr ? nullptr : state->FindBucket(range.bucket);
+  ASSIGN_OR_RETURN(order.lines, ParseLines(parameters, bucket, warn));
   order.warnings = warnings;
   ASSIGN_OR_RETURN(order.follows, parameters.Flag("follow"));
   ASSIGN_OR_RETURN(order.with_notices, parameters.Flag("notices"));
@@ -77,7 +84,9 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
 }
 
 void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply) {
-  auto order = ParseEvents(request.query, WallSeconds(context.clock->WallNow()));
+  NodeLoop* node = context.core->node();
+  const SharedState state = node->state();
+  auto order = ParseEvents(request.query, WallSeconds(context.clock->WallNow()), state.state.get());
   if (!order.ok()) return reply(Problem(order.status()));
   Lease permit(order->follows ? context.followers : context.streams);
   if (const Status room = permit.Resize(1); !room.ok()) return reply(Problem(room));
@@ -96,8 +105,6 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                        std::move(permit));
     return reply(std::move(response));
   }
-  NodeLoop* node = context.core->node();
-  const SharedState state = node->state();
   if (const auto* bucket = state ? state->FindBucket(order->range.bucket) : nullptr) {
     const std::string warning = ExpiredRangeWarning(
         order->range.bucket, *bucket, order->range.range, WallSeconds(context.clock->WallNow()));

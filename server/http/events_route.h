@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "query/events/event_lines.h"
+#include "ring/state/cluster_state.h"
 #include "server/http/router.h"
 
 // GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices&strict: the
@@ -24,8 +25,10 @@ struct EventsOrder {
   // Those of `lines.where`, which adds them while it is used.
   std::shared_ptr<const std::vector<std::string>> warnings = {};
 };
-// `to` is not in the range. INVALID_ARGUMENT names the parameter.
-StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds);
+// `to` is not in the range. INVALID_ARGUMENT names the parameter. `state` has the definitions of
+// log columns, and may be null.
+StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds,
+                                  const ClusterState* state = nullptr);
 
 void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply);
 

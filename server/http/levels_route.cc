@@ -3,13 +3,16 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ingest/event_meaning.h"
 #include "base/ingest/json_document.h"
 #include "base/ingest/meaning_fields.h"
 #include "base/text/json_writer.h"
+#include "query/events/defined_meaning.h"
 #include "query/events/log_columns.h"
 #include "server/http/problem_json.h"
+#include "server/shell/server_core.h"
 
 namespace carillon {
 namespace {
@@ -35,9 +38,36 @@ void WriteLogColumns(JsonValue event, const EventMeaning& meaning, JsonWriter* j
   json->EndObject();
 }
 
+// Of each event of the request's `body`, by the definitions of its `bucket` if it names one.
+std::vector<EventMeaning> MeaningsOfBody(const RouteContext& context, const HttpRequest& request,
+                                         JsonValue body) {
+  DefinedMeaning defined;
+  if (const std::string name = body["bucket"].Text(); !name.empty()) {
+    const SharedState state = context.core->node()->state();
+    const BucketProperties* const bucket = state ? state->FindBucket(name) : nullptr;
+    if (bucket != nullptr && context.core->gate()->MaySee(*request.visit.caller, name)) {
+      defined = DefinedMeaning(bucket->log_columns);
+    }
+  }
+  std::vector<ChunkKey> keys;
+  for (const JsonValue filed : body["filed"].items()) {
+    keys.emplace_back().type = filed["type"].Text();
+    keys.back().subtype = filed["subtype"].Text();
+  }
+  keys.resize(body["events"].size());
+  MeaningReader reader;
+  std::string line;
+  std::vector<EventMeaning> meanings;
+  for (const JsonValue event : body["events"].items()) {
+    meanings.push_back(reader.Read(event));
+    defined.Apply(keys[meanings.size() - 1], event.Line(&line), &meanings.back());
+  }
+  return meanings;
+}
+
 }  // namespace
 
-void HandleLevels(const RouteContext& /*context*/, HttpRequest request, Reply reply) {
+void HandleLevels(const RouteContext& context, HttpRequest request, Reply reply) {
   constexpr std::size_t kMaxEvents = 1000;
   const std::string_view body = request.body;
   JsonDocument document;
@@ -47,17 +77,17 @@ void HandleLevels(const RouteContext& /*context*/, HttpRequest request, Reply re
     return reply(
         Problem(InvalidArgument("'events' must be an array of at most {} events", kMaxEvents)));
   }
-  MeaningReader reader;
+  const std::vector<EventMeaning> meanings = MeaningsOfBody(context, request, document.root());
   JsonWriter json;
   json.BeginObject().Key("levels").BeginArray();
-  for (const JsonValue event : events.items()) {
-    const std::optional<EventLevel> level = reader.Read(event).level;
-    level ? json.Text(NameOfLevel(*level)) : json.Null();
+  for (const EventMeaning& meaning : meanings) {
+    meaning.level ? json.Text(NameOfLevel(*meaning.level)) : json.Null();
   }
   json.EndArray();
   if (document.root()["columns"].raw() == "true") {
     json.Key("columns").BeginArray();
-    for (const JsonValue event : events.items()) WriteLogColumns(event, reader.Read(event), &json);
+    auto meaning = meanings.begin();
+    for (const JsonValue event : events.items()) WriteLogColumns(event, *meaning++, &json);
     json.EndArray().Key("message_fields").BeginArray();
     for (const std::string_view name : kMessageMembers) json.Text(name);
     json.EndArray();

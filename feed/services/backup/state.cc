@@ -4,6 +4,7 @@
 
 #include "base/chunk/dictionary.h"
 #include "base/coding.h"
+#include "base/model/bucket_codec.h"
 #include "base/model/chunk_key.h"
 #include "base/model/system_buckets.h"
 #include "feed/services/backup/envelope.h"
@@ -14,6 +15,7 @@ namespace {
 
 constexpr std::string_view kStateMagic = "CRLNBST1";
 constexpr std::string_view kStateMagicWithLater = "CRLNBST2";  // has the later properties
+constexpr std::string_view kStateMagicWithLogColumns = "CRLNBST3";
 constexpr std::string_view kIdentityMagic = "CRLNBAK1";
 
 void PutSavedBucket(Bytes* out, const SavedBucket& bucket, bool with_later) {
@@ -114,6 +116,7 @@ BucketChange ChangeOfNewBucket(const BucketProperties& to) {
   if (!to.rack_quorum) change.rack_quorum = false;
   if (!to.columns) change.columns = false;
   if (!to.pinned_fields.empty()) change.pinned_fields = to.pinned_fields;
+  change.log_columns = to.log_columns;
   return change;
 }
 
@@ -160,13 +163,24 @@ Bytes EncodeState(const SavedState& state) {
     PutString(&out, state.accounts->users);
     PutString(&out, state.accounts->tenants);
   }
-  return Wrap(with_later ? kStateMagicWithLater : kStateMagic, out);
+  const auto defines_none = [](const SavedBucket& one) {
+    return one.properties.log_columns.empty();
+  };
+  if (std::ranges::all_of(state.buckets, defines_none)) {
+    return Wrap(with_later ? kStateMagicWithLater : kStateMagic, out);
+  }
+  for (const SavedBucket& bucket : state.buckets)
+    PutLogColumns(&out, bucket.properties.log_columns);
+  return Wrap(kStateMagicWithLogColumns, out);
 }
 
 StatusOr<SavedState> DecodeState(ByteSpan file) {
-  const bool with_later = !file.starts_with(kStateMagic);
-  ASSIGN_OR_RETURN(const ByteSpan content,
-                   Unwrap(with_later ? kStateMagicWithLater : kStateMagic, file));
+  std::string_view magic = kStateMagicWithLogColumns;
+  for (const std::string_view earlier : {kStateMagic, kStateMagicWithLater}) {
+    if (file.starts_with(earlier)) magic = earlier;
+  }
+  const bool with_later = magic != kStateMagic;
+  ASSIGN_OR_RETURN(const ByteSpan content, Unwrap(magic, file));
   Decoder decoder(content);
   SavedState state;
   state.version = {.generation = decoder.Varint(), .version = decoder.Varint()};
@@ -180,6 +194,10 @@ StatusOr<SavedState> DecodeState(ByteSpan file) {
   }
   if (decoder.Varint() != 0) {
     state.accounts = {.users = Bytes(decoder.String()), .tenants = Bytes(decoder.String())};
+  }
+  if (magic == kStateMagicWithLogColumns) {
+    for (SavedBucket& bucket : state.buckets)
+      bucket.properties.log_columns = TakeLogColumns(&decoder);
   }
   if (!decoder.Done())
     return DataLoss("the backup's state file is malformed after the list of buckets");

@@ -31,6 +31,12 @@ StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& 
   return ViewsOf(*definitions);
 }
 
+sql::StatementDefinitions DefinitionsOfBuckets(const NodeContext& parts) {
+  return sql::StatementDefinitions([store = parts.store](const std::string& bucket) {
+    return store->FindBucket(bucket).value_or(BucketProperties()).log_columns;
+  });
+}
+
 namespace {
 
 constexpr int kMaxAttempts = 50;  // of a read that meets deletions
@@ -66,7 +72,8 @@ Status QueryRun::Plan() {
                                                           .parameters = request_.parameters,
                                                           .views = &views_,
                                                           .find_types = request_.find_types,
-                                                          .was_accepted = maintains_view_}));
+                                                          .was_accepted = maintains_view_,
+                                                          .definitions = &definitions_}));
     const std::string& view = sql::SourceOf(*query_).view;
     shared_sql_ = view.empty() ? request_.sql : views_.at(view).sql;
     // The SQL does not show the other nodes that FROM names types.
@@ -77,8 +84,10 @@ Status QueryRun::Plan() {
   const sql::Query* const source = &sql::SourceOf(*query_);
   shared_query_ = query_;
   if (!source->view.empty()) {
-    ASSIGN_OR_RETURN(shared_query_, sql::ParseSql(SqlOfShares(views_, *source, shared_sql_),
-                                                  {.now_us = now_us_, .was_accepted = true}));
+    ASSIGN_OR_RETURN(
+        shared_query_,
+        sql::ParseSql(SqlOfShares(views_, *source, shared_sql_),
+                      {.now_us = now_us_, .was_accepted = true, .definitions = &definitions_}));
   }
   sql::Limits limits = limits_;
   // HAVING and LIMIT can make a small answer of many groups.
@@ -115,7 +124,10 @@ Status QueryRun::Plan() {
 Status QueryRun::Read(const EpochRange& range) {
   constexpr std::uint64_t kChunksBeforeHours = 256;  // of a query for the newest rows
   QueryState* const state = state_.get();
-  const std::string text = SqlOfShares(views_, *state->source, shared_sql_);
+  std::string text = SqlOfShares(views_, *state->source, shared_sql_);
+  if (definitions_.are_used()) {  // the other nodes may know another definition by now
+    ASSIGN_OR_RETURN(text, sql::EncodeSource(sql::SourceOf(*shared_query_)));
+  }
   ShareRunner shares(&parts_, state, *owners_,
                      {.sql = text, .query = shared_query_, .now_us = now_us_});
   ListReader lists(state, std::bind_front(&ShareRunner::ComputeChunks, &shares));

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "query/parser/log_definitions.h"
 #include "query/stages/select_stream.h"
 #include "server/query/query_service.h"
 #include "server/query/run/time_slices.h"
@@ -23,6 +24,9 @@ std::optional<Member> FirstReplicaOf(const NodeContext& parts, const std::string
 
 // Returns the current view definitions for a new query. Blocks while they are listed.
 StatusOr<sql::Views> ReadViewsFor(const NodeContext& parts, const QueryRequest& request);
+
+// Looks up the definitions of log columns in the node's state. `parts.store` outlives the result.
+sql::StatementDefinitions DefinitionsOfBuckets(const NodeContext& parts);
 
 // Runs one query from its SQL to its answer: plans it, chooses its data sources (SecondsReader),
 // and starts over if a listed chunk is deleted before it is read. It runs on one thread, which
@@ -66,6 +70,7 @@ class QueryRun {
   const CancelFlag cancelled_;
   const QueryService::Progress progress_;
   bool maintains_view_ = false;  // the SQL is that of a stored view
+  sql::StatementDefinitions definitions_ = DefinitionsOfBuckets(parts_);
   sql::Views views_;
   std::shared_ptr<const sql::Query> query_;
   // The SQL that the nodes execute: the query's own, or the SELECT of the view that it reads.

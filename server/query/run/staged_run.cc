@@ -70,6 +70,7 @@ class StagedRun {
     options_.now_us = request.NowMicros(parts_.clock->WallNow());
     options_.parameters = request.parameters;
     options_.views = &views_;
+    options_.definitions = &definitions_;
     options_.find_types = [this](const sql::TableName& from) {
       return WithoutTurn([&] { return request_.find_types(from); });
     };
@@ -243,6 +244,7 @@ class StagedRun {
   const CancelFlag cancelled_;
   const QueryService::Progress& progress_;
   sql::Views views_;
+  sql::StatementDefinitions definitions_ = DefinitionsOfBuckets(parts_);
   sql::SqlOptions options_;
   std::optional<ComputeTurns::Turn> turn_;  // while the last stage computes
   bool has_stream_ = false;                 // a source has set `complete_to`

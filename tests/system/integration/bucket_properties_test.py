@@ -17,8 +17,10 @@ PROPERTIES = {
     "rack_quorum": ("--rack-quorum", False),
     "columns": ("--columns", False),
     "pinned_fields": ("--pinned-fields", "url,user.name"),
+    "log_columns": ("--log-column", "_level=grade"),
 }
 WANTED = {name: value for name, (_, value) in PROPERTIES.items()}
+WANTED["log_columns"] = {"_level": "grade"}
 FLAGS = [word for flag, value in PROPERTIES.values()
          for word in (flag, "off" if value is False else value)]
 
@@ -32,7 +34,7 @@ def fields_of(path, declaration):
 
 def shown(node, bucket):
     properties = json.loads(node.output("--format", "json", "bucket", "show", bucket))
-    return {name: properties[name] for name in PROPERTIES}
+    return {name: properties.get(name) for name in PROPERTIES}
 
 
 class BucketPropertiesTest(backups.BackupTest):

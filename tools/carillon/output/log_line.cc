@@ -32,11 +32,13 @@ std::string ShownTimeOf(const std::optional<TimeField>& field) {
 
 }  // namespace
 
-std::optional<std::string> FormatLogLine(std::string_view event) {
+std::optional<std::string> FormatLogLine(std::string_view event, const DefinedMeaning& defined,
+                                         const ChunkKey& key) {
   JsonDocument document;
   if (!document.Parse(event).ok()) return std::nullopt;
   MeaningReader reader;
-  const EventMeaning& meaning = reader.Read(document.root());
+  EventMeaning meaning = reader.Read(document.root());
+  defined.Apply(key, event, &meaning);
   if (!meaning.message.has_value()) return std::nullopt;
   const std::optional<TimeField> time = FindTimeField(document.root());
   std::string below;

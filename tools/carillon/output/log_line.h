@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "query/events/defined_meaning.h"
+
 namespace carillon {
 
 // Formats a log line for a terminal: its time in UTC, its level, its message, and its other fields.
@@ -12,6 +14,7 @@ namespace carillon {
 //   2026-12-24 14:05:01 ERROR no stock  type=shop order=7
 //
 // nullopt: `event` has no message (base/ingest/event_meaning.h), or is no JSON object. Pure.
-std::optional<std::string> FormatLogLine(std::string_view event);
+std::optional<std::string> FormatLogLine(std::string_view event, const DefinedMeaning& defined = {},
+                                         const ChunkKey& key = {});
 
 }  // namespace carillon

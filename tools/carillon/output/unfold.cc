@@ -96,19 +96,21 @@ std::string Unfold(std::string_view name, std::string_view value, std::string* b
   return UnfoldAt(0, name, value, below);
 }
 
-Status EventOutput::Write(std::string_view events) const {
+Status EventOutput::Write(std::string_view events, const ChunkKey& key) const {
   if (!unfolds_) return out_->Write(events);
   while (!events.empty()) {
     const std::string_view event = events.substr(0, events.find('\n'));
-    RETURN_IF_ERROR(WriteLine(event));
+    RETURN_IF_ERROR(WriteLine(event, key));
     events.remove_prefix(std::min(events.size(), event.size() + 1));
   }
   return OkStatus();
 }
 
-Status EventOutput::WriteLine(std::string_view event) const {
+Status EventOutput::WriteLine(std::string_view event, const ChunkKey& key) const {
   if (unfolds_) {
-    if (const std::optional<std::string> line = FormatLogLine(event)) return out_->Write(*line);
+    if (!defined_)
+      defined_.emplace(find_definitions_ ? find_definitions_() : LogColumnDefinitions());
+    if (const auto line = FormatLogLine(event, *defined_, key)) return out_->Write(*line);
     std::string below;
     const std::string line = Unfold("", event, &below);
     return out_->Write(line + "\n" + below);

@@ -1,9 +1,13 @@
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/status.h"
+#include "query/events/defined_meaning.h"
 #include "tools/carillon/output/output.h"
 
 // Makes strings of several lines, such as tracebacks, readable on a terminal:
@@ -30,16 +34,21 @@ class EventOutput {
  public:
   // If `unfolds` is true, log lines are printed as text (FormatLogLine), and strings of several
   // lines below their event (Unfold). Otherwise events are printed unchanged.
-  EventOutput(Output* out, bool unfolds) : out_(out), unfolds_(unfolds) {}
+  // `find_definitions` is called for the first such line, and may be null.
+  EventOutput(Output* out, bool unfolds,
+              std::function<LogColumnDefinitions()> find_definitions = {})
+      : out_(out), unfolds_(unfolds), find_definitions_(std::move(find_definitions)) {}
 
-  // Prints `events`, which must consist of whole lines.
-  Status Write(std::string_view events) const;
+  // Prints `events`, which must consist of whole lines of the chunk `key`.
+  Status Write(std::string_view events, const ChunkKey& key = {}) const;
   // Prints one event, given without its newline.
-  Status WriteLine(std::string_view event) const;
+  Status WriteLine(std::string_view event, const ChunkKey& key = {}) const;
 
  private:
   Output* const out_;
   const bool unfolds_;
+  const std::function<LogColumnDefinitions()> find_definitions_;
+  mutable std::optional<DefinedMeaning> defined_;
 };
 
 }  // namespace carillon

@@ -7,11 +7,14 @@
 #include "base/model/expiry.h"
 #include "base/model/system_buckets.h"
 #include "base/text/json_writer.h"
+#include "base/text/split.h"
 #include "base/text/units.h"
 #include "client/admin/catalog.h"
+#include "query/parser/log_definitions.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/state/ring_level.h"
 #include "tools/carillon/if_not_exists.h"
+#include "tools/carillon/log_columns.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -30,6 +33,7 @@ struct BucketOptions {
   std::optional<std::string> rack_quorum;
   std::optional<std::string> columns;
   std::optional<std::string> pinned_fields;
+  std::vector<std::string> log_columns;  // NAME=SQL
   bool yes = false;
 };
 
@@ -76,7 +80,24 @@ StatusOr<BucketChange> MakeChange(const BucketOptions& options) {
   ASSIGN_OR_RETURN(change.rack_quorum, OnOrOff("--rack-quorum", options.rack_quorum));
   ASSIGN_OR_RETURN(change.columns, OnOrOff("--columns", options.columns));
   change.pinned_fields = options.pinned_fields;
+  for (std::string_view text : options.log_columns) {
+    if (text.find('=') == text.npos) {
+      return InvalidArgument("--log-column: want NAME=SQL, such as '_duration_ms=took * 1000'");
+    }
+    const std::string name(TrimAny(TakeUntil(&text, '='), " "));
+    change.log_columns[name] = TrimAny(text, " \n");
+  }
+  RETURN_IF_ERROR(sql::CheckLogColumns(change.log_columns));
   return change;
+}
+
+// A node of an earlier release ignores definitions.
+Status CheckDefinitionsTaken(const BucketChange& change, const NamedBucket& bucket) {
+  for (const auto& [name, definition] : change.log_columns) {
+    if (definition.empty() || bucket.properties.log_columns.contains(name)) continue;
+    return FailedPrecondition("{} was not defined: --log-column needs nodes of version 0.7", name);
+  }
+  return OkStatus();
 }
 
 using Sizes = std::map<std::string, v1::BucketSize>;  // by bucket
@@ -94,6 +115,11 @@ void WriteJson(const NamedBucket& bucket, JsonWriter* json,
   json->Field("quota_bytes_per_second", of.quota_bytes_per_second);
   json->Key("rack_quorum").Bool(of.rack_quorum);
   json->Key("columns").Bool(of.columns).Field("pinned_fields", of.pinned_fields);
+  if (!of.log_columns.empty()) {
+    json->Key("log_columns").BeginObject();
+    for (const auto& [name, definition] : of.log_columns) json->Field(name, definition);
+    json->EndObject();
+  }
   if (sizes) {
     const v1::BucketSize size = SizeOf(*sizes, bucket.name);
     json->Field("events", size.events()).Field("raw_bytes", size.raw_bytes());
@@ -143,6 +169,9 @@ Outcome PrintOne(Session* session, const NamedBucket& bucket) {
     const BucketProperties& of = bucket.properties;
     std::string more = of.columns ? "" : "columns: off\n";
     if (!of.pinned_fields.empty()) more += fmt::format("pinned fields: {}\n", of.pinned_fields);
+    for (const auto& [name, definition] : of.log_columns) {
+      more += fmt::format("{} = {}\n", name, definition);
+    }
     // A pipe gets what earlier releases printed.
     if (IsTerminal(1)) more += fmt::format("rack quorum: {}\n", of.rack_quorum ? "on" : "off");
     return session->out().Write(more);
@@ -299,6 +328,7 @@ Outcome RunCreate(Session* session, const BucketOptions& options) {
   RETURN_IF_ERROR(CheckUnit(options));
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(const NamedBucket bucket, client->CreateBucket(options.name, change));
+  RETURN_IF_ERROR(CheckDefinitionsTaken(change, bucket));
   return PrintOne(session, bucket);
 }
 
@@ -316,6 +346,8 @@ Outcome RunSet(Session* session, const BucketOptions& options) {
                   MayShowEvents(client, options.name);
   }
   ASSIGN_OR_RETURN(const NamedBucket bucket, client->SetBucket(options.name, change));
+  RETURN_IF_ERROR(CheckDefinitionsTaken(change, bucket));
+  if (!change.log_columns.empty()) ShowLogColumns(client, bucket.name, change.log_columns);
   if (is_longer) WarnOfLongerTtl(session, client, bucket);
   if (keeps_space) {
     PrintError(fmt::format(
@@ -341,6 +373,8 @@ void AddProperties(Command* verb, BucketOptions* options) {
   verb->Value(
       "--pinned-fields", &options->pinned_fields,
       "event fields that always get a column in new column files, such as url,user.name; '': none");
+  verb->Values("--log-column", &options->log_columns,
+               "NAME=SQL: your own rule for a column such as _level; NAME=: the built-in one");
   verb->Flag("--yes", &options->yes, "do not ask");
 }
 

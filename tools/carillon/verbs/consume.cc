@@ -12,6 +12,7 @@
 #include "feed/groups/retries.h"
 #include "query/events/event_lines.h"
 #include "tools/carillon/batch_reader.h"
+#include "tools/carillon/log_columns.h"
 #include "tools/carillon/piped_command.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/type_hint.h"
@@ -240,12 +241,9 @@ Outcome RunConsume(Session* session, const ConsumeOptions& options) {
   if (!options.from.empty()) {
     ASSIGN_OR_USAGE(since, ParseMoment("--from", options.from, now));
   }
-  EventLines lines{.with_key = options.with_key};
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(auto where,
-                    EventFilter::Make(options.where, SystemClock().WallNow(), PrintWarning));
-    where->FollowClock(&SystemClock());
-    lines.where = std::move(where);
+    const auto checked = EventFilter::Make(options.where, SystemClock().WallNow());
+    if (!checked.ok()) return UsageError(checked.status());
   }
   Instant end = Instant::max();
   if (!options.run_for.empty()) {
@@ -257,6 +255,14 @@ Outcome RunConsume(Session* session, const ConsumeOptions& options) {
   const StatusOr<Group> group = OpenGroup(session, client, options, since);
   if (group.status().code() == StatusCode::kInvalidArgument) return UsageError(group.status());
   RETURN_IF_ERROR(group.status());
+  EventLines lines{.with_key = options.with_key};
+  if (!options.where.empty()) {
+    ASSIGN_OR_RETURN(const std::string defined,
+                     ConditionForBucket(session, group->bucket, options.where));
+    ASSIGN_OR_USAGE(auto where, EventFilter::Make(defined, SystemClock().WallNow(), PrintWarning));
+    where->FollowClock(&SystemClock());
+    lines.where = std::move(where);
+  }
   session->BePatient();
   ASSIGN_OR_RETURN(Client* const patient, session->client());
   return Consumer(session, patient, *group, options, std::move(lines)).Run(end);

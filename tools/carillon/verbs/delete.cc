@@ -15,6 +15,7 @@
 #include "query/events/event_filter.h"
 #include "query/plan/versions.h"
 #include "tools/carillon/event_question.h"
+#include "tools/carillon/log_columns.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -220,8 +221,10 @@ StatusOr<RemovedSoFar> DeleteByJob(Jobs* jobs, const DeletionRequest& request,
 }
 
 Outcome RunDelete(Session* session, const DeleteOptions& options) {
-  ASSIGN_OR_USAGE(const DeletionRequest request,
-                  DeletionOfOptions(session->options.bucket, options));
+  ASSIGN_OR_USAGE(DeletionRequest request, DeletionOfOptions(session->options.bucket, options));
+  if (request.where) {  // so that the preview and the job have the same definitions
+    ASSIGN_OR_RETURN(request.where, ConditionForBucket(session, request.bucket, *request.where));
+  }
   ASSIGN_OR_RETURN(Jobs* const jobs, session->jobs());
   const auto checked = jobs->Call(MessageOfDeletion(request, /*dry_run=*/true));
   if (!checked.ok()) return OutcomeOfRequest(checked.status());

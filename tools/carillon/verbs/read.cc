@@ -6,6 +6,7 @@
 #include "client/chunk_decoder.h"
 #include "query/events/event_filter.h"
 #include "tools/carillon/event_question.h"
+#include "tools/carillon/log_columns.h"
 #include "tools/carillon/output/unfold.h"
 #include "tools/carillon/output/with_second.h"
 #include "tools/carillon/verbs/range_hint.h"
@@ -49,7 +50,7 @@ class RangePrinter {
   // `where` may be null: all events.
   RangePrinter(Session* session, Client* client, const ReadOptions& options,
                const EventFilter* where)
-      : out_(&session->out(), IsTerminal(1) && !session->json()),
+      : out_(EventOutputOf(session)),
         where_(where),
         decoder_(client, session->options.bucket),
         limit_(options.limit),
@@ -77,10 +78,10 @@ class RangePrinter {
     if (with_second_) *events = with_second_->AddTo(item.chunk->key, *events);
     if (limit_ == 0) {
       if (!events->empty() && events->back() != '\n') events->push_back('\n');
-      RETURN_IF_ERROR(out_.Write(*events));
+      RETURN_IF_ERROR(out_.Write(*events, item.chunk->key));
       return true;
     }
-    return PrintUpToLimit(*events);
+    return PrintUpToLimit(*events, item.chunk->key);
   }
 
   std::uint64_t failures() const { return failures_; }
@@ -88,10 +89,10 @@ class RangePrinter {
   const TypeHint& hint() const { return hint_; }
 
  private:
-  StatusOr<bool> PrintUpToLimit(ByteSpan events) {
+  StatusOr<bool> PrintUpToLimit(ByteSpan events, const ChunkKey& key) {
     Status written;
     ForEachEvent(events, [&](std::string_view event) {
-      written = out_.WriteLine(event);
+      written = out_.WriteLine(event, key);
       return ++printed_ < limit_ && written.ok();
     });
     RETURN_IF_ERROR(written);
@@ -118,13 +119,15 @@ class RangePrinter {
 // The last ones, which a query finds without reading the others; printed in the order of time.
 Outcome PrintNewest(Session* session, Client* client, const ReadOptions& options,
                     const EpochRange& range, const Filter& filter) {
-  SqlQuestion question = AskEvents(
-      "event", {session->options.bucket, range, filter, 0, options.range.partial}, options.where);
+  SqlQuestion question =
+      AskEvents("event, type, subtype",
+                {session->options.bucket, range, filter, 0, options.range.partial}, options.where);
   question.sql += fmt::format(" ORDER BY time DESC LIMIT {}", options.newest);
   ASSIGN_OR_RETURN(const SqlAnswer answer, client->Query(question));
-  const EventOutput out(&session->out(), IsTerminal(1) && !session->json());
+  const EventOutput out = EventOutputOf(session);
   for (auto row = answer.rows.rbegin(); row != answer.rows.rend(); ++row) {
-    RETURN_IF_ERROR(out.WriteLine((*row)[0].text));
+    RETURN_IF_ERROR(
+        out.WriteLine((*row)[0].text, {.type = (*row)[1].text, .subtype = (*row)[2].text}));
   }
   for (const std::string& warning : answer.warnings) PrintWarning(warning);
   if (answer.partial) PrintWarning(kPartialWarning);
@@ -138,7 +141,9 @@ Outcome RunRead(Session* session, ReadOptions options) {
   ASSIGN_OR_USAGE(const Filter filter, options.range.MakeFilter());
   std::unique_ptr<EventFilter> where;
   if (!options.where.empty()) {
-    ASSIGN_OR_USAGE(where, EventFilter::Make(options.where, SystemClock().WallNow(), PrintWarning));
+    ASSIGN_OR_RETURN(const std::string defined,
+                     ConditionForBucket(session, session->options.bucket, options.where));
+    ASSIGN_OR_USAGE(where, EventFilter::Make(defined, SystemClock().WallNow(), PrintWarning));
   }
   ASSIGN_OR_RETURN(Client* const client, session->client());
   if (options.newest > 0) return PrintNewest(session, client, options, range, filter);

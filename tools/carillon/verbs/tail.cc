@@ -9,6 +9,7 @@
 #include "feed/tail.h"
 #include "query/events/event_filter.h"
 #include "tools/carillon/event_question.h"
+#include "tools/carillon/log_columns.h"
 #include "tools/carillon/output/unfold.h"
 #include "tools/carillon/output/with_second.h"
 #include "tools/carillon/stop_signal.h"
@@ -52,7 +53,7 @@ class TailPrinter {
  public:
   TailPrinter(Session* session, Client* client, Filter filter, Tail tail)
       : session_(session),
-        out_(&session->out(), IsTerminal(1) && !session->json()),
+        out_(EventOutputOf(session)),
         client_(client),
         decoder_(client, session->options.bucket),
         filter_(std::move(filter)),
@@ -153,7 +154,7 @@ class TailPrinter {
     if (value.ok()) failed_reads_ = 0;
     if (value.ok() && events_ != nullptr) value = events_->Choose(key, *value);
     if (value.ok() && with_second_ != nullptr) value = with_second_->AddTo(key, *value);
-    if (value.ok()) return out_.Write(*value);
+    if (value.ok()) return out_.Write(*value, key);
     ++failures_;
     PrintError(fmt::format("{}: {}", ToString(key), Explain(value.status())));
     return OkStatus();
@@ -189,7 +190,9 @@ Outcome RunTail(Session* session, const TailOptions& options) {
   TailPrinter printer(session, client, filter,
                       Tail(from, now, {.look_back_seconds = options.look_back}));
   if (options.with_second) printer.AddSecond();
-  const std::string condition = ConditionOfOptions(options.where, options.grep);
+  ASSIGN_OR_RETURN(const std::string condition,
+                   ConditionForBucket(session, session->options.bucket,
+                                      ConditionOfOptions(options.where, options.grep)));
   if (!condition.empty()) {
     ASSIGN_OR_USAGE(auto where,
                     EventFilter::Make(condition, SystemClock().WallNow(), PrintWarning));
