@@ -126,7 +126,7 @@ class ConsumeTest(support.NodeTest):
         self.assertEqual(records(), 3)
         self.stop(self.node)
         self.live_at(int(time.time()) + 6 * 86400)
-        self.node = self.start()
+        self.node = self.start(config=support.SMALL_SEGMENTS + "clock_settle_seconds = 0\n")
         self.assertEqual(support.poll(records, lambda count: count <= 1), 1)
         self.assertEqual(self.consume(), [])
 

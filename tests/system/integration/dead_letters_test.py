@@ -37,6 +37,8 @@ class DeadLettersTest(support.NodeTest):
         sent = [{"timestamp": now - 5, "type": "A", "n": n} for n in range(3)]
         self.assertEqual(running.post(sent + [{"timestamp": now - 5, "type": "B"}]).status, 200)
         running.await_metric("dead_letter_events_total", 4)  # four refusals, five seconds apart
+        self.wait_until(lambda: b"of dead letters" in self.node.output("ring", "status"),
+                        "the cluster gives advice, and the exit code stays 0")
         listed = self.dead("list")
         self.assertIn("2 chunks, 4 events\n", listed)
         self.assertIn("NOT_FOUND", listed)

@@ -34,11 +34,11 @@ class TtlChangesTest(replication.ReplicationTest):
         return self.assert_done(self.node.cli("delete", "--from", first, "--to", "now", "--where",
                                               f"id = {id}", "--yes")).stderr.decode()
 
-    def restart(self, at=None):
+    def restart(self, at=None, config=""):
         self.stop(self.node)
         if at:
             self.time.shift_wall_clock(at - int(self.time.now()))
-        self.node = self.start()
+        self.node = self.start(config=support.SMALL_SEGMENTS + config)
 
     def exported(self, name):
         found = []
@@ -128,7 +128,7 @@ class TtlChangesTest(replication.ReplicationTest):
             self.wait_until(lambda: len(consume(group)) == 2, f"{group} gets the events")
         self.ttl("3d")
         self.node.output("group", "remove", "doomed")
-        self.restart()
+        self.restart(config="clock_settle_seconds = 0\n")
         self.wait_until(lambda: "doomed" not in str(records()), "the daily cleanup has run")
         self.ttl("30d")
         self.restart()
