@@ -25,9 +25,13 @@ def parse_arguments():
     parser.add_argument("--upgrades", type=int, default=0, metavar="N",
                         help="the first N seeds begin with the last release, and upgrade it")
     parser.add_argument("--story", choices=plan.STORIES, help="every seed begins with this story")
+    parser.add_argument("--nodes", type=int, choices=(1, 3, 4), help="by default 3 or 4")
     parser.add_argument("--jobs", type=int, default=3 * os.cpu_count(), help="seeds at a time")
     parser.add_argument("--replay", metavar="FILE")
-    return parser.parse_args()
+    arguments = parser.parse_args()
+    if arguments.upgrades and arguments.nodes == 1:
+        parser.error("--upgrades needs more than one node")
+    return arguments
 
 
 def plans_of(arguments):
@@ -35,7 +39,7 @@ def plans_of(arguments):
         with open(arguments.replay, encoding="utf-8") as file:
             return [json.load(file)]
     return [plan.of_seed(arguments.first_seed + i, arguments.steps, i < arguments.upgrades,
-                         arguments.story) for i in range(arguments.seeds)]
+                         arguments.story, arguments.nodes) for i in range(arguments.seeds)]
 
 
 def main():

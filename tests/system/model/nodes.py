@@ -8,8 +8,7 @@ import signal
 from harness import cluster, http_client, waiting
 
 PATIENCE_SECONDS = int(os.environ.get("CARILLON_MODEL_PATIENCE", "180"))  # only stops a hang
-CONFIG = ("ballast_mib = 0\nallocate_mib = 1\nmemory_mib = 512\npartitions = 8\n"
-          "clock_settle_seconds = 0\n")
+CONFIG = "ballast_mib = 0\nallocate_mib = 1\nmemory_mib = 512\npartitions = 8\n"
 
 
 def request(address, method, path, body=None, headers=None, **query):
@@ -50,11 +49,13 @@ class Node(cluster.Member):
 
 
 class Cluster:
-    def __init__(self, root, programs):
-        """`programs`: the directory from which new nodes start."""
+    def __init__(self, root, programs, clock):
+        """`programs`: the directory from which new nodes start. Each gets a branch of `clock`."""
         os.makedirs(root)
         self.root = root
         self.programs = programs
+        self.clock = clock
+        self.settle_seconds = 0  # of the nodes that start from now on
         self.members = []
         self.everyone = []  # also those that have left
 
@@ -68,16 +69,18 @@ class Cluster:
     def new_node(self):
         node = Node(self.root, f"n{len(self.everyone)}", CONFIG)
         node.program = os.path.join(self.programs, "carillond")
+        node.moved_clock = self.clock.branch(os.path.join(self.root, f"{node.name}.clock"))
         self.everyone.append(node)
         return node
 
     def launch(self, node, forms=False):
-        node.config = CONFIG
+        node.config = CONFIG + f"clock_settle_seconds = {self.settle_seconds}\n"
         if len(self.members) > 1:
             node.config += f"join = {[one.grpc for one in self.members if forms or one != node]}\n"
             node.config += f"expected_nodes = {len(self.members)}\n" if forms else ""
         node.kill()  # closes the pipes of the last process
-        node.start(wait=False)
+        with node.moved_clock.in_use():
+            node.start(wait=False)
 
     def serving(self):
         return [node for node in self.members if node.running() and not node.is_paused]

@@ -9,6 +9,7 @@ from model.bucket import FOREVER, HOUR
 from model.world import ttl_text
 
 FIRST_SWEEP_SECONDS = 7  # a node cleans up the records of its followers 5 s after it has started
+SETTLE_SECONDS = 600
 LOST_NODE_SECONDS = 200  # a node that has lost its disk counts as down for three minutes
 
 
@@ -75,6 +76,42 @@ def let_nodes_clean_up(world):
         time.sleep(FIRST_SWEEP_SECONDS)
     world.settle()
     time.sleep(2)
+
+
+def jump_clocks(world, seconds, of, restarts):
+    """The clocks `of` a "node", all "nodes", or the "services" are wrong for a while.
+
+    `restarts`: those programs restart "before" the correction, "after" it, or "never"."""
+    def restart():
+        for node in nodes:
+            cluster.kill(node)
+        cluster.heal()
+        for service in () if nodes else world.services.values():
+            service.restart()
+
+    def shift(change):
+        for clock in [node.moved_clock for node in nodes] or [world.service_clock]:
+            clock.shift_wall_clock(change)
+
+    cluster = world.cluster
+    world.settle()
+    writes.drain_collector(world)
+    nodes = {"node": [world.any_node()], "nodes": cluster.members, "services": []}[of]
+    if nodes:  # otherwise they trust their clocks at once, so that other steps see expiry
+        cluster.settle_seconds = SETTLE_SECONDS
+        restart()
+    writes.post(world, "spread")  # which the copies do not have yet
+    shift(seconds)
+    if restarts == "before":
+        restart()
+    time.sleep(FIRST_SWEEP_SECONDS)
+    shift(-seconds)
+    if restarts == "after":
+        restart()
+    cluster.settle_seconds = 0
+    time.sleep(2)  # the nodes look for a jump once a second
+    world.settle()
+    pass_time(world, SETTLE_SECONDS)
 
 
 def kill(world):
@@ -178,4 +215,4 @@ def check(world):
 
 STEPS = [set_ttl, set_columns, pass_time, expire_half_an_hour, fill_column_files,
          let_nodes_clean_up, kill, pause, heal, kill_all, kill_service, change_ring, replace_disk,
-         upgrade_node, upgrade_services, finish_upgrade, check]
+         upgrade_node, upgrade_services, finish_upgrade, jump_clocks, check]

@@ -20,9 +20,10 @@ WEIGHTS = {
     "delete_where": 8, "delete_range": 3, "undo_deletion": 1, "erase": 1, "recreate_bucket": 1.5,
     "set_ttl": 9, "pass_time": 7, "set_columns": 1, "prune": 1, "restore": 2,
     "kill": 3, "pause": 1, "heal": 4, "kill_all": 1, "kill_service": 2,
-    "change_ring": 1.5, "replace_disk": 0.7, "check": 3,
+    "change_ring": 1.5, "replace_disk": 0.7, "jump_clocks": 2, "check": 3,
 }
-MOVES_THE_EDGE = {"set_ttl", "pass_time"}
+MOVES_THE_EDGE = {"set_ttl", "pass_time", "jump_clocks"}
+NEEDS_A_RING = {"kill", "pause", "change_ring", "replace_disk"}
 SAFE_IN_A_MIXED_RING = {"post", "load", "collect", "kill", "heal", "kill_service", "pass_time",
                         "delete_where", "delete_range"}
 SHAPES = ["now", "hour", "hour", "dense", "edge", "known", "spread"]
@@ -76,9 +77,22 @@ def change_under_column_files(chance):
     return [step("set_ttl", ttl=2 * DAY), step("fill_column_files"), change, step("check")]
 
 
+def clock_jump(chance):
+    return step("jump_clocks", seconds=chance.choice([2 * HOUR, 40 * DAY, 40 * DAY, -2 * HOUR]),
+                of=chance.choice(["node", "nodes", "nodes", "services"]),
+                restarts=chance.choice(["before", "after", "never"]))
+
+
+def wrong_clocks(chance):
+    """The copies have progress to lose, and late events show whether they have lost it."""
+    return [step("set_ttl", ttl=8 * DAY), step("post", shape="spread"), step("collect"),
+            step("check"), clock_jump(chance), step("post", shape="known"), step("collect"),
+            step("check")]
+
+
 STORIES = {story.__name__: story for story in (
     raise_after_expiry, undone_shortening, raise_beside_ring_change, deletion_out_of_sight,
-    change_under_column_files)}
+    change_under_column_files, wrong_clocks)}
 
 
 class Planner:
@@ -93,7 +107,7 @@ class Planner:
     def single_step(self, names=WEIGHTS.keys()):
         chance, names = self.chance, sorted(names)
         (name,) = chance.choices(names, [self.weights[one] for one in names])
-        result = step(name)
+        result = clock_jump(chance) if name == "jump_clocks" else step(name)
         if name in ("post", "load", "delete_where", "delete_range", "set_ttl", "set_columns"):
             if chance.random() < 0.15:
                 result["bucket"] = "side"
@@ -128,9 +142,9 @@ class Planner:
         return steps + [step("upgrade_services"), step("finish_upgrade")] + story[-2:]
 
 
-def of_seed(seed, length, upgrades=False, first_story=None):
+def of_seed(seed, length, upgrades=False, first_story=None, nodes=None):
     planner = Planner(seed)
-    chance, nodes = planner.chance, 3 + seed % 2
+    chance, nodes = planner.chance, nodes or 3 + seed % 2
     steps = planner.upgrade(nodes) if upgrades else []
     stories = chance.sample(sorted(STORIES), len(STORIES))
     if first_story:
@@ -142,6 +156,10 @@ def of_seed(seed, length, upgrades=False, first_story=None):
             steps += story
         stories.append(stories.pop(0))
     steps = steps[:length]
+    if nodes == 1:
+        steps = [step("kill_all") if one["step"] in NEEDS_A_RING else one for one in steps]
+        for one in steps:
+            one.pop("kill_after_ms", None)
     if steps[-1]["step"] != "check":
         steps.append(step("check"))
     return {"seed": seed, "nodes": nodes, "upgrades": upgrades,

@@ -9,7 +9,6 @@ import shutil
 import tempfile
 import time
 import traceback
-import unittest.mock
 
 from model import deletions, operations, reads, services, writes
 from model.world import World, ttl_text
@@ -31,7 +30,7 @@ def take_step(world, step, seed, kill_after_ms=None, **arguments):
 
 def play(world):
     with contextlib.ExitStack() as cleanup:
-        cleanup.enter_context(unittest.mock.patch.dict(os.environ, world.clock.environment))
+        cleanup.enter_context(world.clock.in_use())
         cleanup.callback(world.cluster.close)
         world.cluster.form(world.plan["nodes"])
         for name, bucket in world.buckets.items():

@@ -23,7 +23,8 @@ class Service:
         world = self.world
         endpoints = ",".join(node.grpc for node in self.cluster.members)
         # A new tail begins again with the first event.
-        with open(world.path(f"{self.name}.out"), "wb" if self.name == "tail" else "ab") as output:
+        mode = "wb" if self.name == "tail" else "ab"
+        with open(world.path(f"{self.name}.out"), mode) as output, world.service_clock.in_use():
             self.running = process.Process(
                 [os.path.join(world.programs, self.program), "--endpoint", endpoints, *self.words],
                 world.path(f"{self.name}.log"), stdout=output, cwd=world.root)
@@ -99,7 +100,7 @@ def backup_service(world, _):
 
 
 def replica(world, cleanup):
-    target = Cluster(world.path("target"), world.programs)
+    target = Cluster(world.path("target"), world.programs, world.clock)
     cleanup.callback(target.close)
     target.form(1)
     world.insist(lambda: accepted(

@@ -22,7 +22,8 @@ LOSS = re.compile(r"DATA_LOSS|[Uu]nreadable|nobody stores")
 # Copies and followers are behind after every pause, and `copies` checks them.
 PROBLEMS_OF_COPIES = {"follower_lags", "export_near_ttl", "columns_behind", "collector",
                       "follower_missed", "collector_silent", "copy_behind", "copy_failing",
-                      "copy_silent", "copy_deletions", "overloaded"}
+                      "copy_silent", "copy_deletions", "overloaded", "dead_letters",
+                      "collector_refused"}
 SECONDS_OF_UNIT = {"s": 1, "m": 60, "h": HOUR, "d": DAY, "w": 7 * DAY}
 
 
@@ -58,7 +59,8 @@ class World:
         # Of the command line and the services.
         self.programs = (releases.programs(releases.NEWEST) if plan["upgrades"]
                          else programs.BINARIES)
-        self.cluster = Cluster(self.path("cluster"), self.programs)
+        self.cluster = Cluster(self.path("cluster"), self.programs, self.clock)
+        self.service_clock = self.clock.branch("service.clock")
         self.chance = random.Random(0)  # each step has its own, so a replay may leave steps out
         self.buckets = {name: Bucket(name, plan["ttl"]) for name in ("events", "side")}
         self.numbers = itertools.count(1)  # of events
