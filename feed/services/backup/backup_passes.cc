@@ -29,6 +29,7 @@ struct BackupPasses::BucketCopy {
   HourSchedule schedule;
   bool has_noted_pass = false;
   std::optional<Epoch> last_pass;  // when the last pass began that reached the bucket's end
+  Epoch shown;                     // the first second that the cluster showed at the last pass
   MissedSeconds missed;
   // The cluster's finished deletions that were examined. nullopt: none was listed yet.
   std::optional<std::set<std::string>> deletions;
@@ -90,6 +91,16 @@ Status FindMissedDeletions(carillon::Catalog* catalog, Repository* repository,
   }
   *examined = std::move(finished);
   return OkStatus();
+}
+
+// A node whose clock is ahead hides more seconds, until that clock is corrected.
+StatusOr<Epoch> FirstShownOf(Client* client, const SavedBucket& bucket, std::uint64_t now) {
+  const Epoch own = EdgesOf({.ttl_seconds = bucket.properties.ttl_seconds}, now).shown;
+  if (bucket.properties.ttl_seconds == 0) return own;
+  const StatusOr<std::vector<NamedBucket>> all = client->ListBuckets();
+  RETURN_IF_ERROR(Annotate(all.status(), "bucket " + bucket.life.name));
+  const auto found = std::ranges::find(*all, bucket.life.name, &NamedBucket::name);
+  return found != all->end() && found->edges ? std::max(own, found->edges->shown) : own;
 }
 
 void WarnIfUnchecked(const Status& check, std::string_view subject, const SavedBucket& bucket,
@@ -212,7 +223,11 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
         std::make_unique<BucketCopy>(client_, repository_, &packs_, bucket.life, options_.progress);
   }
   const std::uint64_t now = repository_->Now();
-  copy->target.SetFirstKept(EdgesOf({.ttl_seconds = bucket.properties.ttl_seconds}, now).shown);
+  ASSIGN_OR_RETURN(const Epoch shown, FirstShownOf(client_, bucket, now));
+  if (IsFromFuture(std::exchange(copy->shown, shown).value(), shown.value())) {
+    copy->schedule.HandleTokens({}, {});  // an hour that was cut has more to copy
+  }
+  copy->target.SetFirstKept(shown);
   const CopyTotals before = copy->copier.totals();
   const std::uint64_t events_before = copy->target.events();
   Status status = copy->copier.RunPass(&copy->schedule);

@@ -109,6 +109,17 @@ class WrongClocksTest(support.NodeTest):
                 self.assertIn(b" 1 event", done.stdout)
                 self.assertIn(b"clock is 30 d 00 h ahead", done.stderr)
 
+    def test_a_backup_completes_the_hour_that_a_wrong_clock_has_cut(self):
+        with self.wrong.in_use():
+            self.node = self.start(config=CONFIG)
+        self.node.output("bucket", "set", "events", "--ttl", "10d")
+        self.load(1, self.old)
+        self.load(2, self.old + HOUR - 1)
+        error = self.old + HOUR // 2 + 10 * DAY - int(time.time())
+        for change in (error, -error):
+            self.wrong.shift_wall_clock(change)
+            self.assertIn(b" 1 event", self.node.output("backup", f"{self.root}/backup", "--once"))
+
     def test_a_start_far_ahead_neither_repeats_nor_skips_a_groups_events(self):
         def consume():
             lines = self.node.output("consume", "billing", "--for", 1).splitlines()
