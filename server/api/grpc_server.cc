@@ -1,6 +1,5 @@
 #include "server/api/grpc_server.h"
 
-#include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/health_check_service_interface.h>
 #include <unistd.h>
@@ -15,6 +14,7 @@
 #include "server/api/group_grpc.h"
 #include "server/api/grpc_credentials.h"
 #include "server/api/query_grpc.h"
+#include "server/api/reflection.h"
 
 namespace carillon {
 namespace {
@@ -43,7 +43,6 @@ class AcceptingServer final : public GrpcServer {
 
   Status Begin() {
     grpc::EnableDefaultHealthCheckService(true);
-    grpc::reflection::InitProtoReflectionServerBuilderPlugin();
     grpc::ServerBuilder builder;
     builder.SetMaxReceiveMessageSize(static_cast<int>(wire::kMaxMessageBytes));
     builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);  // see UnpackRequest
@@ -61,6 +60,7 @@ class AcceptingServer final : public GrpcServer {
     InterceptResponses(&builder);
     builder.RegisterService(&events_);
     builder.RegisterService(&feed_);
+    builder.RegisterService(reflection_.get());
     for (const auto& service : admin_) builder.RegisterService(service.get());
     if (queries_) builder.RegisterService(&*queries_);
     if (groups_) builder.RegisterService(&*groups_);
@@ -129,6 +129,7 @@ class AcceptingServer final : public GrpcServer {
   ReaderWatch readers_;
   EventsService events_;
   FeedGrpc feed_;
+  const std::unique_ptr<grpc::Service> reflection_ = MakeReflectionService();
   const std::vector<std::unique_ptr<grpc::Service>> admin_;
   std::optional<QueryGrpc> queries_;
   std::optional<GroupGrpc> groups_;

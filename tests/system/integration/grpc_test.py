@@ -2,12 +2,18 @@
 
 import contextlib
 import os
+import pathlib
+import re
 import socket
 import subprocess
 import time
 
-from harness import support
+from harness import debian_python, http2, support  # noqa: F401
 
+import grpc
+from google.protobuf import descriptor_pb2, empty_pb2, unknown_fields
+
+REFLECTION = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo"
 SETTINGS, PING, GOAWAY = 4, 6, 7
 
 
@@ -24,7 +30,35 @@ def kinds(received):
     return found
 
 
+def values_at(message, number, *deeper):
+    """The values at a path of field numbers."""
+    fields = unknown_fields.UnknownFieldSet(empty_pb2.Empty.FromString(message))
+    values = [field.data for field in fields if field.field_number == number]
+    return [one for value in values for one in values_at(value, *deeper)] if deeper else values
+
+
 class GrpcTest(support.NodeTest):
+    def test_reflection_describes_every_service(self):
+        channel = self.enterContext(
+            grpc.insecure_channel(self.start().grpc, [("grpc.enable_http_proxy", 0)]))
+
+        def reflect(*requests):
+            return list(channel.stream_stream(REFLECTION)(map(http2.protobuf, requests)))
+
+        protos = pathlib.Path(support.REPOSITORY, "proto/carillon/v1").glob("*.proto")
+        names = ["carillon.v1." + name for path in protos
+                 for name in re.findall(r"^service (\w+)", path.read_text("utf-8"), re.MULTILINE)]
+        listed, unknown, file = reflect((7, ""), (4, "nothing"), (3, "carillon/v1/feed.proto"))
+        self.assertCountEqual(map(bytes.decode, values_at(listed, 6, 1, 1)), names)
+        self.assertEqual(values_at(unknown, 7, 1), [5])  # NOT_FOUND
+        self.assertIn(b"FeedService", values_at(file, 4, 1)[0])
+        for name, response in zip(names, reflect(*((4, name) for name in names)), strict=True):
+            files = list(map(descriptor_pb2.FileDescriptorProto.FromString,
+                             values_at(response, 4, 1)))
+            self.assertIn(name, [f"{files[0].package}.{one.name}" for one in files[0].service])
+            self.assertLessEqual({path for one in files for path in one.dependency},
+                                 {one.name for one in files})
+
     def test_a_proxy_for_the_web_is_not_asked_for_nodes(self):
         node = self.start()
         nobody = "http://127.0.0.1:1"
