@@ -6,6 +6,12 @@ RUN tools/package --out /packages carillon carillon-collector carillon-postgresq
 
 FROM debian:12-slim
 COPY --from=build /packages/*.deb /packages/
+# Volumes keep the ids of their owners, so these must never change. They are the ids that dpkg's
+# order gave the image of 0.6.0.
+RUN account() { groupadd --system --gid "$3" "$1" && useradd --system --uid "$2" --gid "$3" \
+        --home-dir "/var/lib/${4:-$1}" --shell /usr/sbin/nologin "$1"; } \
+    && account carillon-collector 100 102 && account carillon-agent 101 103 \
+    && account carillon 102 104 && account carillon-postgresql 104 106 carillon-postgresql-service
 # Debian's own PostgreSQL server would never run.
 RUN mkdir -p /etc/postgresql-common/createcluster.d \
     && echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.d/carillon.conf \
