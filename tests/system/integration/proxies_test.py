@@ -29,7 +29,7 @@ fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;
 HAPROXY = "global\n  maxconn 100\n  nbthread 1\n%s"
 CUT_OFF = (http.client.IncompleteRead, ConnectionError)
 
-Proxy = collections.namedtuple("Proxy", "name is_configured node collector grpc")
+Proxy = collections.namedtuple("Proxy", "name is_configured node collector grpc process")
 
 
 def request(address, *arguments, **options):
@@ -38,13 +38,17 @@ def request(address, *arguments, **options):
 
 
 @unittest.skipUnless(all(PROGRAMS.values()), "no nginx or haproxy: tools/setup test")
-class ProxiesTest(WithAgent):
+class WithProxies(WithAgent):
     def setUp(self):
         super().setUp()
-        self.key, lines = self.make_key()
-        self.collector = self.start_collector(
+        self.key, self.key_lines = self.make_key()
+        self.collector = self.start_behind_proxy()
+
+    def start_behind_proxy(self, listen=None):
+        return self.start_collector(
             "--config", self.write("collector.toml", "trusted_proxies = ['127.0.0.1']"),
-            open_=None, tenants="[tenants.acme]\npacked_chunks = true\n" + lines)
+            open_=None, tenants="[tenants.acme]\npacked_chunks = true\n" + self.key_lines,
+            listen=listen or ports.free_address())
 
     def run_proxy(self, name, config, *addresses):
         directory = tempfile.mkdtemp(dir=self.root)
@@ -56,13 +60,14 @@ class ProxiesTest(WithAgent):
                                     for one in addresses), running.log)
         return running
 
-    def start_proxy(self, name, is_configured):
+    def start_proxy(self, name, is_configured, listen=None):
         config = re.search(f"```{name}\n(.*?)```", MANUAL.read_text("utf-8"), re.DOTALL)[1]
-        own = {port: ports.free_address() for port in ("8481", "8490", "4317")}
+        listen = listen or [ports.free_address() for _ in range(3)]
+        own = dict(zip(("8481", "8490", "4317"), listen))
         addresses = {"7481": self.node.http, "7490": self.collector.http, **own}
         config = re.sub(r"127\.0\.0\.1:(\d+)", lambda found: addresses[found[1]], config)
-        self.run_proxy(name, config if is_configured else OPTIONAL.sub("", config), *own.values())
-        return Proxy(name, is_configured, *own.values())
+        config = config if is_configured else OPTIONAL.sub("", config)
+        return Proxy(name, is_configured, *listen, self.run_proxy(name, config, *listen))
 
     def start_proxies(self):
         return [self.start_proxy(name, is_configured)
@@ -80,6 +85,8 @@ class ProxiesTest(WithAgent):
     def load(self, events):
         self.node.output("load", "-", stdin="\n".join(map(json.dumps, events)).encode())
 
+
+class ProxiesTest(WithProxies):
     def test_posts_reads_tails_and_the_dashboard(self):
         for n, proxy in enumerate(self.start_proxies()):
             with self.subTest(proxy):
