@@ -42,6 +42,53 @@ class BadBatchTest(support.NodeTest):
         self.wait_until(lambda: not problems(), "the end of the problem")
         self.assertEqual(json.loads(aside.read_text())["order"], "unfit")
 
+    def test_200_bad_batches_hold_up_no_good_one_and_an_admin_skips_them(self):
+        node = self.start()
+        billed, first = pathlib.Path(self.root, "billed"), int(time.time()) - 5 * 3600
+        billed.touch()
+
+        def post(word, minutes):
+            events = ({"timestamp": first + 60 * n, word: n} for n in minutes)
+            node.output("load", "-", stdin="\n".join(map(json.dumps, events)).encode())
+
+        def await_billed(minutes):
+            self.wait_until(lambda: {json.loads(line)["good"] for line
+                                     in billed.read_text().splitlines()} == set(minutes),
+                            group, 180)
+
+        def group():
+            return json.loads(node.output("group", "show", "billing", "--format", "json"))
+
+        good = [50, 120, 202]
+        post("unfit", (n for n in range(203) if n not in good))
+        post("good", good)
+        command = (support.CLI, "--endpoint", node.grpc, "consume", "billing", "--from", "-6h",
+                   "--exec", f"grep good >>{billed}")
+        consumer = self.spawn(*command, stderr=subprocess.DEVNULL)
+        await_billed(good)
+        process.end(consumer, signal.SIGKILL)
+        node.kill()
+        node = self.start()
+        self.spawn(*command, stderr=subprocess.DEVNULL)
+        for minute in (210, 220):
+            post("good", [minute])
+            good.append(minute)
+            await_billed(good)
+
+        postponed = group()["postponed"]
+        self.assertEqual(len(postponed), 200)
+        self.assertIn(f"--batch {postponed[0]}".encode(), node.output("group", "show", "billing"))
+        shown = node.output("group", "show", "billing", "--batch", postponed[7])
+        self.assertEqual(json.loads(shown)["unfit"], 7)
+        self.assertEqual(node.cli("group", "skip", "billing", postponed[0] + "0").returncode, 1)
+        node.output("group", "skip", "billing", *postponed)
+        self.wait_until(lambda: group()["open_batches"] == 0, group)
+        node.kill()
+        node = self.start()
+        post("good", [230])
+        await_billed([*good, 230])
+        self.assertNotIn("postponed", group())
+
 
 if __name__ == "__main__":
     support.main()
