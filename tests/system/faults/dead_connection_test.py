@@ -48,6 +48,29 @@ class DeadConnectionTest(support.NodeTest):
         self.assertEqual(sorted(event["n"] for event in collector.read_events(self.node)),
                          ["after", "after", "before", "before"])
 
+    def test_an_agent_gives_up_all_idle_connections(self):
+        def start(name, *arguments):
+            running = collector.Collector(os.path.join(self.root, name), self.endpoint,
+                                          "--open", "app", *arguments)
+            self.addCleanup(running.kill)
+            return running
+
+        tenants, config = pathlib.Path(self.root, "tenants"), pathlib.Path(self.root, "config")
+        tenants.write_text("[tenants.app]\npacked_chunks = true\n")
+        port = support.free_port()
+        self.relays.add(port, int(start("edge", "--tenants", tenants).http.split(":")[1]))
+        self.relays.delay(port, 0.5, 0.5)  # so that each chunk needs a connection
+        key = pathlib.Path(self.root, "key")
+        key.write_text("any")
+        config.write_text(f"send = {{ to = ['http://127.0.0.1:{port}'], key_file = '{key}' }}")
+        agent = start("agent", "--config", config)
+        agent.post([{"type": f"t{n}"} for n in range(20)])
+        agent.await_metric("chunks_committed_total", 20)
+        self.relays.forget(port)
+        agent.post({"type": "after"})
+        self.assertEqual(len(collector.await_events(self.node, 21)), 21)
+        self.assertEqual(agent.metric("send_failures_total"), 1)
+
     def python_client(self):
         """Returns a client with four idle connections, as after calls of several threads."""
         client = self.enterContext(carillon.Client(self.endpoint))

@@ -200,6 +200,20 @@ class QueryTest(BudgetTest):
         self.assertEqual(answer.status, 400)
         self.assertIn(b"the condition takes more than 5 s", answer.read())
 
+    def test_a_probe_finds_a_query_only_while_it_runs(self):
+        node, header = self.start(), {"X-Carillon-Query-Id": "7"}
+        self.load(node, 100_000)
+
+        def probe():
+            with node.client() as client:
+                return client.request("GET", "/livez", headers=header).status
+
+        self.assertEqual(probe(), 410)
+        with contextlib.closing(node.connect()) as connection:
+            connection.request("POST", "/v1/query", query_body(ENDLESS_QUERY), header)
+            self.wait_until(lambda: probe() == 200, "the query runs")
+        self.wait_until(lambda: probe() == 410, "the query has ended")
+
     def test_a_long_query_blocks_no_other_and_stops_on_all_members(self):
         # A member whose column files are ready would begin before the other, and never end.
         nodes = self.start_ring(2, CONFIG + "columns_percent = 0\n")

@@ -17,8 +17,9 @@ class FailoverTest(postgres.PostgresTest):
         self.database = self.serve(self.node)
         self.probed = threading.Event()
 
-    def mock_node(self, status_of_query):
-        """Returns its address. With a status of None, it closes the connection."""
+    def mock_node(self, status_of_query, status_of_probe=lambda headers: 404):
+        """Returns its address. With a status of None, it closes the connection. A node of 0.1.0
+        answers probes with 404."""
         probed = self.probed
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -26,7 +27,7 @@ class FailoverTest(postgres.PostgresTest):
                 self.wfile.write(b"HTTP/1.0 %d X\r\n\r\n%s" % (status, ANSWER))
 
             def do_GET(self):
-                self.respond(404)  # as 0.1.0 does
+                self.respond(status_of_probe(self.headers))
                 probed.set()
 
             def do_POST(self):
@@ -62,6 +63,24 @@ class FailoverTest(postgres.PostgresTest):
         for other in (refusing, support.free_address()):
             starting = self.mock_node([200, 503, 503, 503, 503].pop)
             self.assertEqual(self.count_at(starting, other), 42)
+
+    def test_a_query_that_a_proxy_has_swallowed_is_repeated(self):
+        repeated, attempts = threading.Event(), []
+        self.addCleanup(repeated.set)
+
+        def swallow_the_first():
+            attempts.append(None)
+            if len(attempts) == 1:
+                repeated.wait()
+                return None
+            repeated.set()
+            return 200
+
+        def pass_on(headers):
+            with self.node.client() as client:
+                return client.request("GET", "/livez", headers=dict(headers)).status
+
+        self.assertEqual(self.count_at(self.mock_node(swallow_the_first, pass_on)), 42)
 
     def test_a_long_query_stays_at_its_node(self):
         def after_two_probes():

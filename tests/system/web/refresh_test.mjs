@@ -5,8 +5,9 @@ import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 
 import { every } from '../../../server/web/lib/api.js';
+import { follower } from '../../../server/web/lib/follow.js';
 
-globalThis.document = { hidden: false };
+globalThis.document = Object.assign(new EventTarget(), { hidden: false });
 
 /** Refreshes every 10 s for `seconds` of a simulated clock. `durations`: of the attempts; the last one repeats. */
 async function play({ mock }, seconds, durations, options) {
@@ -61,4 +62,29 @@ test('a query that has become slow gets more time', async (context) => {
 
 test('a stream has no deadline', async (context) => {
   assert.deepEqual(await play(context, 700, [1, Infinity], { isStream: true }), ['ok']);
+});
+
+test('a tail gives up a silent connection, and a space postpones that', async ({ mock }) => {
+  const timers = new Set();
+  let body;
+  globalThis.requestAnimationFrame = () => {};
+  mock.method(globalThis, 'setTimeout', (run) => {
+    const timer = { run };
+    timers.add(timer);
+    return timer;
+  });
+  mock.method(globalThis, 'clearTimeout', (timer) => timers.delete(timer));
+  mock.method(globalThis, 'fetch', async (_, { signal }) => {
+    signal.onabort = () => body.error(signal.reason);
+    return { ok: true, headers: new Map(), body: new ReadableStream({ start: (own) => (body = own) }) };
+  });
+  const read = follower({ bucket: 'events', where: [] }, { take() {}, skip() {}, warn() {} });
+  const reading = read(new AbortController().signal);
+  const [first] = timers;
+  body.enqueue(new TextEncoder().encode(' '));
+  while (timers.has(first)) await settle();
+  assert.equal(timers.size, 1);
+  [...timers][0].run();
+  await assert.rejects(reading, /does not answer/);
+  mock.restoreAll();
 });
