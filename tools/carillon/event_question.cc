@@ -42,7 +42,7 @@ namespace {
 std::string ColouredTextPattern(std::string_view text) {
   constexpr std::size_t kMaxBytes = 200;
   constexpr std::string_view kBorders = " :=\"[]()";
-  if (text.size() > kMaxBytes || text.find_first_of(kBorders) == text.npos) return "";
+  if (text.size() > kMaxBytes || text.find(' ') == text.npos) return "";
   std::string pattern;
   for (std::size_t i = 0; i < text.size(); ++i) {
     if (i > 0 && text.substr(i - 1, 2).find_first_of(kBorders) != text.npos) {

@@ -1,7 +1,7 @@
 // What a filter means in SQL. A term about a field that an event lacks is false, and its negation is true. Pure.
 
 import { parse } from './filter.js';
-import { anyElement, field, join, sql, text, written } from './sql.js';
+import { anyElement, field, join, levelField, sql, text, written } from './sql.js';
 
 /** @typedef {import('./sql.js').Sql} Sql */
 /** @typedef {import('./filter.js').Pattern} Pattern */
@@ -18,11 +18,29 @@ const piecesOf = ({ kind, text }) => (kind === 'wildcard' ? text.split('*') : [t
 const searched = (subject, { text, ignoresCase }) =>
   ignoresCase ? sql`${subject} ~* ${text}` : sql`${subject} ~ ${text}`;
 
+/** A regular expression that matches this text. @param {string} text */
+export const escapedRegex = (text) => text.replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&');
+
+/** Rows hide colour codes, which stand around words. `carillon read --grep` has the same rule. */
+const colourCodes = '([[:cntrl:]]\\[[0-9;]*m)*';
+const wordBorder = /(?<=[ :="[\]()])|(?=[ :="[\]()])/;
+const longestColoured = 200;
+
 /** Anywhere in the event, whose strings the node decodes. @param {Pattern} pattern */
 function anywhere(pattern) {
   if (pattern.kind === 'regex') return searched(sql`event::text`, pattern);
   const pieces = piecesOf(pattern).map(escapedLike);
-  return sql`event::text ILIKE ${`%${pieces.join('%')}%`}`;
+  const plain = sql`event::text ILIKE ${`%${pieces.join('%')}%`}`;
+  if (pattern.kind !== 'exact' || !pattern.text.includes(' ') || pattern.text.length > longestColoured)
+    return plain;
+  const words = pattern.text.split(wordBorder);
+  return sql`(${plain} OR event::text ~* ${words.map(escapedRegex).join(colourCodes)})`;
+}
+
+/** Adds the level that a row prints as this value. The value stays, for an event's own `_level`. @param {Pattern} pattern @returns {Pattern[]} */
+function withPrintedLevel(pattern) {
+  const text = pattern.text.toLowerCase().replace(/^warn$/, 'warning');
+  return pattern.kind === 'exact' && text !== pattern.text ? [pattern, { kind: 'exact', text }] : [pattern];
 }
 
 /** @param {Sql[]} pieces */
@@ -62,6 +80,7 @@ export function inField(path, patterns) {
 export function conditionOf(filter) {
   switch (filter.kind) {
     case 'match':
+      if (filter.field === levelField) return inField(levelField, filter.patterns.flatMap(withPrintedLevel));
       return filter.field ? inField(filter.field, filter.patterns) : anywhere(filter.patterns[0]);
     case 'compare':
       return anyElement(filter.field, ({ value }) => sql`${value} ${signs[filter.sign]} ${filter.value}`);

@@ -285,6 +285,26 @@ test('the links that version 0.2 made of a value still find its events', async (
   );
 });
 
+test("Kibana's spellings and pasted lines mean what they seem to", () => {
+  for (const [typed, meant] of [
+    ['type: shop and country : "B R"', 'type:shop country:"B R"'],
+    ['a:1 or b:2 and not c:3', 'a:1 OR b:2 -c:3'],
+    ['a:1 or timeout', 'a:1 OR timeout'],
+    ['a:(x OR "y z" or w*) b:1', 'a:x,"y z",w* b:1'],
+    ["TypeError: no rate (reading 'x') type:shop", `"TypeError: no rate (reading 'x')" type:shop`],
+    ['Error: refused by db:5432 AND a:1', '"Error: refused by db:5432" a:1'],
+    ['could not connect: timed out', '"could" "not" "connect: timed out"'],
+    ['_level:WARN', '_level:"WARN","warning"'],
+    // These keep their released meaning.
+    ['salt and pepper or not', '"salt" "and" "pepper" "or" "not"'],
+    ['a:(x)', 'a:"(x)"'],
+  ]) {
+    const values = (text) => writtenWhere(text).replace(/('\w+')(, \1)+/g, '$1');
+    assert.equal(values(typed), values(meant), typed);
+    assert.equal(values(having(typed, 'z', '1')), values(having(meant, 'z', '1')), typed);
+  }
+});
+
 test('what is not understood is an error at its position', () => {
   // The place stands between the marks.
   for (const [marked, message] of [
@@ -297,11 +317,8 @@ test('what is not understood is an error at its position', () => {
     ['(«)»', /must stand before/],
     ['a:«"»no answer', /quote is not closed/],
     ['"a"«b»', /space is missing/],
-    ['«country:» BR', /needs a value/],
+    ['«country:» OR a', /needs a value/],
     ['country:BR«,» IN', /value is missing/],
-    ['a:1 «or» b:2', /capitals/],
-    ['a:1 «or» timeout', /capitals/],
-    ['«not» a:1', /capitals/],
     ['a:1 «&&» b:2', /AND or OR/],
     ['«!»a:1', /NOT/],
     ['a«<>»1', /operators are/],
@@ -309,7 +326,7 @@ test('what is not understood is an error at its position', () => {
     ['ms>«1s»', /not a number/],
     ['a «-» b', /minus/],
     ["a:«'»x'", /double quotes/],
-    ['a:«(»x OR y)', /list/],
+    ['a:«(»x AND y)', /list/],
     ['a:«(»x,y)', /list/],
     ['a:«[»1 TO 5]', /range/],
     ['a «IN» (1, 2)', /list/],
