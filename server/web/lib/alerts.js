@@ -3,14 +3,14 @@
 import { call } from './api.js';
 import { h } from './dom.js';
 import { isLargeInteger } from './json.js';
-import { told } from './news.js';
+import { outageRank, told } from './news.js';
 import { lasting, withUnit } from './numbers.js';
 import { head, number, table } from './table.js';
 import { now, when } from './time.js';
 import { exceptionOf } from './traces.js';
 import { address } from './view.js';
 
-/** @typedef {{labels: Record<string, string>, values: Record<string, string>, state: string, active_at: number, fired_at: number, resolved_at: number}} Instance */
+/** @typedef {{labels: Record<string, string>, values: Record<string, string>, state: string, active_at: number, fired_at: number, resolved_at: number, last_seen_at?: number}} Instance */
 
 /** The most urgent first. */
 const states = ['firing', 'failing', 'unknown', 'pending', 'ok'];
@@ -30,19 +30,26 @@ export const changedAt = (instance) => instance.resolved_at || instance.fired_at
 /** The most urgent first. @param {AbortSignal} signal @returns {Promise<any[]>} */
 export async function listAlerts(signal) {
   const { alerts } = await call('v1/alerts?status=1', { signal });
-  return alerts.sort(
-    (/** @type {any} */ a, /** @type {any} */ b) => states.indexOf(stateOf(a)) - states.indexOf(stateOf(b)),
+  const rankOf = (/** @type {any} */ alert) => outageRank(activeOf(alert).map(changeOf)[0] ?? null);
+  return /** @type {any[]} */ (alerts).sort(
+    (a, b) => states.indexOf(stateOf(a)) - states.indexOf(stateOf(b)) || rankOf(a) - rankOf(b),
   );
 }
 
 /** An alert that cannot be evaluated raises one more instance. @param {Instance['labels']} labels */
 export const isOwnFailure = (labels) => 'alertname' in labels;
 
-/** Those that fire or are about to, the oldest first. @param {any} alert @returns {Instance[]} */
+/** Those that fire or are about to: outages first, and then the oldest. @param {any} alert @returns {Instance[]} */
 export const activeOf = (alert) =>
   /** @type {Instance[]} */ (alert.status?.instances ?? [])
     .filter(({ labels }) => !isOwnFailure(labels))
-    .sort((a, b) => Number(b.state === 'firing') - Number(a.state === 'firing') || a.active_at - b.active_at);
+    .sort(
+      (a, b) =>
+        Number(b.state === 'firing') - Number(a.state === 'firing') ||
+        Number(Boolean(a.last_seen_at)) - Number(Boolean(b.last_seen_at)) ||
+        outageRank(changeOf(a)) - outageRank(changeOf(b)) ||
+        a.active_at - b.active_at,
+    );
 
 /** The change that an instance of an anomaly alert reports. @param {Pick<Instance, 'labels' | 'values'>} instance @returns {import('./news.js').Change | null} */
 export function changeOf({ labels, values }) {
@@ -57,12 +64,16 @@ export function changeOf({ labels, values }) {
 /** Whether a column is a value of an alert's row, although it is a string. @param {string} name */
 export const isSample = (name) => /^sample(_|$)/.test(name);
 
-/** "country BR, share 17%" @param {Pick<Instance, 'labels' | 'values'>} instance */
+/** "country BR, share 17%" @param {Pick<Instance, 'labels' | 'values' | 'last_seen_at'>} instance */
 export function instanceText(instance) {
   if (isOwnFailure(instance.labels)) return `cannot be evaluated: ${instance.values.error}`;
   const change = changeOf(instance);
   const worse = instance.labels.worse ? ', worse than at first' : '';
-  if (change) return told(change, 1).join('').replace(/\.$/, worse);
+  // A row that has recovered fires until its --resolve-after has passed.
+  if (change)
+    return told({ ...change, end: instance.last_seen_at || null }, 1)
+      .join('')
+      .replace(/\.$/, worse);
   const shown = Object.entries(instance.values).filter(([, value]) => value !== '');
   const values = shown.map(([name, value]) => [
     name,

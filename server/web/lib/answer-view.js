@@ -4,11 +4,12 @@ import { answerTable, largeNumber } from './answer-table.js';
 import { openFrom } from './api.js';
 import { stepsOf } from './chart.js';
 import { h, patch } from './dom.js';
+import { awaitedFrom, queryLateness } from './lateness.js';
 import { count } from './numbers.js';
 import { plotView } from './plot.js';
 import { shapeOf } from './query-shape.js';
 import { seriesOf } from './series.js';
-import { stepFor } from './time.js';
+import { now, stepFor } from './time.js';
 import { bucketOf, view } from './view.js';
 import { warningList } from './warnings.js';
 
@@ -34,6 +35,8 @@ export function answerView(label, brief = false) {
   const plot = plotView(bucketOf(view().params));
   plot.element.hidden = true;
   const table = h('div', { class: 'wide answer', tabindex: 0, role: 'region', 'aria-label': label });
+  let drawLines = () => {};
+  const latenessOf = queryLateness(() => drawLines());
 
   /** @param {import('./api.js').Answer} answer @param {string} sql its query @param {import('./view.js').Range} range */
   function show(answer, sql, range) {
@@ -49,7 +52,14 @@ export function answerView(label, brief = false) {
     const axis = stepsOf(range, { bars: barsOfPanel });
     const lines = seriesOf(answer, shape, { axis, asked, openFrom: openFrom(answer) });
     plot.element.hidden = !lines;
-    if (lines) plot.show(lines);
+    const readAt = now();
+    drawLines = () => {
+      if (!lines) return;
+      const awaited = range.live ? awaitedFrom(readAt, latenessOf(sql)) : Infinity;
+      const late = awaited < openFrom(answer) && seriesOf(answer, shape, { axis, asked, openFrom: awaited });
+      plot.show(late || lines);
+    };
+    drawLines();
     table.hidden = brief && Boolean(lines);
     // Not patched: a folded value holds its own content.
     if (!table.hidden && !(brief && table.querySelector('details[open]')))

@@ -2,7 +2,7 @@
 
 import { others } from './counts.js';
 import { levels } from './levels.js';
-import { briefly, newsOf, recentRate, shownName } from './news.js';
+import { firstRecentStep, newsOf, recentRate, shownName, totalRate } from './news.js';
 import { brief, count, finePercent, lasting, tenths } from './numbers.js';
 
 /** @typedef {import('./chart.js').Chart} Chart */
@@ -14,8 +14,6 @@ import { brief, count, finePercent, lasting, tenths } from './numbers.js';
 /** So many changes get a sentence and a lane. */
 export const mostChanges = 6;
 const mostRows = 12;
-/** The present level of errors or durations is the mean of this time. */
-const recentSeconds = 60;
 const allEvents = 'all events';
 
 /** The events a second of a row. @param {Row} row @param {Chart} chart @param {string} href @returns {Lane} */
@@ -25,6 +23,11 @@ const rateLane = ({ name, counts }, chart, href) => ({
   measure: 'count',
   values: counts.map((one) => one / chart.step),
   now: recentRate(counts, chart),
+  whole: chart.whole,
+  recent: {
+    from: chart.from + firstRecentStep(counts, chart) * chart.step,
+    to: chart.from + chart.whole * chart.step,
+  },
   textOf: (value) => `${tenths(value)}/s`,
 });
 
@@ -86,7 +89,6 @@ function changedPart(changes, chart) {
     usual,
     band: { low, high },
     marked: stepsOfChanges(changes, chart),
-    note: briefly(changes[0]),
     ongoing: changes.some(({ end }) => end === null),
   };
 }
@@ -96,17 +98,16 @@ function measureLane(changes, chart, verdict, { name, href }) {
   const { series, unit } = changes[0];
   const measure = changes[0].measure === 'errors' ? 'errors' : 'duration';
   const values = levelsOf(chart, verdict, series, measure);
-  const end = values.findLastIndex((one) => one !== null) + 1;
-  const recent = values
-    .slice(Math.max(0, end - Math.ceil(recentSeconds / chart.step)), end)
-    .filter((one) => one !== null);
+  const recent = verdict.series.find((one) => one.series === series)?.recent;
   return {
     name,
     href,
     measure,
     values,
     barSeconds: verdict.step,
-    now: recent.length ? recent.reduce((a, b) => a + b) / recent.length : null,
+    now: recent?.[measure] ?? null,
+    recent,
+    whole: recent && (recent.to - chart.from) / chart.step,
     textOf: measure === 'errors' ? finePercent : (value) => `${brief(value)} ${unit ?? ''}`.trim(),
     ...changedPart(changes, chart),
   };
@@ -129,7 +130,7 @@ export function lanesOf(chart, verdict, hrefOf) {
     );
     /** @type {Lane} */
     const rate = {
-      ...rateLane(row, chart, hrefOf(series)),
+      ...rateLane(row, { ...chart, whole: row.whole ?? chart.whole }, hrefOf(series)),
       usual: verdict?.series.find((one) => one.series === series)?.usual_rate,
       errors: {
         shares: levelsOf(chart, verdict, series, 'errors'),
@@ -160,6 +161,7 @@ export function lanesOf(chart, verdict, hrefOf) {
   if (rows.length > 1 && ofAll.length) {
     const counts = rows[0].counts.map((_, at) => rows.reduce((sum, row) => sum + row.counts[at], 0));
     lanes.unshift(...lanesOfRow({ name: allEvents, counts, sum: 0 }, null, ofAll));
+    lanes[0] = { ...lanes[0], now: totalRate(chart), recent: undefined };
   }
   return { lanes, leftOut: rows.length - shown.length };
 }

@@ -86,7 +86,7 @@ export function chartView({ bucket, filter, by, hrefOf }, act) {
 }
 
 /** For each row, what the node has judged, and why not the rest. @param {Verdict} verdict */
-export const judgedList = ({ series, series_left_out: leftOut, warnings = [] }) => [
+export const judgedList = ({ series, series_left_out: leftOut }) => [
   ...series.map(({ series: name, judged, not_judged: not }) =>
     h(
       'li',
@@ -101,5 +101,4 @@ export const judgedList = ({ series, series_left_out: leftOut, warnings = [] }) 
     ),
   ),
   leftOut > 0 && h('li', {}, `${of(leftOut, 'rarer row is', 'rarer rows are')} not evaluated.`),
-  ...warnings.map((warning) => h('li', {}, `Warning: ${warning}`)),
 ];

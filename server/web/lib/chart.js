@@ -2,17 +2,20 @@
 
 import { every, messageOf, Overdue, post } from './api.js';
 import { countsOf, rowName } from './counts.js';
+import { withLateness } from './lateness.js';
 import { startBeforeChanges, withoutLateRows } from './news.js';
 import { withRecentLevels } from './recent-levels.js';
 import { join, written } from './sql.js';
-import { stepFor } from './time.js';
+import { now, stepFor } from './time.js';
+import { distinctWarnings } from './warnings.js';
 
-/** @typedef {{name: string, counts: number[], sum: number, seconds?: number[]}} Row events in each step; `seconds`: on request, one with an event for each step that was read */
+/** @typedef {{name: string, counts: number[], sum: number, whole?: number, seconds?: number[]}} Row events in each step; `whole`: as of Chart, for this row; `seconds`: on request, one with an event for each step that was read */
 /**
  * @typedef {object} Chart
  * @property {number} from @property {number} to @property {number} step seconds
  * @property {number} whole how many steps are complete; later ones may still grow
  * @property {boolean} live @property {boolean} partial @property {string[]} warnings
+ * @property {number} readAt when the counts were asked for
  * @property {boolean} final no step can grow
  * @property {boolean} [isExtended] it begins before the chosen range, as a change does
  * @property {Row[]} rows
@@ -32,6 +35,8 @@ const pauseFactor = 5;
 /** A chart that begins earlier to show a change does so for at least this time, and at most so much earlier. */
 const reachMs = 300000;
 const longestReach = 6 * 3600;
+/** A range is counted again for so many seconds after its end, and longer if its events are late. */
+const secondsUntilFinal = 60;
 
 /** @param {import('./view.js').Range} range @param {Pick<Source, 'bars'>} source */
 export function stepsOf(range, { bars = 240 }) {
@@ -47,25 +52,28 @@ export const judgedEvents = ({ bucket, where, by, measures }) => ({
   ...(by ? { by: written(rowName(by)) } : {}),
 });
 
-/** @param {Source} source @returns {(range: import('./view.js').Range, signal: AbortSignal) => Promise<Chart>} */
+/** @param {Source} source @returns {(range: import('./view.js').Range, signal: AbortSignal, lateSeconds?: number) => Promise<Chart>} */
 export function counterOf(source) {
   const counts = countsOf(source);
-  return async (range, signal) => {
+  return async (range, signal, lateSeconds = 0) => {
+    const readAt = now();
     const { from, to, step } = stepsOf(range, source);
     const steps = (to - from) / step;
-    const { names, seconds, openFrom, partial, warnings } = await counts.read({ from, to, step }, signal);
+    const counted = await counts.read({ from, to, step }, signal, lateSeconds);
+    const { names, seconds, openFrom, partial, warnings } = counted;
     const rows = [...names].map(([name, byStart]) => {
       const counts = Array.from({ length: steps }, (_, at) => byStart.get(from + at * step) ?? 0);
       const sum = counts.reduce((a, b) => a + b, 0);
       return { name, counts, sum, seconds: seconds.get(name)?.sort((a, b) => a - b) };
     });
     const whole = Math.max(0, Math.min(steps, Math.floor((openFrom - from) / step)));
-    const final = !range.live && openFrom >= range.to && !partial;
+    const final = !range.live && openFrom >= range.to + secondsUntilFinal + 2 * lateSeconds && !partial;
     return {
       from,
       to,
       step,
       whole,
+      readAt,
       live: range.live,
       isExtended: range.isExtended,
       final,
@@ -126,11 +134,19 @@ export function watchChart({ range: chosen, seconds, reachesBack, ...source }, d
     return withRecentLevels(next, source, request.to, signal);
   }
 
+  /** @param {Chart} counted @param {AbortSignal} signal */
+  function drawJudged(counted, signal) {
+    if (!verdict) return draw(counted, null, signal);
+    const warnings = distinctWarnings([...counted.warnings, ...(verdict.warnings ?? [])]);
+    return draw({ ...withLateness(counted, verdict), warnings }, withoutLateRows(verdict, counted), signal);
+  }
+
   const endCounting = every(
     seconds,
     async (signal) => {
-      if (!chart?.final) chart = await count(range(), signal);
-      await draw(chart, withoutLateRows(verdict, chart), signal);
+      const lateSeconds = Math.max(0, ...(verdict?.series.map((one) => one.late_seconds ?? 0) ?? []));
+      if (!chart?.final) chart = await count(range(), signal, lateSeconds);
+      await drawJudged(chart, signal);
     },
     (error) => {
       counting = !error;
@@ -152,7 +168,7 @@ export function watchChart({ range: chosen, seconds, reachesBack, ...source }, d
       }
       const isFinal = isLast && !verdict?.trouble && !verdict?.partial;
       judgeAt = isFinal ? Infinity : Date.now() + Math.max(leastPauseMs, pauseFactor * (Date.now() - began));
-      if (chart && counting && !signal.aborted) await draw(chart, withoutLateRows(verdict, chart), signal);
+      if (chart && counting && !signal.aborted) await drawJudged(chart, signal);
     },
     (error) => error && !(error instanceof Overdue) && failed(error),
   );

@@ -1,5 +1,5 @@
-// How many events there are in each step of time, by the values of a field. What is complete is kept, so that
-// a live page asks only for what may still grow.
+// How many events there are in each step of time, by the values of a field. A live page asks for the newest
+// steps each time, and for all steps as often as that is cheap.
 
 import { ask, openFrom } from './api.js';
 import { among, join, sql, stepOf, text } from './sql.js';
@@ -10,8 +10,10 @@ import { among, join, sql, stepOf, text } from './sql.js';
 /** With more, the rarest values are counted as one. */
 const mostRows = 20000;
 const mostNames = 60;
-/** Late events change what was complete: so often all is read again. The node has most of it ready. */
-const againMs = 60000;
+/** Late events and deletions change old steps. All are read again after so many times as long as that took. */
+const again = { factor: 50, leastMs: 5000, mostMs: 60000 };
+/** A sealed second still gets the events that a sender has batched. */
+const leastOpenSeconds = 15;
 /** Longer names are cut. */
 export const longestName = 200;
 export const others = '(others)';
@@ -28,16 +30,18 @@ export function countsOf({ bucket, by, where, withSeconds }) {
   let kept = { names: new Map(), seconds: new Map(), openFrom: 0, partial: false, warnings: [] };
   let step = 0;
   let first = 0;
-  let allAt = 0;
+  let allDueAt = 0;
   /** The commonest values, when there are too many. @type {import('./sql.js').Sql | null} */
   let common = null;
   const firstSecond = withSeconds ? sql`, min(epoch)` : sql``;
   const value = by ? rowName(by) : sql`${'events'}::text`;
 
-  /** @param {Steps} steps @param {AbortSignal} signal @returns {Promise<Counts>} */
-  async function read(steps, signal) {
-    const all = step !== steps.step || steps.from < first || Date.now() - allAt > againMs;
-    const from = all ? steps.from : Math.max(steps.from, Math.floor(kept.openFrom / step) * step);
+  /** @param {Steps} steps @param {AbortSignal} signal @param {number} lateSeconds @returns {Promise<Counts>} */
+  async function read(steps, signal, lateSeconds) {
+    const began = Date.now();
+    const all = step !== steps.step || steps.from < first || began >= allDueAt;
+    const open = Math.min(kept.openFrom, steps.to) - Math.max(leastOpenSeconds, 2 * lateSeconds);
+    const from = all ? steps.from : Math.max(steps.from, Math.floor(open / step) * step);
     const range = { bucket, from, to: steps.to, where };
     const count = () =>
       ask(
@@ -52,17 +56,18 @@ export function countsOf({ bucket, by, where, withSeconds }) {
     }
     const names = all ? new Map() : kept.names;
     const seconds = new Map();
+    for (const counts of names.values())
+      for (const start of counts.keys()) if (start < steps.from || start >= from) counts.delete(start);
     for (const [start, found, events, second] of answer.rows) {
       const key = found ?? (common ? others : none);
       names.set(key, (names.get(key) ?? new Map()).set(start, events));
       if (second) seconds.set(key, [...(seconds.get(key) ?? []), second]);
     }
-    for (const counts of names.values())
-      for (const start of counts.keys()) if (start < steps.from) counts.delete(start);
-    if (all) [step, allAt] = [steps.step, Date.now()];
+    const pauseMs = Math.min(again.mostMs, Math.max(again.leastMs, again.factor * (Date.now() - began)));
+    if (all) [step, allDueAt] = [steps.step, Date.now() + pauseMs];
     first = steps.from;
     // Counts that lack some events are not kept.
-    if (answer.partial) allAt = 0;
+    if (answer.partial) allDueAt = 0;
     kept = {
       names,
       seconds,
@@ -89,8 +94,8 @@ export function countsOf({ bucket, by, where, withSeconds }) {
   let reading = Promise.resolve();
   return {
     /** Each read continues from what the one before has kept. @type {typeof read} */
-    read(steps, signal) {
-      const next = reading.then(() => read(steps, signal));
+    read(steps, signal, lateSeconds) {
+      const next = reading.then(() => read(steps, signal, lateSeconds));
       reading = next.catch(() => {}); // its caller reports it
       return next;
     },

@@ -12,7 +12,7 @@ const mostRows = 20000;
 /**
  * The verdict with the levels of these rows, and of all events together. Pure.
  * @param {Verdict} verdict
- * @param {any[][]} rows start of a step, name, events with an outcome, errors, durations, sum of their logarithms
+ * @param {any[][]} rows start of a step, name, events, errors, durations, sum of their logarithms
  * @param {number} to the second before which they were read
  * @returns {Verdict}
  */
@@ -30,8 +30,8 @@ export function withLevelsOf(verdict, rows, to) {
   }
   const series = verdict.series.map((one) => {
     const [errors, duration] = [[...(one.levels?.errors ?? [])], [...(one.levels?.duration ?? [])]];
-    for (const [start, [rated, failed, timed, logarithms]] of sums.get(one.series) ?? []) {
-      if (rated) errors[(start - from) / step] = failed / rated;
+    for (const [start, [events, failed, timed, logarithms]] of sums.get(one.series) ?? []) {
+      if (events) errors[(start - from) / step] = failed / events;
       if (timed) duration[(start - from) / step] = Math.exp(logarithms / timed);
     }
     return { ...one, levels: { errors, duration } };
@@ -52,7 +52,7 @@ export async function withRecentLevels(verdict, { bucket, where, by }, end, sign
   const [errors, duration] = [verdict.errors, verdict.duration].map((one) => expression(one ?? 'null'));
   const logarithm = sql`CASE WHEN ${duration} > 0 THEN ln(${duration}) END`;
   const answer = await ask(
-    sql`SELECT ${stepOf(step)}, ${by ? rowName(by) : sql`null`}, count(${errors}), count(*) FILTER (WHERE ${errors}),
+    sql`SELECT ${stepOf(step)}, ${by ? rowName(by) : sql`null`}, count(*), count(*) FILTER (WHERE ${errors}),
       count(${logarithm}), sum(${logarithm}) ${among({ bucket, from, to, where })} GROUP BY 1, 2 LIMIT ${mostRows}`,
     signal,
   ).catch(() => null);

@@ -29,6 +29,14 @@ export function withPlainNames(warning) {
 /** Whether a warning reports one of these fields as unknown. @param {string} warning @param {string[]} fields */
 export const isAboutAny = (warning, fields) => fields.some((one) => one === unknownFieldIn(warning)?.field);
 
+/** The warnings of several queries, without repeats that differ only in their counts or hints. @param {string[]} warnings */
+export function distinctWarnings(warnings) {
+  const subjects = warnings.map(
+    (one) => unknownFieldIn(one)?.field ?? one.replace(/\d+ (value|chunk)s?/, ''),
+  );
+  return warnings.filter((_, at) => subjects.indexOf(subjects[at]) === at);
+}
+
 /** A list that is hidden while it is empty. @param {string} [lead] precedes each warning */
 export function warningList(lead = 'Warning') {
   const element = h('ul', {
