@@ -2,10 +2,12 @@
 
 import { hasParameter, pieceOf, slice, split } from './sql-text.js';
 
+/** @typedef {import('./sql-text.js').Piece} Piece */
 /**
  * @typedef {object} Shape
  * @property {number} step the seconds of a bin; 0: unknown
  * @property {number[]} totals the columns that count or add, and are therefore 0 where a row is missing
+ * @property {number[]} [keys] the columns by which it groups
  * @property {boolean} usesRange it begins at $1 @property {boolean} hasOwnEnd it ends at another time than $2 or now
  * @property {number} cutAt its LIMIT, if the result has reached that; otherwise 0
  */
@@ -37,6 +39,18 @@ function isTotal(expression) {
   return keepsZero && isTotal(first.text);
 }
 
+/** The outputs that GROUP BY names by their place, their name, or their expression. @param {Piece} select @param {Piece[]} outputs @param {string[]} columns */
+function keysOf(select, outputs, columns) {
+  const clause = /\bgroup\s+by\b(.*?)(\b(having|window|order|limit|offset)\b|$)/dis.exec(select.top)
+    ?.indices?.[1];
+  const plain = (/** @type {string} */ text) => text.replace(/[\s"]/g, '').toLowerCase();
+  const keys = clause ? split(slice(select, ...clause), /,/g).map(({ text }) => plain(text)) : [];
+  return columns.flatMap((name, at) => {
+    const expression = outputs[at] ? split(outputs[at], /\bas\b/gi)[0].text : name;
+    return [String(at + 1), name, expression].some((one) => keys.includes(plain(one))) ? at : [];
+  });
+}
+
 /** @param {string} sql @param {import('./api.js').Answer} answer @param {number} step the seconds of $3 @returns {Shape} */
 export function shapeOf(sql, { columns, rows, partial }, step) {
   const query = pieceOf(sql);
@@ -50,6 +64,7 @@ export function shapeOf(sql, { columns, rows, partial }, step) {
   return {
     step: binSecondsOf(query.text, step),
     totals: hasTotals ? outputs.flatMap(({ text }, at) => (isTotal(text) ? at : [])) : [],
+    keys: keysOf(select, outputs, columns),
     usesRange: hasParameter(sql, '$1'),
     hasOwnEnd: ownEnd.test(query.text),
     cutAt: rows.length >= limit ? limit : 0,

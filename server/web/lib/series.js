@@ -75,7 +75,7 @@ function pointsOf({ columns, rows }, kinds) {
  */
 export function seriesOf(answer, shape, { axis: chosen, asked, openFrom }) {
   const { columns, rows } = answer;
-  const kinds = columns.map((name, at) => kindOf(name, rows, at));
+  const kinds = kindsOf(answer, shape);
   const isSeries = kinds.includes('time') && kinds.includes('number') && !kinds.includes('other');
   if (rows.length ? !isSeries : !shape.usesRange) return null;
   const empty = shape.totals.map((column) => ({ name: columns[column], column, points: new Map() }));
@@ -108,6 +108,17 @@ export function seriesOf(answer, shape, { axis: chosen, asked, openFrom }) {
   });
   const silent = times.length ? silentFrom(times, step, last) : isOpenEnded ? axis.from : undefined;
   return { from, step, whole, axis, series, leftOut: lines.length - series.length, silentFrom: silent };
+}
+
+/** A number by which the rows are grouped, such as a status, names a line. @param {import('./api.js').Answer} answer @param {Shape} shape */
+function kindsOf(answer, { keys = [], step }) {
+  const kinds = answer.columns.map((name, at) => kindOf(name, answer.rows, at));
+  const numbers = kinds.flatMap((kind, at) => (kind === 'number' ? at : []));
+  const stated = numbers.filter((at) => keys.includes(at));
+  // A subquery may have grouped the rows.
+  const isAmbiguous = !stated.length && step > 0 && kinds.includes('time') && !pointsOf(answer, kinds);
+  const groups = isAmbiguous ? numbers.slice(0, 1) : stated;
+  return kinds.map((kind, at) => (groups.includes(at) && groups.length < numbers.length ? 'text' : kind));
 }
 
 /** @param {string} name @param {any[][]} rows @param {number} at */
