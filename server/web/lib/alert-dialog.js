@@ -46,7 +46,13 @@ async function hasMessagesIn(params) {
 /** @param {URLSearchParams} params @param {number} rows of the page's chart @param {boolean} hasMessages @returns {Offer} */
 function offerOfEvents(params, rows, hasMessages) {
   const [bucket, filter] = [bucketOf(params), params.get('q') ?? ''];
-  const subject = filter ? `events that match ${filter.slice(0, longestSubject)}` : `events of ${bucket}`;
+  // Outside of backticks, a chat would read `*` and `_` as markup.
+  const quoted = '`' + filter.slice(0, longestSubject).replaceAll('`', "'") + '`';
+  const subject = filter
+    ? `events that match ${quoted}`
+    : bucket === 'events'
+      ? 'events'
+      : `events in ${bucket}`;
   // The only row would fire beside all events, which are the same.
   const by = rows > 1 ? splitOf(params) : (params.get('by') ?? '');
   return {
@@ -60,7 +66,7 @@ function offerOfEvents(params, rows, hasMessages) {
     sqlOf: (_, limit) => countAlert({ bucket, filter, by, hasMessages }, limit),
     summaryOf: (condition, { above, threshold, minutes }) =>
       condition === 'unusual'
-        ? `A change in the ${subject}`
+        ? `Unusual ${subject}`
         : `${above ? 'More' : 'Fewer'} than ${threshold} ${subject} in ${of(minutes, 'minute')}`,
     meaningOf: ({ minutes }) => `The number of events in the last ${of(minutes, 'minute')}, not a rate.`,
     anomalies: judgedEvents({ bucket, where: whereOf(filter), by }),

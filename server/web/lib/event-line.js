@@ -4,6 +4,7 @@ import { withoutColours } from './dom.js';
 import { jsonText } from './json.js';
 import { columnOfField } from './log-columns.js';
 import { isId, leavesOf } from './sample.js';
+import { failureOf, isSpan } from './span-tree.js';
 import { durationField, levelField, messageField, statusField } from './sql.js';
 import { hasLines } from './traces.js';
 
@@ -34,7 +35,8 @@ function placeOf(name, column) {
 }
 
 /** @param {Read} read one with an event @returns {{message: string, isException: boolean, fields: LineField[]}} */
-export function lineOfEvent({ event, columns = {}, time, type, subtype }) {
+export function lineOfEvent(read) {
+  const { event, columns = {}, time, type, subtype } = read;
   const said = withoutColours(columns[messageField] ?? '').trim();
   const leaves = leavesOf(event);
   // A line of JSON without a message is its own message, and the row has its fields.
@@ -50,6 +52,8 @@ export function lineOfEvent({ event, columns = {}, time, type, subtype }) {
       ? [message, 'Traceback ('].some((start) => text.startsWith(start))
       : (column === messageField && message.includes(text ?? String(value))) ||
         (column === levelField && Boolean(columns[levelField])) ||
+        (isSpan(read) && name === 'name' && text === message) ||
+        (name === 'status_message' && failureOf(read) !== '') ||
         isTimeNear(value, time);
     const isOutcome = column === statusField || column === durationField;
     return { name, value, place: placeOf(name, column), isOutcome, isRepeat };

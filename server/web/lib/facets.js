@@ -42,7 +42,11 @@ function elementsOf(json) {
 /** The values of arrays are their elements. @param {Named} field @param {Matches} matches @param {number} wanted @param {AbortSignal} signal @returns {Promise<Counted>} */
 async function countValues({ name, hasArrays }, { events, all }, wanted, signal) {
   const limit = hasArrays ? mostArrays : wanted + 1;
-  const { rows, partial } = await ask(
+  const {
+    rows,
+    partial,
+    warnings = [],
+  } = await ask(
     sql`SELECT ${hasArrays ? text(name) : rowName(name)}, count(*) ${among(events)}
       GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${limit}`,
     signal,
@@ -55,6 +59,7 @@ async function countValues({ name, hasArrays }, { events, all }, wanted, signal)
   const remarks = [
     partial ? 'Some events cannot be read now.' : '',
     hasArrays && rows.length === limit ? `Counted in the ${count(limit)} commonest lists only.` : '',
+    ...warnings.map((one) => `Warning: ${one}`),
   ];
   return { values: [...counts].sort((a, b) => b[1] - a[1]), all, remark: remarks.join(' ').trim() };
 }

@@ -5,20 +5,23 @@ import { messageOf } from './api.js';
 import { h, patch } from './dom.js';
 import { eventRows } from './event-list.js';
 import { behind, readRows } from './events.js';
-import { isAboutAny, warningList } from './warnings.js';
+import { traceOf } from './span-tree.js';
+import { isAboutAny, unknownFieldIn, warningList } from './warnings.js';
 
 /** @typedef {import('./events.js').Cursor} Cursor */
-/** @typedef {{events: import('./events.js').Read[], isAll: boolean, warnings: string[]}} FirstPage `warnings`: without those about the columns */
+/** @typedef {{events: import('./events.js').Read[], isAll: boolean, warnings: string[], trace: import('./span-tree.js').Trace | null}} FirstPage `warnings`: without those about the columns */
 
 const pageSize = 100;
 const aroundSize = 25;
+/** A larger trace is listed in pages, like other events. */
+const mostOfTrace = 1000;
 
 /**
- * @param {{range: import('./sql.js').Events, oldestFirst: boolean, around: Cursor | null}} of `around`: begins with the
- *   events on both sides of this one
+ * @param {{range: import('./sql.js').Events, oldestFirst: boolean, around: Cursor | null, traceId: string}} of
+ *   `around`: begins with the events on both sides of this one; `traceId`: of the trace that the range may hold
  * @param {import('./event-list.js').Make} make @param {AbortSignal} signal
  */
-export function resultsView({ range, oldestFirst, around }, make, signal) {
+export function resultsView({ range, oldestFirst, around, traceId }, make, signal) {
   /** @type {import('./events.js').Read[]} */
   let shown = [];
   /** @type {FirstPage | null} */
@@ -63,18 +66,21 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
     try {
       const where = [...(range.where ?? []), ...(cursor ? [behind(cursor, order, anew)] : [])];
       const { events, answer } = await readRows({ ...range, where, fields }, order, size + 1, signal);
+      const isWhole = anew && !cursor && events.length <= size;
+      const trace = traceId && isWhole && fields.length === 0 ? traceOf(events, traceId) : null;
       if (anew) {
         shown = [];
-        maker = eventRows(rows, make);
+        maker = eventRows(rows, { ...make, trace });
         rows.replaceChildren(maker.head);
       }
-      // A later page covers only a part of the range.
-      if (anew) warnings.show(cursor ? [] : answer.warnings?.filter((one) => isAboutAny(one, fields)));
+      // A later page covers only a part of the range, so it cannot tell that a field is unknown.
+      const own = answer.warnings?.filter((one) => (cursor ? !unknownFieldIn(one) : isAboutAny(one, fields)));
+      if (anew || own?.length) warnings.show(own);
       if (!cursor) {
         const others = answer.warnings?.filter((one) => !isAboutAny(one, fields)) ?? [];
-        first = { events, isAll: events.length <= size && !answer.partial, warnings: others };
+        first = { events, isAll: events.length <= size && !answer.partial, warnings: others, trace };
       }
-      const page = events.slice(0, size);
+      const page = trace ? [...trace.places.keys()] : events.slice(0, size);
       if (!down) page.reverse();
       shown = down ? [...shown, ...page] : [...page, ...shown];
       const added = maker.rowsOf(page);
@@ -90,7 +96,7 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
   }
 
   async function begin() {
-    if (!around) return read(true, null, pageSize, true);
+    if (!around) return read(true, null, traceId ? mostOfTrace : pageSize, true);
     await read(true, around, aroundSize + 1, true);
     await read(false, around, aroundSize);
     rows.querySelector('[aria-current]')?.scrollIntoView({ block: 'center' });
@@ -100,6 +106,7 @@ export function resultsView({ range, oldestFirst, around }, make, signal) {
   const showColumns = (columns) =>
     inTurn(() => {
       make = { ...make, columns };
+      if (traceId && !around) return begin();
       return read(true, shown[0]?.cursor ?? null, shown.length || pageSize, true);
     });
 

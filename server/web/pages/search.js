@@ -8,6 +8,7 @@ import { counterOf } from '../lib/chart.js';
 import { chosenColumns, columnsChooser } from '../lib/columns.js';
 import { h, patch } from '../lib/dom.js';
 import { openDownloadDialog } from '../lib/download.js';
+import { spanTime } from '../lib/event-list.js';
 import { facetsView } from '../lib/facets.js';
 import { fieldNames } from '../lib/field-names.js';
 import { filterBar, refuseFilter } from '../lib/filter-bar.js';
@@ -25,10 +26,11 @@ import { of } from '../lib/numbers.js';
 import { widerRanges } from '../lib/range-dialog.js';
 import { resultsView } from '../lib/results.js';
 import { saveButton } from '../lib/save-dialog.js';
+import { traceIdIn } from '../lib/span-tree.js';
 import { builtIn, isFiledUnder, levelField, messageField, sql } from '../lib/sql.js';
 import { precise } from '../lib/time.js';
-import { bucketOf, columnsOf, go, link, rangeOf, refresh } from '../lib/view.js';
-import { unknownFieldIn, warningList } from '../lib/warnings.js';
+import { bucketOf, columnsOf, go, link, note, rangeOf, refresh } from '../lib/view.js';
+import { distinctWarnings, unknownFieldIn, warningList } from '../lib/warnings.js';
 
 export const title = 'Search';
 export const bucketed = true;
@@ -91,6 +93,20 @@ export function open(main, params) {
     facets.show({ events: these, all, levels: lane.stack ? levelCounts(chart) : null }, opened);
   }
 
+  /** Its bars take the place of the chart. @param {import('../lib/span-tree.js').Trace} trace */
+  function showTrace({ from, ms, spans, orphans }) {
+    lanes.element.hidden = true;
+    list.tools.querySelector('.order')?.remove();
+    headline.append(
+      ` A trace of ${of(spans, 'span')} in ${spanTime(ms)}.`,
+      orphans ? h('small', {}, ` ${of(orphans, 'span has', 'spans have')} no parent in this range.`) : '',
+    );
+    // A parent that has not ended yet will be stored under its earlier start. A live range stays,
+    // so that the next id can be pasted.
+    if (!orphans && !range.live && !end.signal.aborted)
+      note('search', { from: Math.floor(from), to: Math.floor(from + ms / 1000) + 1 });
+  }
+
   async function count() {
     const isSearch = !fields.every(isFiledUnder);
     const page = isSearch ? await list.firstPage : null;
@@ -109,15 +125,22 @@ export function open(main, params) {
       counterOf({ bucket: events.bucket, where, by, withSeconds: by !== '' })(range, end.signal);
     // Stored counts come at once. If the levels fail, the plain bars stay.
     let chart = await (isSearch ? countBy(levelField).catch(() => countBy('')) : countBy(''));
-    // Events need not have a level, unless the filter asks for one.
-    const ofFilter = chart.warnings.filter((one) => fields.includes(levelField) || !unknownFieldIn(one));
-    warnings.show(bar.otherWarnings(page?.isAll ? page.warnings : ofFilter));
+    /** @param {string[]} [ofList] */
+    function warn(ofList = []) {
+      // Events need not have a level, unless the filter asks for one.
+      const reportsFields = fields.includes(levelField) && !page?.isAll;
+      const ofChart = chart.warnings.filter((one) => reportsFields || !unknownFieldIn(one));
+      warnings.show(bar.otherWarnings(distinctWarnings([...ofChart, ...ofList])));
+    }
     bar.check([], end.signal, chart.partial ? undefined : totalOf(chart));
-    const isAll = (await list.firstPage)?.isAll;
+    const { isAll, trace, warnings: ofList } = (await list.firstPage) ?? {};
+    warn(ofList);
     const opened = isAll ? fieldsToOpen(list.names.all()) : [];
     draw(chart, these, opened);
+    if (trace) showTrace(trace);
     if (totalOf(chart) === 0) return;
     if (!isSearch) draw((chart = await countBy(levelField).catch(() => chart)), these, opened);
+    warn(ofList);
     // Without the sample, the names are those of the list.
     if (!isAll) list.addNames(await sampleOfChart(chart, events, end.signal).catch(() => []));
   }
@@ -192,7 +215,7 @@ function listOf(range, params, signal) {
   };
   const results = params.has('group')
     ? null
-    : resultsView({ range, oldestFirst, around: aroundOf(params) }, make, signal);
+    : resultsView({ range, oldestFirst, around: aroundOf(params), traceId: traceIdIn(filter) }, make, signal);
   const shown = () => results?.events() ?? [];
   const names = fieldNames(range, signal);
   /** @param {import('../lib/events.js').Read[]} reads @param {boolean} [isAll] */
@@ -213,7 +236,8 @@ function listOf(range, params, signal) {
     openDownloadDialog(range, columns.all(), characters || usualEventCharacters);
   }
   /** @param {string} text @param {import('../lib/view.js').Changes} changes */
-  const button = (text, changes) => h('button', { onclick: () => go('search', changes) }, text);
+  const button = (text, changes) =>
+    h('button', { class: 'order' in changes && 'order', onclick: () => go('search', changes) }, text);
   const tools = h(
     'div',
     { class: 'actions list-tools' },

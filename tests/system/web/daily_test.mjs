@@ -186,7 +186,7 @@ test('a trace is found in any field, with its spans, and no match offers a wider
   await open('search', { q: 'type:flask' });
   await page.click('.event summary');
   await follow('Its trace');
-  await reads('.results', /calling pricing[^]*GET \/price\s+duration 41.5 ms[^]*KeyError/);
+  await reads('.results', /calling pricing[^]*GET \/price[^]*41.5 ms[^]*KeyError/);
 
   await open('search', { q: 'type:paid', from: '-1m', to: 'now' });
   await reads('.headline', /^0 events match/);
@@ -255,7 +255,7 @@ test('the text of an alert is enough in a chat, and its page keeps its filter', 
   const [line, link] = (await sent).text.split('\n');
   assert.equal(
     line,
-    "errors firing: More than 2 events that match type:flask,text _level:error in 60 minutes `events=3` `sample=KeyError: 'SEK'`",
+    "errors firing: More than 2 events that match `type:flask,text _level:error` in 60 minutes `events=3` `sample=KeyError: 'SEK'`",
   );
   await page.goto('about:blank');
   await page.goto(link);
