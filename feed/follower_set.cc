@@ -116,7 +116,12 @@ std::vector<FollowerStatus> FollowerSet::Statuses() {
                         .trouble = entry->backlog.trouble,
                         .failing_for = now - entry->trouble_since.value_or(now),
                         .firing = entry->backlog.firing,
-                        .missed = entry->missed.Recent(now_seconds)});
+                        .missed = entry->missed.Recent(now_seconds),
+                        .waiting_for = now - entry->turn_since.value_or(now)});
+    if (const auto& lease = entry->backlog.oldest_lease; lease && lease->until > now) {
+      statuses.back().waiting_for = now - lease->since;
+      statuses.back().consumer = lease->member;
+    }
   }
   return statuses;
 }
@@ -133,6 +138,7 @@ void FollowerSet::RunTurn(const SharedEntry& entry) {
   const std::uint64_t known_until = known_until_;
   const Status closed = entry->closed;
   const bool is_kept = entry->is_kept && !inbox.was_lost;
+  entry->turn_since = store_->clock().Now();
   lock.unlock();
   if (!closed.ok()) return entry->follower->Close(closed, is_kept);
   const StatusOr<Duration> next = entry->follower->RunTurn(inbox, known_until, [&] {
@@ -148,6 +154,7 @@ void FollowerSet::RunTurn(const SharedEntry& entry) {
     LogWarning("{}", DescribeMissed(spec.name, spec.bucket, *missed));
   }
   lock.lock();
+  entry->turn_since.reset();
   entry->missed = entry->follower->missed();
   // A follower that cannot load has at least the work that it had.
   if (backlog || next.ok()) entry->backlog = std::move(backlog).value_or(Sink::Backlog());

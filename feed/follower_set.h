@@ -22,6 +22,8 @@ struct FollowerStatus {
   Duration failing_for{0};
   std::optional<std::uint64_t> firing = {};  // as of Sink::Backlog
   std::optional<EpochRange> missed = {};     // as of MissedSeconds::Recent
+  Duration waiting_for{0};                   // the end of its running turn, or of its oldest batch
+  std::string consumer = {};                 // that has this batch
 };
 inline constexpr std::uint64_t kFollowerLagSeconds = 15 * 60;
 
@@ -71,6 +73,7 @@ class FollowerSet {
     bool is_failing = false;
     Sink::Backlog backlog;
     MissedSeconds missed;  // a copy of the follower's, as of its last turn
+    std::optional<Instant> turn_since;
     std::optional<Instant> trouble_since;
     std::optional<Instant> lagging_since;
   };

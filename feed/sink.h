@@ -5,6 +5,7 @@
 #include <string>
 
 #include "feed/checkpoint.h"
+#include "feed/groups/leases.h"
 #include "feed/subscription.h"
 
 namespace carillon {
@@ -51,6 +52,7 @@ class Sink {
     std::optional<std::uint64_t> firing = {};  // of an alert: the number of its rows that fire
     // Of a hook or a group: the oldest second with events that it has not delivered yet.
     std::optional<std::uint64_t> undelivered = {};
+    std::optional<BatchLeases::Lease> oldest_lease = {};  // of a group
   };
 
   virtual ~Sink() = default;

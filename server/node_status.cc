@@ -72,6 +72,11 @@ void RegisterStatus(const StatusParts& parts) {
     return ProblemsOfFollowers(node, parts.followers->Statuses());
   });
   parts.core->AddProblemSource([parts](const std::string& node) {
+    // An older node would take this advice for a failure.
+    if (parts.core->node()->state()->level < kLevel7) return ClusterProblems();
+    return AdviceOnReceivers(node, parts.followers->Statuses());
+  });
+  parts.core->AddProblemSource([parts](const std::string& node) {
     return ProblemsOfExports(node, parts.followers->Statuses(), [&](const FollowerStatus& one) {
       return TtlOfBacklog(parts.core, one);
     });

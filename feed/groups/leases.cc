@@ -12,13 +12,13 @@ bool BatchLeases::IsFree(const BatchId& id, Instant now) const {
 
 bool BatchLeases::Take(const BatchId& id, const std::string& member, Instant now) {
   if (!IsFree(id, now)) return false;
-  leases_[KeyOf(id)] = {.member = member, .until = now + kLease};
+  leases_[KeyOf(id)] = {.member = member, .since = now, .until = now + kLease};
   return true;
 }
 
 bool BatchLeases::Renew(const BatchId& id, const std::string& member, Instant now) {
   if (IsOthers(id, member, now)) return false;
-  leases_[KeyOf(id)] = {.member = member, .until = now + kLease};
+  if (!Take(id, member, now)) leases_[KeyOf(id)].until = now + kLease;
   return true;
 }
 
@@ -54,6 +54,14 @@ std::vector<BatchLeases::MemberWork> BatchLeases::Members(Instant now) const {
     members.push_back(std::move(work));
   }
   return members;
+}
+
+std::optional<BatchLeases::Lease> BatchLeases::Oldest(Instant now) const {
+  const Lease* oldest = nullptr;
+  for (const auto& [batch, lease] : leases_) {
+    if (lease.until > now && (oldest == nullptr || lease.since < oldest->since)) oldest = &lease;
+  }
+  return oldest == nullptr ? std::nullopt : std::optional(*oldest);
 }
 
 }  // namespace carillon

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -47,11 +48,15 @@ class BatchLeases {
   // The consumers that have called within kLease, by name.
   std::vector<MemberWork> Members(Instant now) const;
 
- private:
   struct Lease {
     std::string member;
+    Instant since;  // renewals keep it
     Instant until;
   };
+  // The running lease that began first.
+  std::optional<Lease> Oldest(Instant now) const;
+
+ private:
   using Key = std::pair<std::uint64_t, std::uint32_t>;  // window, number
   static Key KeyOf(const BatchId& id) { return {id.window, id.number}; }
   std::map<Key, Lease> leases_;

@@ -30,6 +30,13 @@ inline bool IsAboutLoad(const ClusterProblem& problem) {
   return problem.kind == kOverloaded;
 }
 
+// The kind of problem that says that a hook's program or a consumer is slow, or hangs.
+inline constexpr char kFollowerWaits[] = "follower_waits";
+
+inline bool IsAboutReceivers(const ClusterProblem& problem) {
+  return problem.kind == kFollowerWaits;
+}
+
 inline bool IsAboutDelivery(const ClusterProblem& problem) {
   return problem.kind == kCollectorClock || problem.kind == kCollectorRefused ||
          problem.kind == kDeadLetters;
@@ -42,7 +49,7 @@ inline bool IsAboutSenders(const ClusterProblem& problem) {
 
 // Clients of version 0.6 and older take these kinds for failures, so ProblemList has them apart.
 inline bool IsLaterAdvice(const ClusterProblem& problem) {
-  return IsAboutLoad(problem) || IsAboutDelivery(problem);
+  return IsAboutLoad(problem) || IsAboutDelivery(problem) || IsAboutReceivers(problem);
 }
 
 // Clients of version 0.5 and older take these kinds for failures, so ProblemList has them apart.
@@ -51,11 +58,11 @@ inline bool IsAboutSendersOrFollowers(const ClusterProblem& problem) {
 }
 
 // Whether a problem is only advice: gossip has no key, a clock error is small enough for the nodes
-// to compensate, the problem is a sender's, writes are slow, or a follower has missed expired
-// events. No restart or repair of a node ends such a problem, so a script must not wait for its
-// end.
+// to compensate, the problem is a sender's or a receiver's, writes are slow, or a follower has
+// missed expired events. No restart or repair of a node ends such a problem, so a script must not
+// wait for its end.
 inline bool IsAdvice(const ClusterProblem& problem) {
-  return problem.kind == "gossip_key" || IsAboutLoad(problem) ||
+  return problem.kind == "gossip_key" || IsLaterAdvice(problem) ||
          IsAboutSendersOrFollowers(problem) ||
          (problem.kind == "clock" && IsSmallClockError(problem.text));
 }

@@ -2,8 +2,22 @@
 
 #include "base/model/bucket.h"
 #include "base/text/units.h"
+#include "ring/report/advice.h"
 
 namespace carillon {
+namespace {
+
+std::string StatusCommandOf(const FollowerStatus& follower) {
+  const FollowerName named = SplitFollowerName(follower.name);
+  if (named.kind == "hook") return "carillon hook status";
+  return fmt::format("carillon {} show {}", named.kind, named.name);
+}
+
+bool KeepsFailing(const FollowerStatus& follower) {
+  return !follower.trouble.empty() && follower.failing_for >= kFollowerFailsFor;
+}
+
+}  // namespace
 
 FollowerName SplitFollowerName(const std::string& name) {
   const std::size_t space = name.find(' ');
@@ -14,10 +28,7 @@ ClusterProblems ProblemsOfFollowers(const std::string& node,
                                     const std::vector<FollowerStatus>& followers) {
   ClusterProblems problems;
   for (const FollowerStatus& follower : followers) {
-    const FollowerName named = SplitFollowerName(follower.name);
-    const std::string next = named.kind == "hook"
-                                 ? "carillon hook status"
-                                 : fmt::format("carillon {} show {}", named.kind, named.name);
+    const std::string next = StatusCommandOf(follower);
     if (follower.missed) {
       const std::string who = fmt::format("{}, which {} runs,", follower.name, node);
       problems.push_back({.kind = "follower_missed",
@@ -26,7 +37,7 @@ ClusterProblems ProblemsOfFollowers(const std::string& node,
                           .text = DescribeMissed(who, follower.bucket, *follower.missed),
                           .next = next});
     }
-    const bool fails = !follower.trouble.empty() && follower.failing_for >= kFollowerFailsFor;
+    const bool fails = KeepsFailing(follower);
     if (!fails && follower.lagging_for < kFollowerLagsFor) continue;
     const std::string what =
         fails
@@ -61,6 +72,29 @@ ClusterProblems ProblemsOfExports(
              follower.name, node, FormatSeconds(static_cast<double>(follower.lag_seconds)),
              FormatTtl(ttl)),
          .next = "carillon group show " + SplitFollowerName(follower.name).name});
+  }
+  return problems;
+}
+
+ClusterProblems AdviceOnReceivers(const std::string& node,
+                                  const std::vector<FollowerStatus>& followers) {
+  ClusterProblems problems;
+  for (const FollowerStatus& follower : followers) {
+    if (follower.waiting_for < kFollowerWaitsFor || KeepsFailing(follower)) continue;
+    const bool is_hook = SplitFollowerName(follower.name).kind == "hook";
+    if (!is_hook && follower.consumer.empty()) continue;
+    const std::string what =
+        is_hook ? "one delivery"
+                : fmt::format("the consumer {} to finish a batch", follower.consumer);
+    const std::chrono::duration<double> waited = follower.waiting_for;
+    problems.push_back(
+        {.kind = kFollowerWaits,
+         .severity = Severity::kInfo,
+         .node = node,
+         .buckets = {follower.bucket},
+         .text = fmt::format("{}, which {} runs, has waited {} for {}", follower.name, node,
+                             FormatSeconds(waited.count()), what),
+         .next = StatusCommandOf(follower)});
   }
   return problems;
 }

@@ -37,4 +37,10 @@ struct FollowerName {
 };
 FollowerName SplitFollowerName(const std::string& name);
 
+// Advice about the hooks and groups that have waited for one delivery for kFollowerWaitsFor, and do
+// not fail yet. The node cannot know whether the receiver hangs or is busy.
+inline constexpr Duration kFollowerWaitsFor = std::chrono::seconds(20);
+ClusterProblems AdviceOnReceivers(const std::string& node,
+                                  const std::vector<FollowerStatus>& followers);
+
 }  // namespace carillon

@@ -165,7 +165,8 @@ std::optional<std::uint64_t> GroupSink::NoteIfDone(std::uint64_t hour) const {
 // A window of files is not due before it is over.
 Sink::Backlog GroupSink::BacklogOf(const EpochSet& pending) const {
   Backlog backlog{.since = Sink::BacklogOf(pending).since,
-                  .trouble = trouble_.empty() ? DescribeFailures() : trouble_};
+                  .trouble = trouble_.empty() ? DescribeFailures() : trouble_,
+                  .oldest_lease = leases_.Oldest(store_->clock().Now())};
   const auto open = std::ranges::find_if(
       windows_, [this](const auto& one) { return one.second.window.HasOpen(group_); });
   if (open != windows_.end()) {

@@ -20,9 +20,9 @@ from model.nodes import PATIENCE_SECONDS, Cluster
 HISTORY = 45 * DAY  # no event is older at the start
 LOSS = re.compile(r"DATA_LOSS|[Uu]nreadable|nobody stores")
 # Copies and followers are behind after every pause, and `copies` checks them.
-PROBLEMS_OF_COPIES = {"follower_lags", "export_near_ttl", "columns_behind", "collector",
-                      "follower_missed", "collector_silent", "copy_behind", "copy_failing",
-                      "copy_silent", "copy_deletions", "overloaded", "dead_letters",
+PROBLEMS_OF_COPIES = {"follower_lags", "follower_waits", "export_near_ttl", "columns_behind",
+                      "collector", "follower_missed", "collector_silent", "copy_behind",
+                      "copy_failing", "copy_silent", "copy_deletions", "overloaded", "dead_letters",
                       "collector_refused"}
 SECONDS_OF_UNIT = {"s": 1, "m": 60, "h": HOUR, "d": DAY, "w": 7 * DAY}
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "ring/report/advice.h"
+
 namespace carillon {
 namespace {
 
@@ -41,6 +43,23 @@ TEST(FollowerProblemsTest, AFailureIsAProblemOnceItLasts) {
   EXPECT_EQ(LinesOfFollower(hook),
             "warning: hook alarms, which n1 runs, fails: HTTP 500 (bucket shop); next: carillon "
             "hook status\n");
+}
+
+TEST(ReceiverAdviceTest, NamesTheConsumerThatKeepsRenewingOneBatch) {
+  BatchLeases leases;
+  const Instant later = Instant() + kFollowerWaitsFor;
+  ASSERT_TRUE(leases.Take({.number = 2}, "slow", Instant()));
+  ASSERT_TRUE(leases.Take({.number = 1}, "quick", later));
+  ASSERT_TRUE(leases.Renew({.number = 2}, "slow", later));
+  EXPECT_FALSE(leases.Oldest(later + BatchLeases::kLease));
+  const BatchLeases::Lease oldest = leases.Oldest(later).value();
+  const ClusterProblems advice = AdviceOnReceivers(
+      "n1", {{.name = "group a", .waiting_for = later - oldest.since, .consumer = oldest.member},
+             {.name = "hook b", .waiting_for = kFollowerWaitsFor / 2},
+             {.name = "view c", .waiting_for = kFollowerWaitsFor}});
+  ASSERT_EQ(advice.size(), 1u);
+  EXPECT_TRUE(advice[0].text.ends_with("for the consumer slow to finish a batch"));
+  EXPECT_TRUE(IsClusterWell(advice));
 }
 
 }  // namespace

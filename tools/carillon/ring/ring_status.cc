@@ -123,8 +123,9 @@ std::string SummaryText(const ClusterView& view, const ClusterProblems& problems
   const ClusterState& state = *view.state;
   std::string text = ClusterLine(state, for_terminal);
   if (IsClusterWell(problems) && std::ranges::none_of(problems, IsAboutLoad)) {
-    text +=
-        std::ranges::any_of(problems, IsAboutSenders) ? "the nodes are well\n" : "all is well\n";
+    const bool blames_others = std::ranges::any_of(problems, IsAboutSenders) ||
+                               std::ranges::any_of(problems, IsAboutReceivers);
+    text += blames_others ? "the nodes are well\n" : "all is well\n";
   }
   text += ProblemLines(problems);
   text += HintForOneNode(state);
