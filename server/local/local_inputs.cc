@@ -42,7 +42,11 @@ PutChunkInput PutInputOf(const std::string& bucket, const ChunkKey& key, Bytes v
 }
 
 ChunkOwners OwnersSeenBy(const Node& node, Instant now) {
-  return {ViewOf(node, now, 0), node.self()};
+  ClusterView view = ViewOf(node, now, 0);
+  // The other nodes have taken over, and two owners of a follower would abort each other.
+  const auto self = view.state->IndexOf(node.self());
+  if (self && node.inbound().is_unreachable()) view.health[*self].health = Health::kDegraded;
+  return {view, node.self()};
 }
 
 }  // namespace carillon

@@ -14,6 +14,7 @@
 
 #include "base/random.h"
 #include "server/node/membership/disk_health.h"
+#include "server/node/membership/inbound_watch.h"
 #include "server/node/membership/member_clocks.h"
 #include "server/node/membership/plan_sizes.h"
 #include "server/node/membership/removed_members.h"
@@ -88,6 +89,7 @@ class Node {
   const SyncSchedule& schedule() const { return schedule_; }
   const MemberClocks& clocks() const { return clocks_; }
   const DiskHealth& disks() const { return disks_; }
+  const InboundWatch& inbound() const { return inbound_; }
   const BucketQuota& quota() const { return quota_; }
   const Losses& losses() const { return losses_; }
   const RemovedMembers& removed() const { return removed_; }
@@ -239,6 +241,7 @@ class Node {
   ChangeLog changes_;
   Losses losses_;
   MemberClocks clocks_;
+  InboundWatch inbound_;
   DiskHealth disks_;
   std::vector<Input> refused_;  // the failures of disk operations that were not started
   BucketQuota quota_;

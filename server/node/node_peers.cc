@@ -178,6 +178,7 @@ void Node::Handle(PeerReplied replied) {
   Outbox ring = OutboxOf(kRing);
   if (replied.reply.copied_sender) ring_.HearOfOther({}, &ring);
   const bool answered = !IsUnanswered(replied.reply);
+  if (answered) inbound_.HandleReply(scene_.time.now);
   // An address is told to whoever is there.
   if (telling_address_ != replied.operation) {
     ring_.HandleRequestOutcome(*owner->peer, answered, scene_.time.now - owner->began, &ring);
@@ -205,6 +206,7 @@ void Node::Handle(PeerReplied replied) {
 }
 
 void Node::Handle(GossipReceived input) {
+  inbound_.HandleInbound();
   auto answer = AnswerToProbe(input.message, options_.self, ring_.swim().boot());
   if (answer) {
     // A copy that knows what it is must not keep the node from coming back.
@@ -255,6 +257,7 @@ FenceVerdict Node::VerdictOn(const PeerRequest& input) const {
 }
 
 void Node::Handle(PeerRequest input) {
+  inbound_.HandleInbound();
   if (RefusedAsACopy(input) || AnsweredForDisks(input)) return;
   switch (VerdictOn(input)) {
     case FenceVerdict::kStranger:
