@@ -1,12 +1,17 @@
 #include "server/http/chunks_route.h"
 
 #include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/text/json_writer.h"
+#include "base/text/split.h"
 #include "server/http/accept_header.h"
 #include "server/http/event_stream.h"
 #include "server/http/json_reader.h"
+#include "server/http/post_route.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"
 #include "server/http/write_answer.h"
+#include "server/ingest/blob.h"
 
 namespace carillon {
 namespace {
@@ -38,6 +43,22 @@ class OneChunk final : public StreamReceiver {
   Metrics* metrics_;
   Reply reply_;
 };
+
+// What a commit must say of `value`, as far as that shows without decompressing it.
+std::string MembersOfValue(ByteSpan value) {
+  constexpr std::size_t kStartBytes = 64;
+  std::string members = fmt::format(R"(,"value_bytes":{})", value.size());
+  if (const std::size_t raw = DecodedBytesOf(value); raw > 0 && raw < kMaxRawChunkBytes) {
+    members += fmt::format(R"(,"raw_bytes":{})", raw);
+  }
+  const bool is_json =
+      TrimAny(value.substr(0, kStartBytes), " \t\r\n\xef\xbb\xbf").starts_with('{');
+  if (is_json || CodingOfBlob(value) == ContentCoding::kGzip) {
+    members += R"(,"warnings":["the body is no zstd frame, so readers of events will skip it: )"
+               R"(send it under a new key with ?commit=1"])";
+  }
+  return members;
+}
 
 }  // namespace
 
@@ -88,15 +109,24 @@ void HandleGetChunk(const RouteContext& context, HttpRequest request, Reply repl
 }
 
 void HandlePutChunk(const RouteContext& context, HttpRequest request, Reply reply) {
+  if (FirstValueOf(request.query, "commit") || FirstValueOf(request.query, "seal")) {
+    return HandlePutBlob(context, std::move(request), std::move(reply));
+  }
   const NodeLoop::TraceRef trace = request.visit.trace;
+  std::string members = MembersOfValue(request.body);
   auto input = ParsePutChunk(std::move(request));
   if (!input.ok()) return reply(Problem(input.status()));
+  members += fmt::format(R"(,"key":{},"value_crc32c":"{:08x}")", JsonString(input->key),
+                         input->computed_crc);
   context.core->metrics()->CountValueBytesIn(input->value.size());
   input->request = context.core->node()->NewRequest();
   const RequestId id = input->request;
   context.core->node()->Ask(
       id, *std::move(input),
-      [reply = std::move(reply)](const Answer& answer) { reply(WriteResponse(answer)); }, trace);
+      [reply = std::move(reply), members = std::move(members)](const Answer& answer) {
+        reply(WriteResponse(answer, members));
+      },
+      trace);
 }
 
 }  // namespace carillon

@@ -2,11 +2,14 @@
 
 #include <utility>
 
+#include "base/checksum.h"
 #include "base/model/event_name.h"
 #include "base/text/json_writer.h"
+#include "server/http/json_reader.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"
 #include "server/http/warning_header.h"
+#include "server/ingest/blob.h"
 #include "server/ingest/ingest_service.h"
 
 namespace carillon {
@@ -47,6 +50,29 @@ StatusOr<PostRequest> ParsePost(HttpRequest http) {
   return post;
 }
 
+StatusOr<PostRequest> ParseBlob(HttpRequest http) {
+  ASSIGN_OR_RETURN(const QueryString query,
+                   QueryString::Parse(http.query, {"bucket", "commit", "seal"}));
+  ASSIGN_OR_RETURN(const bool commits, query.Flag("commit"));
+  if (!commits) return InvalidArgument("give commit=1, or neither commit nor seal");
+  ASSIGN_OR_RETURN(const ChunkKey key, ParseChunkKey(http.parameter));
+  if (IsRemoval(key)) return InvalidArgument("the chunk's number is above 2^63 - 1");
+  if (http.crc32c) {
+    ASSIGN_OR_RETURN(const std::uint32_t crc, ParseCrcHex(kCrcHeader, *http.crc32c));
+    if (crc != Crc32c(http.body)) return InvalidArgument("the body does not match {}", kCrcHeader);
+  }
+  PostRequest post{.body = std::move(http.body), .trace = std::move(http.visit.trace), .blob = key};
+  ASSIGN_OR_RETURN(post.target.bucket, BucketOf(query));
+  ASSIGN_OR_RETURN(post.coding, ParseContentCoding(http.content_encoding));
+  if (post.coding == ContentCoding::kIdentity) post.coding = CodingOfBlob(post.body);
+  if (const std::optional<std::string> writer = query.Find("seal")) {
+    ASSIGN_OR_RETURN(const std::uint64_t number,
+                     ParseDecimal("seal, the writer's number,", *writer, Seal::kMarks - 1));
+    post.seal = Seal{.writer = number, .epoch = key.epoch};
+  }
+  return post;
+}
+
 HttpResponse PostProblem(const Status& status) {
   if (status.code() == StatusCode::kOutOfRange) return Problem(413, status);
   if (status.code() == StatusCode::kUnimplemented) return Problem(415, status);
@@ -79,6 +105,14 @@ HttpResponse PostResponse(const PostCounts& counts) {
                  members);
 }
 
+void StoreEvents(const RouteContext& context, StatusOr<PostRequest> post, Reply reply) {
+  if (!post.ok()) return reply(PostProblem(post.status()));
+  context.ingest->Post(*std::move(post),
+                       [reply = std::move(reply)](const StatusOr<PostCounts>& counts) {
+                         reply(counts.ok() ? PostResponse(*counts) : PostProblem(counts.status()));
+                       });
+}
+
 }  // namespace
 
 void HandlePostEvents(const RouteContext& context, HttpRequest request, Reply reply) {
@@ -88,12 +122,11 @@ void HandlePostEvents(const RouteContext& context, HttpRequest request, Reply re
       next(std::move(response));
     };
   }
-  StatusOr<PostRequest> post = ParsePost(std::move(request));
-  if (!post.ok()) return reply(PostProblem(post.status()));
-  context.ingest->Post(*std::move(post),
-                       [reply = std::move(reply)](const StatusOr<PostCounts>& counts) {
-                         reply(counts.ok() ? PostResponse(*counts) : PostProblem(counts.status()));
-                       });
+  StoreEvents(context, ParsePost(std::move(request)), std::move(reply));
+}
+
+void HandlePutBlob(const RouteContext& context, HttpRequest request, Reply reply) {
+  StoreEvents(context, ParseBlob(std::move(request)), std::move(reply));
 }
 
 }  // namespace carillon

@@ -6,6 +6,7 @@
 namespace carillon {
 
 // The response to a write: 201 with what it cost, 200 when it was stored already, or the problem.
-HttpResponse WriteResponse(const Answer& answer);
+// `members`: further ones of the JSON object, each behind a comma.
+HttpResponse WriteResponse(const Answer& answer, std::string_view members = {});
 
 }  // namespace carillon

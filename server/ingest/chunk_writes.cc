@@ -146,7 +146,7 @@ Status ChunkWrites::HandleGet(const Result& result, Item* item) {
   }
   const StatusOr<Bytes> stored = DecodeChunkValue(result.value.view());
   if (!stored.ok() || stored != DecodeChunkValue(item->chunk.value.view())) {
-    return Aborted("chunk {} belongs to another writer", ToString(info.key));
+    return Aborted("chunk {} belongs to another writer: it holds other events", ToString(info.key));
   }
   item->chunk.value = result.value;
   info.value_bytes = static_cast<std::uint32_t>(result.value.size());

@@ -20,6 +20,7 @@
 #include "base/process/work.h"
 #include "base/random.h"
 #include "ring/changes/bucket_change.h"
+#include "server/ingest/blob.h"
 #include "server/ingest/chunk_writes.h"
 #include "server/shell/server_core.h"
 
@@ -135,6 +136,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
           unpacker.Unpack(request_.coding, packed, {.max_bytes = kMaxBodyBytes}, &request_.body));
       RETURN_IF_ERROR(memory_.Cover(request_.body.size()));
     }
+    if (request_.blob) return CheckBlob(*request_.blob);
     rules_.terms.max_chunk_bytes = bucket_.max_chunk_bytes;
     // Until an upgrade is finished, an older node may get the repeat, and must make the same
     // chunks.
@@ -234,6 +236,40 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     rules_.oldest_at_arrival = EdgesOf(ttl, rules_.terms.arrival_ms / 1000).shown;
     ASSIGN_OR_RETURN(CutBody cut,
                      CutIntoChunks(std::exchange(request_.body, {}), rules_, &memory_));
+    return Store(std::move(cut));
+  }
+
+  Status CheckBlob(const ChunkKey& key) {
+    const std::uint64_t now = WallSeconds(core_->clock().WallNow());
+    if (key.epoch < EdgesOf({.ttl_seconds = bucket_.ttl_seconds}, now).shown) {
+      return InvalidArgument("epoch {} is older than the bucket's ttl of {}; it is now {}",
+                             key.epoch, FormatTtl(bucket_.ttl_seconds), now);
+    }
+    if (key.epoch.value() > now + rules_.max_future_seconds) {
+      return InvalidArgument("epoch {} is more than {} s in the future; it is now {}", key.epoch,
+                             rules_.max_future_seconds, now);
+    }
+    RETURN_IF_ERROR(memory_.Cover(2 * request_.body.size()));
+    ASSIGN_OR_RETURN(CutBody cut,
+                     ChunkOfBlob(key, std::exchange(request_.body, {}), bucket_.max_chunk_bytes));
+    return Store(std::move(cut));
+  }
+
+  // A commit of its own, as the blob may be empty, or deleted since an earlier attempt.
+  Status SendSeal(const ChunkKey& key) {
+    Send(Commit{.bucket = rules_.target.bucket,
+                .epoch = key.epoch,
+                .dc = key.dc,
+                .seal = std::exchange(request_.seal, {})},
+         [self = shared_from_this()](ChunkWrites::Result result) {
+           self->Then([status = std::move(result.status)](Job* job) {
+             return status.ok() ? job->SendRound() : status;
+           });
+         });
+    return OkStatus();
+  }
+
+  Status Store(CutBody cut) {
     RETURN_IF_ERROR(CheckFitsQuota(cut.chunks, bucket_.quota_bytes_per_second));
     std::size_t bytes = 0;
     for (const PostedChunk& chunk : cut.chunks) bytes += chunk.value.size();
@@ -251,6 +287,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
       return Unavailable("bucket {} was removed during the request", rules_.target.bucket);
     }
     std::vector<ChunkWrites::Call> calls = writes_->NextRound();
+    if (calls.empty() && request_.seal && request_.blob) return SendSeal(*request_.blob);
     if (calls.empty()) {
       counts_.deleted = writes_->deleted_events();
       ReportCounts();

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "base/ingest/body_unpacker.h"
@@ -28,11 +29,14 @@ struct PostRequest {
   ContentCoding coding = ContentCoding::kIdentity;
   Bytes body = {};
   std::shared_ptr<RequestTrace> trace = {};
+  // If set, the body is a blob (blob.h) with this key, and of `target` only the bucket counts.
+  std::optional<ChunkKey> blob = {};
+  std::optional<Seal> seal = {};  // of a blob; it follows the commit
 };
 
-// Stores the events of POST /v1/events. Its threads decompress, parse, and compress; they start
-// with the first request. A request that waits for the cluster holds no thread.
-// Threads: any, at once.
+// Stores the events of POST /v1/events, and blobs. Its threads decompress, parse, and compress;
+// they start with the first request. A request that waits for the cluster holds no thread. Threads:
+// any, at once.
 class IngestService {
  public:
   static constexpr std::size_t kMaxBodyBytes = std::size_t{16} << 20;  // decompressed
