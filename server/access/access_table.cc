@@ -53,6 +53,7 @@ constexpr AccessRule kRoutes[] = {
     {"seconds", Need::kReadOrWrite},
     {"hours", Need::kRead},
     {"changes", Need::kRead},
+    {"manifest", Need::kReadOrWrite},
     {"commit", Need::kWrite},
     {"get_chunk", Need::kRead},
     {"put_chunk", Need::kWrite},

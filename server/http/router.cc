@@ -96,6 +96,7 @@ std::vector<HttpRoute> NodeRoutes() {
       {"GET", "/v1/seconds", "seconds", 0, HandleListSeconds},
       {"GET", "/v1/hours", "hours", 0, HandleListHours},
       {"GET", "/v1/changes", "changes", 0, HandleListChanges},
+      {"GET", "/v1/seconds/", "manifest", 0, HandleGetManifest},
       {"POST", "/v1/seconds/", "commit", kMaxCommitBodyBytes, HandleCommit},
       {"GET", "/v1/chunks/", "get_chunk", 0, HandleGetChunk, RouteKind::kChange,
        RouteObject::kChunkOfPath},

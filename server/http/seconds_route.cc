@@ -3,6 +3,8 @@
 #include <limits>
 #include <span>
 
+#include "base/model/epoch_set.h"
+#include "base/model/manifest_text.h"
 #include "base/text/json_writer.h"
 #include "server/http/commit_json.h"
 #include "server/http/problem_json.h"
@@ -41,6 +43,16 @@ void AppendSecond(const Second& second, std::span<const ChunkKey> removed, bool 
     out->push_back(']');
   }
   out->push_back('}');
+}
+
+StatusOr<ListSecondsInput> ParseGetManifest(const HttpRequest& request) {
+  ASSIGN_OR_RETURN(const QueryString parameters, QueryString::Parse(request.query, {"bucket"}));
+  ASSIGN_OR_RETURN(const Second named, ParseManifestKey(request.parameter));
+  ListSecondsInput input;
+  ASSIGN_OR_RETURN(input.bucket, BucketOf(parameters));
+  input.range = EpochsFrom(named.epoch.value(), named.epoch.value() + 1);
+  input.filter.dc = named.dc;
+  return input;
 }
 
 }  // namespace
@@ -85,14 +97,9 @@ StatusOr<Commit> ParseCommit(std::string_view second, std::string_view query, By
   ASSIGN_OR_RETURN(const QueryString parameters, QueryString::Parse(query, {"bucket"}));
   Commit commit;
   ASSIGN_OR_RETURN(commit.bucket, BucketOf(parameters));
-  const std::size_t dash = second.find('-');  // a dc may have dashes too
-  if (dash == std::string_view::npos) {
-    return InvalidArgument("the second in the path is '{}'; expected EPOCH-DC", second);
-  }
-  ASSIGN_OR_RETURN(const std::uint64_t epoch,
-                   ParseDecimal("epoch", second.substr(0, dash), kMaxEpoch));
-  commit.epoch = Epoch(epoch);
-  commit.dc = second.substr(dash + 1);
+  ASSIGN_OR_RETURN(const Second named, ParseManifestKey(second));
+  commit.epoch = named.epoch;
+  commit.dc = named.dc;
   RETURN_IF_ERROR(ParseCommitJson(body, &commit));
   RETURN_IF_ERROR(Validate(commit));
   return commit;
@@ -111,6 +118,20 @@ void HandleListSeconds(const RouteContext& context, HttpRequest request, Reply r
             TextResponse(kJsonType, SecondsJson(std::get<SecondsAnswer>(answer.value), with_keys)));
       },
       request.visit.trace);
+}
+
+void HandleGetManifest(const RouteContext& context, HttpRequest request, Reply reply) {
+  StatusOr<ListSecondsInput> input = ParseGetManifest(request);
+  if (!input.ok()) return reply(Problem(input.status()));
+  const RequestId id = input->request = context.core->node()->NewRequest();
+  const auto done = [reply = std::move(reply),
+                     key = std::move(request.parameter)](const Answer& answer) {
+    if (!answer.status.ok()) return reply(Problem(answer.status));
+    const auto& listed = std::get<SecondsAnswer>(answer.value);
+    const StatusOr<std::string> json = ManifestJson(key, listed.seconds, listed.partial);
+    reply(json.ok() ? TextResponse(kJsonType, *json) : Problem(json.status()));
+  };
+  context.core->node()->Ask(id, *std::move(input), done, request.visit.trace);
 }
 
 void HandleCommit(const RouteContext& context, HttpRequest request, Reply reply) {

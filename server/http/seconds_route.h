@@ -6,7 +6,7 @@
 #include "server/http/router.h"
 
 // GET /v1/seconds?bucket&from&to&dc&cell&type&subtype&chunks: what was committed, a page of it.
-// POST /v1/seconds/EPOCH-DC?bucket: commits chunks to a second.
+// POST /v1/seconds/EPOCH-DC?bucket: commits chunks to a second. GET returns its manifest.
 namespace carillon {
 
 inline constexpr std::size_t kMaxCommitBodyBytes = std::size_t{4} << 20;
@@ -25,6 +25,7 @@ std::string SecondsJson(const SecondsAnswer& answer, bool with_keys);
 StatusOr<Commit> ParseCommit(std::string_view second, std::string_view query, ByteSpan body);
 
 void HandleListSeconds(const RouteContext& context, HttpRequest request, Reply reply);
+void HandleGetManifest(const RouteContext& context, HttpRequest request, Reply reply);
 void HandleCommit(const RouteContext& context, HttpRequest request, Reply reply);
 
 }  // namespace carillon

@@ -370,7 +370,7 @@ TEST_F(DoorsTest, EveryRouteAsEveryRole) {
     if (route.about == RouteObject::kBucketOfPath) target += kBucket;
     if (route.about == RouteObject::kChunkOfPath) target += "5:1:c:WEB:app:chunk1";
     target += route.action;
-    if (route.name == "commit") target += "5-1";
+    if (route.name == "commit" || route.name == "manifest") target += "5-1";
     if (route.about != RouteObject::kBucketOfPath) target += std::string("?bucket=") + kBucket;
     const bool removes_bucket = route.path == "/v1/buckets/" && route.action == "/remove";
     const char* const body = removes_bucket ? R"({"dry_run":true})" : "{}";  // see NameBucket
