@@ -112,6 +112,9 @@ void ClusterNetwork::Register(Metrics* metrics) const {
                       [client] { return static_cast<double>(client->counters().bytes_sent); });
   metrics->AddCounter("peer_received_bytes_total", "Bytes of answers received from other nodes.",
                       [client] { return static_cast<double>(client->counters().bytes_received); });
+  metrics->SetPeerBytes([client] {
+    return static_cast<double>(client->counters().bytes_sent + client->counters().bytes_received);
+  });
   metrics->AddCounter("gossip_packets_sent_total", "Packets of gossip sent.",
                       [gossip] { return static_cast<double>(gossip->counters().sent); });
   metrics->AddCounter("gossip_packets_received_total", "Packets of gossip received.",

@@ -211,7 +211,9 @@ StoreStats Disk::stats() const {
   stats.segment_bytes = totals.sealed_bytes;
   for (const auto& [id, bytes] : totals.unsealed) {
     const auto reader = segments_.Reader(id);
-    stats.segment_bytes += reader == nullptr ? bytes : reader->file().Size().value_or(0);
+    const std::uint64_t size = reader == nullptr ? bytes : reader->file().Size().value_or(0);
+    stats.segment_bytes += size;
+    stats.reserved_bytes += size - std::min(size, bytes);
   }
   stats.segments_missing = segments_.missing();
   {

@@ -83,6 +83,7 @@ void LogStream::Resume(const SegmentEntry& entry, std::unique_ptr<WritableFile> 
   salt_ = salt;
   size_ = synced_ = bytes;
   allocated_ = bytes;
+  shared_->segments->NoteWritten(entry_.id, size_);
   marked_upto_ = kSegmentHeaderBytes;
   dirty_ever_ = bytes > kSegmentHeaderBytes;
   needs_sync_ = false;
@@ -198,6 +199,7 @@ StatusOr<std::vector<RecordLocation>> LogStream::Append(std::span<RecordToAppend
   }
   if (marks) marked_upto_ = size_ + kRecordHeaderBytes;
   size_ = offset;
+  shared_->segments->NoteWritten(entry_.id, size_);
   needs_sync_ = true;
   dirty_ever_ = true;
   return locations;

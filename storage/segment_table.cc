@@ -97,6 +97,11 @@ void SegmentTable::Update(const SegmentEntry& entry) {
   Count(found->second);
 }
 
+void SegmentTable::NoteWritten(SegmentId id, std::uint64_t bytes) {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (lock.owns_lock() && totals_.unsealed.contains(id)) totals_.unsealed[id] = bytes;
+}
+
 void SegmentTable::Remove(SegmentId id) {
   const std::unique_lock lock(mutex_);
   const auto found = slots_.find(id);

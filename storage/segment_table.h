@@ -35,6 +35,8 @@ class SegmentTable {
   void AddUnopened(const SegmentEntry& entry, std::string reason);
   // Replaces what is known of a segment. Requires: it is there.
   void Update(const SegmentEntry& entry);
+  // Sets the bytes of an unsealed segment in totals(), unless that would make a write wait.
+  void NoteWritten(SegmentId id, std::uint64_t bytes);
   void Remove(SegmentId id);
   void Clear();
 

@@ -447,6 +447,7 @@ StoreStats DiskStore::stats() const {
     sum.appended_bytes += one.appended_bytes;
     sum.punched_bytes += one.punched_bytes;
     for (const auto& [bucket, chunks] : one.removed_chunks) sum.removed_chunks[bucket] += chunks;
+    sum.reserved_bytes += one.reserved_bytes;
     sum.disk_full = sum.disk_full || one.disk_full;
     sum.failed = sum.failed || one.failed;
     if (sum.trouble.empty()) sum.trouble = one.trouble;

@@ -170,6 +170,7 @@ struct Loss {
 struct StoreStats {
   std::uint64_t segments = 0;
   std::uint64_t segment_bytes = 0;        // of files, allocation included
+  std::uint64_t reserved_bytes = 0;       // of those, allocated ahead of the records
   std::uint64_t segments_missing = 0;     // known to the index, not on the disk
   std::uint64_t records_quarantined = 0;  // damaged, known, not served
   std::uint64_t records_recovered = 0;    // replayed from the log at the last start

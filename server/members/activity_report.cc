@@ -71,6 +71,7 @@ std::string ActivityJson(ServerCore* core, const std::string& name,
   json.Field("disk_waiting_bytes", disk.waiting_bytes);
   json.Field("disk_free_bytes", space.free_bytes).Field("disk_bytes", space.bytes);
   json.Key("disk_full").Bool(stats.disk_full).Key("disk_failed").Bool(stats.failed);
+  json.Field("peer_bytes", static_cast<std::uint64_t>(core->metrics()->peer_bytes()));
   json.Field("requests_under_way", core->node()->counters().in_flight);
   if (core->requests() != nullptr) {
     const RequestLog::Activity activity = core->requests()->Look(kMaxRequests);

@@ -123,6 +123,12 @@ std::string MemberReports::NodeJson() {
   json.Field("http_address", self == nullptr ? "" : HttpAddress(*self)).Key("cpu_percent");
   cpu ? json.Decimal(100 * *cpu) : json.Null();
   json.Field("memory_bytes", ResidentBytes()).Field("stored_bytes", stats.segment_bytes);
+  json.Field("reserved_bytes", stats.reserved_bytes);
+  const auto add_rate = [&](const char* name, std::optional<double> rate) {
+    rate ? json.Key(name).Decimal(*rate) : json.Key(name).Null();
+  };
+  add_rate("bytes_out_per_second", to_clients_.PerSecond(core_->metrics()->value_bytes_out(), now));
+  add_rate("peer_bytes_per_second", between_nodes_.PerSecond(core_->metrics()->peer_bytes(), now));
   json.Field("disk_free_bytes", space.free_bytes).Field("disk_bytes", space.bytes);
   json.Key("disk_full").Bool(stats.disk_full).Key("disk_failed").Bool(stats.failed);
   json.Field("damaged", stats.records_quarantined).Key("lag_seconds");

@@ -111,6 +111,8 @@ class MemberReports {
   CollectorReports collectors_;
   GrowthRate cpu_;
   GrowthRate pulled_;
+  GrowthRate to_clients_;
+  GrowthRate between_nodes_;
   CachedValue<BytesByPartition> partitions_;
   const std::shared_ptr<DamageSurvey> damage_;  // shared with the core
   FrameLinks links_;

@@ -130,6 +130,7 @@ struct Metrics::Families {
   };
   std::mutex mutex;
   std::map<std::pair<std::string, std::string>, OfMethod, std::less<>> methods;
+  std::function<double()> peer_bytes;  // also guarded by `mutex`
 };
 
 Metrics::Metrics() : families_(std::make_unique<Families>()) {
@@ -169,6 +170,20 @@ void Metrics::CountValueBytesIn(std::uint64_t bytes) {
 
 void Metrics::CountValueBytesOut(std::uint64_t bytes) {
   families_->bytes_out.Increment(static_cast<double>(bytes));
+}
+
+double Metrics::value_bytes_out() const {
+  return families_->bytes_out.Value();
+}
+
+void Metrics::SetPeerBytes(std::function<double()> read) {
+  const std::lock_guard lock(families_->mutex);
+  families_->peer_bytes = std::move(read);
+}
+
+double Metrics::peer_bytes() const {
+  const std::lock_guard lock(families_->mutex);
+  return families_->peer_bytes ? families_->peer_bytes() : 0;
 }
 
 void Metrics::CountAcceptedEvents(std::uint64_t events) {

@@ -29,6 +29,11 @@ class Metrics {
   // Bytes of chunk values taken from and given to clients.
   void CountValueBytesIn(std::uint64_t bytes);
   void CountValueBytesOut(std::uint64_t bytes);
+  double value_bytes_out() const;
+  // The bytes of this node's requests to other nodes, and of their responses; 0 until `read` is
+  // set.
+  void SetPeerBytes(std::function<double()> read);
+  double peer_bytes() const;
   // Events of POST /v1/events.
   void CountAcceptedEvents(std::uint64_t events);
   void CountRejectedEvents(std::uint64_t events);

@@ -199,6 +199,11 @@ std::string InTable(const BenchRun& run) {
       run.calibration.loopback, run.calibration.append_sync, run.calibration.memcpy,
       run.calibration.crc);
   if (run.runs.size() > 1) text += RunsInLines(run.runs);
+  if (run.ratio_through_one_node) {
+    text += fmt::format(
+        "between nodes, for each byte read: {:.3f} from the primaries, {:.3f} through one node\n",
+        run.inside_bytes_ratio(), *run.ratio_through_one_node);
+  }
   return text + "\n" + NodesInTable(run);
 }
 

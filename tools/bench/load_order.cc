@@ -24,6 +24,7 @@ void VisitFields(Order& order, Visit visit) {
   visit("seconds", order.seconds);
   visit("rate", order.per_second);
   visit("patience", order.patience_seconds);
+  visit("through_one_node", order.through_one_node);
   visit("begin_ms", order.begin_unix_ms);
   visit("endpoint", order.endpoint);
   visit("journal", order.journal);

@@ -14,8 +14,9 @@ struct LoadOrder {
   std::uint64_t at_once = 1;
   double seconds = 10;
   double per_second = 0;
-  double patience_seconds = 0;      // LoadPace::patience
-  std::uint64_t begin_unix_ms = 0;  // all begin at once
+  double patience_seconds = 0;         // LoadPace::patience
+  std::uint64_t through_one_node = 0;  // 1: the client does not use the ring
+  std::uint64_t begin_unix_ms = 0;     // all begin at once
   std::string endpoint;
   std::string journal;  // numbers of operations that succeeded go into this file; empty: nowhere
 };

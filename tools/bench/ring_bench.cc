@@ -124,7 +124,7 @@ Status RunLoads(const RingBenchOptions& options, LoadOrder order, BenchRun* run)
 }
 
 StatusOr<BenchRun> RunOnce(const RingBenchOptions& options, const std::string& endpoint,
-                           Client* client, NodeMeter* meter) {
+                           Client* client, NodeMeter* meter, bool compares_reads) {
   LoadOrder order{.spec = {.value_bytes = options.value_bytes,
                            .chunks = options.chunks,
                            .range_seconds = options.range_seconds,
@@ -152,6 +152,14 @@ StatusOr<BenchRun> RunOnce(const RingBenchOptions& options, const std::string& e
   ShowBenchProgress(fmt::format("{} for {} s", options.workload, options.seconds));
   RETURN_IF_ERROR(RunLoads(options, order, &run));
   ASSIGN_OR_RETURN(run.nodes, meter->ReadSince(before));
+  if (!compares_reads || options.workload != "range" || run.nodes.size() < 2) return run;
+  BenchRun unaware{.workload = options.workload, .options = options};
+  unaware.options.seconds = 1;
+  order.through_one_node = 1;
+  ASSIGN_OR_RETURN(const std::vector<NodeUsage> between, meter->Read());
+  RETURN_IF_ERROR(RunLoads(unaware.options, order, &unaware));
+  ASSIGN_OR_RETURN(unaware.nodes, meter->ReadSince(between));
+  if (unaware.result.bytes > 0) run.ratio_through_one_node = unaware.inside_bytes_ratio();
   return run;
 }
 
@@ -171,14 +179,15 @@ double Ratio(double a, double b) {
 }
 
 StatusOr<BenchRun> MedianRun(const RingBenchOptions& options, const std::string& endpoint,
-                             const Login& login) {
+                             const Login& login, bool compares_reads) {
   ASSIGN_OR_RETURN(const auto endpoints, ParseEndpoints(endpoint));
   const ClientOptions connection{.endpoints = endpoints, .login = login};
   ASSIGN_OR_RETURN(const auto client, Client::Connect(connection));
   ASSIGN_OR_RETURN(const auto meter, NodeMeter::Make(connection));
   std::vector<BenchRun> runs;
   for (std::uint64_t i = 0; i < std::max<std::uint64_t>(1, options.runs); ++i) {
-    ASSIGN_OR_RETURN(BenchRun run, RunOnce(options, endpoint, client.get(), meter.get()));
+    ASSIGN_OR_RETURN(BenchRun run,
+                     RunOnce(options, endpoint, client.get(), meter.get(), compares_reads));
     runs.push_back(std::move(run));
   }
   std::vector<RunFigures> figures;
@@ -232,7 +241,8 @@ Outcome RunBench(Session* session, const RingBenchOptions& options) {
     ASSIGN_OR_RETURN(login, session->MakeLogin());
   }
   RETURN_IF_ERROR(TellChildren(login));
-  const StatusOr<BenchRun> run = MedianRun(options, endpoint, login);
+  // A script may read the nodes' counters around the run, so it gets no second load.
+  const StatusOr<BenchRun> run = MedianRun(options, endpoint, login, !session->json());
   ShowBenchProgress("");
   RETURN_IF_ERROR(run.status());
   RETURN_IF_ERROR(session->out().Write(session->json() ? InJson(*run) : InTable(*run)));
@@ -271,7 +281,8 @@ class Journal {
 Status RunOrderedLoad(const std::string& text, const Login& login) {
   ASSIGN_OR_RETURN(const LoadOrder order, DecodeLoadOrder(text));
   ASSIGN_OR_RETURN(const auto endpoints, ParseEndpoints(order.endpoint));
-  const ClientOptions connection{.endpoints = endpoints, .login = login};
+  ClientOptions connection{.endpoints = endpoints, .login = login};
+  connection.ring_aware = order.through_one_node == 0;
   ASSIGN_OR_RETURN(const auto client, Client::Connect(connection));
   ASSIGN_OR_RETURN(const auto reader, Client::Connect(connection));
   // The first call learns the ring and opens connections: not a part of what is measured.

@@ -39,6 +39,8 @@ struct BenchRun {
   std::vector<NodeUsage> nodes;       // what they used meanwhile
   Calibration calibration;
   std::vector<RunFigures> runs;  // of all, in their order; this is the one of median MB/s
+  // Of range: inside_bytes_ratio for a second of reads through one node; nullopt: not measured.
+  std::optional<double> ratio_through_one_node = {};
 
   double mb_per_second() const;
   double operations_per_second() const;

@@ -4,6 +4,11 @@ import { h, patch } from './dom.js';
 import { bytes, lasting, percent } from './numbers.js';
 import { ringPicture, swatch } from './ring-picture.js';
 
+/** The columns that a node reports of itself. */
+const figures = ['lag', 'CPU', 'to clients', 'between nodes', 'stored', 'reserved', 'disk free'];
+/** @param {number | null | undefined} rate */
+const perSecond = (rate) => (typeof rate === 'number' ? `${bytes(Math.round(rate))}/s` : '–');
+
 /** @param {() => any} plan the planned change of the ring, or null */
 export function membersView(plan) {
   /** The member under the pointer. @type {string | null} */
@@ -50,10 +55,13 @@ function drawTable(table, members, nodes, pick) {
         ? [
             node.lag_seconds === null ? '–' : `${Math.max(0, node.lag_seconds).toFixed(1)} s`,
             node.cpu_percent === null ? '–' : `${node.cpu_percent.toFixed(0)}%`,
-            bytes(node.stored_bytes),
+            perSecond(node.bytes_out_per_second),
+            perSecond(node.peer_bytes_per_second),
+            bytes(node.stored_bytes - (node.reserved_bytes ?? 0)),
+            node.reserved_bytes === undefined ? '–' : bytes(node.reserved_bytes),
             `${bytes(node.disk_free_bytes)}, ${percent(node.disk_free_bytes / node.disk_bytes)}`,
           ]
-        : ['–', '–', '–', '–']
+        : figures.map(() => '–')
       ).map(number),
     );
   });
@@ -69,7 +77,7 @@ function drawTable(table, members, nodes, pick) {
           'tr',
           {},
           ...['node', 'health', 'rack'].map((one) => h('th', { scope: 'col' }, one)),
-          ...['partitions', 'as primary', 'lag', 'CPU', 'stored', 'disk free'].map((one) =>
+          ...['partitions', 'as primary', ...figures].map((one) =>
             h('th', { scope: 'col', class: 'number' }, one),
           ),
         ),

@@ -59,6 +59,7 @@ MemberActivity MemberOf(const dom::object& one) {
                         .disk_full = IsTrue(one, "disk_full"),
                         .disk_failed = IsTrue(one, "disk_failed"),
                         .requests_under_way = NumberOf(one, "requests_under_way")};
+  member.peer_bytes = NumberOf(one, "peer_bytes");
   ForEach(one, "work", [&](const dom::object& work) {
     member.cpu_seconds_by_work[TextOf(work, "kind")] = NumberOf(work, "cpu_us") / kMicroseconds;
   });
@@ -103,6 +104,7 @@ struct MemberRow {
   const MemberActivity* member = nullptr;
   double cpu_percent = 0;   // of one core
   double disk_percent = 0;  // of the time, disks were writing
+  double peer_bytes = 0;    // a second
   Rates all;
   std::vector<std::pair<double, std::string>> work;  // percent of one core, the largest first
 };
@@ -125,6 +127,7 @@ MemberRow RowOf(const MemberActivity& now, const MemberActivity* before, RatesBy
   if (before == nullptr || now.up_seconds <= before->up_seconds) return row;
   const double time = now.up_seconds - before->up_seconds;
   row.cpu_percent = 100 * (now.cpu_seconds - before->cpu_seconds) / time;
+  row.peer_bytes = std::max(0.0, now.peer_bytes - before->peer_bytes) / time;
   row.disk_percent = 100 * (now.disk_seconds - before->disk_seconds) / time / now.disks;
   for (const auto& [kind, seconds] : now.cpu_seconds_by_work) {
     const auto old = before->cpu_seconds_by_work.find(kind);
@@ -242,6 +245,21 @@ std::string MembersTable(const Top& top) {
   return table.Render() + silent;
 }
 
+// Nothing for a single node, or for nodes before version 0.7.
+std::string TrafficText(const Top& top) {
+  Rates clients;
+  double between = 0;
+  for (const MemberRow& row : top.members) {
+    clients.Add(row.all);
+    between += row.peer_bytes;
+  }
+  const auto is_counted = [](const MemberRow& row) { return row.member->peer_bytes > 0; };
+  if (std::ranges::none_of(top.members, is_counted)) return {};
+  const auto text = [](double bytes) { return FormatBytes(static_cast<std::uint64_t>(bytes)); };
+  return fmt::format("\nfrom clients {}/s, to clients {}/s, between nodes {}/s\n",
+                     text(clients.bytes_in), text(clients.bytes_out), text(between));
+}
+
 // The largest kinds of work of the busiest nodes, after an empty line. Nothing if all are idle.
 std::string CpuByWorkText(std::vector<MemberRow> members, std::size_t max_members) {
   constexpr std::size_t kMaxKinds = 4;
@@ -337,7 +355,8 @@ std::string TopText(const TopView& view, const Screen& screen) {
   const std::size_t lines = screen.lines;
   const Top top = Compare(view);
   std::string text = ProblemLines(view.problems) + MembersTable(top);
-  const std::string work = CpuByWorkText(top.members, lines == 0 ? kMaxRows : lines / 8);
+  const std::string work =
+      TrafficText(top) + CpuByWorkText(top.members, lines == 0 ? kMaxRows : lines / 8);
   // What is slow takes what it needs, who is busy the rest.
   constexpr std::size_t kTitles = 2;  // and the empty line before them
   const auto used = static_cast<std::size_t>(std::ranges::count(text + work, '\n'));
@@ -394,6 +413,7 @@ std::string TopJson(const TopView& view) {
     json.Key("disk_waiting_bytes").Decimal(member.disk_waiting_bytes);
     json.Key("requests_under_way").Decimal(member.requests_under_way);
     add(row.all);
+    if (member.peer_bytes > 0) json.Key("peer_bytes_per_second").Decimal(row.peer_bytes);
     if (!row.work.empty()) {
       json.Key("cpu_percent_by_work").BeginObject();
       for (const auto& [percent, kind] : row.work) json.Key(kind).Decimal(percent);

@@ -44,6 +44,7 @@ struct MemberActivity {
   bool disk_failed = false;
   double requests_under_way = 0;
   std::map<std::string, double> cpu_seconds_by_work;  // empty before version 0.7
+  double peer_bytes = 0;                              // 0 before version 0.7
   std::map<UseName, Use> uses;
   std::vector<Request> requests;  // under way, the oldest first
 };
