@@ -2,6 +2,8 @@
 
 #include <chrono>
 
+#include <re2/re2.h>
+
 #include "base/reason.h"
 #include "query/compute.h"
 #include "query/functions/work_budget.h"
@@ -18,7 +20,16 @@ Status WithinCondition(std::string_view condition, const Status& refusal) {
   if (facts.sql_position == 0) return refusal;
   const int location =
       static_cast<int>(facts.sql_position) - 1 - static_cast<int>(kSelectOfFilter.size());
-  return sql::RefuseAt(condition, location, facts.subject);
+  static const auto* const of_dashboard = new re2::RE2(R"re(^\s*([\w.]+):\s*"?([^:\s"']+))re");
+  std::string why = facts.subject;
+  std::string field;
+  std::string value;
+  if (re2::RE2::PartialMatch({condition.data(), condition.size()}, *of_dashboard, &field, &value)) {
+    const bool is_number = value.find_first_not_of("0123456789") == std::string::npos;
+    why += fmt::format(" (a condition is SQL, not the dashboard's filter: write {0} = {2}{1}{2})",
+                       field, value, is_number ? "" : "'");
+  }
+  return sql::RefuseAt(condition, location, why);
 }
 
 StatusOr<std::shared_ptr<const sql::Query>> ParseFilter(const std::string& text, WallTime now) {

@@ -92,6 +92,10 @@ SelectContext SelectReader::Correlated() const {
 }
 
 Status SelectReader::CheckForm(const Node& select) const {
+  if (select.type == "VariableShowStmt") {
+    return Refuse(
+        {}, "only SELECT is supported; carillon types and carillon bucket list show the tables");
+  }
   if (select.type != "SelectStmt") return Refuse({}, "only SELECT is supported");
   if (select.Has("intoClause")) {
     return Refuse(select.Part("intoClause"), "SELECT INTO is not supported");

@@ -16,7 +16,14 @@ namespace {
 
 const VerbText kProgram = {
     .name = "carillon",
-    .description = "The command line of Carillon, a distributed store for events in time.",
+    .description =
+        "The command line of Carillon, a distributed store for events in time.\n\n"
+        "    carillon status     # is the cluster well?\n"
+        "    echo '{\"type\":\"signup\",\"plan\":\"pro\"}' | carillon load - --time now\n"
+        "    carillon types      # which events and fields are there?\n"
+        "    carillon read --from -1h --grep pro\n"
+        "    carillon tail --where \"_level = 'error'\"\n"
+        "    carillon sql \"SELECT type, count(*) FROM events WHERE time > '-1h' GROUP BY 1\"\n",
     .examples =
         "carillon status is ring status, and carillon query is sql.\n"
         "--since and --from, --until and --to, and status and show are synonyms.\n"

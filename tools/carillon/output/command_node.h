@@ -6,7 +6,7 @@
 namespace carillon {
 
 // The kind of names that a flag or an argument takes. `carillon names` lists them.
-enum class Names { kOther, kBuckets, kMembers, kTenants };
+enum class Names { kOther, kBuckets, kMembers, kTenants, kTypes };
 
 // Returns the argument of `carillon names` that lists these names; "" for kOther.
 constexpr const char* ToString(Names names) {
@@ -17,6 +17,8 @@ constexpr const char* ToString(Names names) {
       return "members";
     case Names::kTenants:
       return "tenants";
+    case Names::kTypes:
+      return "types";
     case Names::kOther:
       break;
   }

@@ -24,6 +24,9 @@ constexpr std::pair<std::string_view, std::string_view> kOtherWords[] = {
     {"del", "remove"},
     {"delete", "remove"},
     {"add", "create"},
+    {"add", "join"},
+    {"send", "load"},
+    {"--form", "--from"},
     {"new", "create"},
     {"make", "create"},
     {"get", "show"},
@@ -46,6 +49,18 @@ constexpr std::pair<std::string_view, std::string_view> kOtherWords[] = {
     {"--output", "--format"},
     {"--json", "--format"},
     {"--replicas", "--n-val"},
+};
+
+// Guesses that need more than another word, with what has been typed before them.
+constexpr std::pair<std::string_view, std::string_view> kGuesses[] = {
+    {"search", "read --from -1h --grep TEXT"},
+    {"grep", "read --from -1h --grep TEXT"},
+    {"logs", "read --newest 20, or tail"},
+    {"show", "types, or bucket list"},
+    {"tables", "types, or bucket list"},
+    {"tail -f", "tail alone, which always follows"},
+    {"tail --follow", "tail alone, which always follows"},
+    {"tail -n", "read --newest N"},
 };
 
 bool Has(const std::vector<std::string>& words, std::string_view word) {
@@ -110,7 +125,8 @@ class CommandWalk {
 
   std::string AdviseOnVerb(std::string_view word) const {
     const std::vector<std::string> verbs = VerbsOf(node());
-    std::optional<std::string> meant = OtherWord(word, verbs);
+    std::optional<std::string> meant = MeaningOfGuess(word);
+    if (!meant) meant = OtherWord(word, verbs);
     if (!meant) meant = AsVerbBelow(word);
     if (!meant) meant = NearestSpelling(word, verbs);
     const std::string why = fmt::format("{} command '{}'", HasNo(), word);
@@ -132,13 +148,22 @@ class CommandWalk {
     }
     std::vector<std::string> flags;
     for (const CommandNode* node : path_) AppendFlags(*node, &flags);
-    const std::optional<std::string> other = OtherWord(flag, flags);
+    std::optional<std::string> other = MeaningOfGuess(flag);
+    if (!other) other = OtherWord(flag, flags);
     return fmt::format("{} flag {}{}", HasNo(), flag,
                        Ask(other ? other : NearestSpelling(flag, flags)));
   }
 
  private:
   std::string HasNo() const { return typed_.empty() ? "no" : typed_ + " has no"; }
+
+  std::optional<std::string> MeaningOfGuess(std::string_view word) const {
+    const std::string whole = fmt::format("{}{}{}", typed_, typed_.empty() ? "" : " ", word);
+    for (const auto& [guess, meant] : kGuesses) {
+      if (whole == guess) return std::string(meant);
+    }
+    return std::nullopt;
+  }
 
   // "ring status" of "status".
   std::optional<std::string> AsVerbBelow(std::string_view word) const {

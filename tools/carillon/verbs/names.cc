@@ -1,5 +1,7 @@
 #include <memory>
 
+#include "base/model/epoch_set.h"
+#include "tools/carillon/event_question.h"
 #include "tools/carillon/verbs/verbs.h"
 
 namespace carillon {
@@ -8,7 +10,8 @@ namespace {
 const VerbText kNamesText = {
     .name = "names",
     .group = kForHelp,
-    .description = "Print the names of all buckets, nodes (members), or tenants, one per line",
+    .description =
+        "Print the names of all buckets, nodes (members), tenants, or types, one per line",
     .examples =
         "For shell completion (carillon help completion) and for loops in scripts.\n\n"
         "  carillon names members\n"
@@ -21,6 +24,14 @@ StatusOr<std::vector<std::string>> FindNames(Session* session, const std::string
     ASSIGN_OR_RETURN(Client* const client, session->client());
     ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client->ListBuckets());
     for (const NamedBucket& bucket : buckets) names.push_back(bucket.name);
+    return names;
+  }
+  if (what == ToString(Names::kTypes)) {
+    ASSIGN_OR_RETURN(Client* const client, session->client());
+    SqlQuestion question = AskEvents("DISTINCT type", {session->options.bucket, kEveryEpoch}, "");
+    question.sql += " ORDER BY 1";
+    ASSIGN_OR_RETURN(const SqlAnswer answer, client->Query(question));
+    for (const auto& row : answer.rows) names.push_back(row[0].text);
     return names;
   }
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
@@ -37,9 +48,9 @@ StatusOr<std::vector<std::string>> FindNames(Session* session, const std::string
 
 Outcome RunNames(Session* session, const std::string& what) {
   const bool is_known = what == ToString(Names::kBuckets) || what == ToString(Names::kMembers) ||
-                        what == ToString(Names::kTenants);
+                        what == ToString(Names::kTenants) || what == ToString(Names::kTypes);
   if (!is_known) {
-    return UsageError(InvalidArgument("'{}': expected buckets, members, or tenants", what));
+    return UsageError(InvalidArgument("'{}': expected buckets, members, tenants, or types", what));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, FindNames(session, what));
   for (const std::string& name : names) RETURN_IF_ERROR(session->out().Write(name + "\n"));
@@ -51,7 +62,7 @@ Outcome RunNames(Session* session, const std::string& what) {
 void AddNames(CommandParser* parser, Session* session) {
   auto what = std::make_shared<std::string>();
   Command names = parser->root().AddVerb(kNamesText);
-  names.Positional("WHAT", what.get(), "buckets, members, or tenants");
+  names.Positional("WHAT", what.get(), "buckets, members, tenants, or types");
   names.OnRun([=] { return RunNames(session, *what); });
 }
 

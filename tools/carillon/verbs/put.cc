@@ -23,8 +23,8 @@ const VerbText kPutText = {
     .description = "Store one chunk from a file",
     .examples =
         "Stores the bytes as they are; a chunk is found by range reads once it is committed.\n\n"
-        "  carillon put 1428415043:1:cell0:WEB:app:chunk0 chunk.zst\n"
-        "  carillon put 1428415043:1:cell0:WEB:app:chunk0 - --encode --commit < events.ndjson",
+        "  carillon put $(date +%s):1:cell0:WEB:app:chunk0 chunk.zst\n"
+        "  carillon put $(date +%s):1:cell0:WEB:app:chunk0 - --encode --commit < events.ndjson",
 };
 
 StatusOr<Bytes> ReadWhole(const std::string& file, std::size_t max_bytes) {

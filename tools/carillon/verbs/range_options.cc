@@ -33,7 +33,8 @@ void AddPartial(Command* verb, RangeOptions* options) {
 void AddFilter(Command* verb, RangeOptions* options) {
   verb->Value("--dc", &options->dc, "only events of this data centre");
   verb->Value("--cell", &options->cell, "only events of this cell");
-  verb->Value("--type", &options->type, "only events of this type, or of several: web,api");
+  verb->Value("--type", &options->type, "only events of this type, or of several: web,api",
+              Names::kTypes);
   verb->Value("--subtype", &options->subtype,
               "only events of this subtype; '' for events without a subtype");
 }
