@@ -33,7 +33,7 @@ std::string ShownTimeOf(const std::optional<TimeField>& field) {
 }  // namespace
 
 std::optional<std::string> FormatLogLine(std::string_view event, const DefinedMeaning& defined,
-                                         const ChunkKey& key) {
+                                         const ChunkKey& key, std::size_t width) {
   JsonDocument document;
   if (!document.Parse(event).ok()) return std::nullopt;
   MeaningReader reader;
@@ -44,6 +44,8 @@ std::optional<std::string> FormatLogLine(std::string_view event, const DefinedMe
   std::string below;
   std::string line = fmt::format("{} {:5} {} ", ShownTimeOf(time), LabelOfLevel(meaning.level),
                                  Unfold("message", *meaning.message, &below));
+  constexpr std::size_t kCountColumns = 4;
+  std::size_t left_out = 0;
   for (const JsonMember member : document.root().members()) {
     const std::string name = member.name.Text();
     const std::string text = member.value.Text();
@@ -57,8 +59,14 @@ std::optional<std::string> FormatLogLine(std::string_view event, const DefinedMe
     const bool is_word = !text.empty() && text.find_first_of(" \t\n\"") == text.npos;
     std::string value = is_word ? text : std::string(member.value.raw());
     if (text.find('\n') != text.npos) value = text;
-    line += fmt::format(" {}={}", name, Unfold(name, value, &below));
+    const std::string field = fmt::format(" {}={}", name, Unfold(name, value, &below));
+    if (width == 0 || line.size() + field.size() + kCountColumns <= width) {
+      line += field;
+    } else {
+      ++left_out;
+    }
   }
+  if (left_out > 0) line += fmt::format(" +{}", left_out);
   return EscapeControls(line) + "\n" + below;
 }
 

@@ -10,6 +10,7 @@
 #include "base/text/controls.h"
 #include "base/text/json_writer.h"
 #include "tools/carillon/output/log_line.h"
+#include "tools/carillon/session.h"
 
 namespace carillon {
 namespace {
@@ -110,7 +111,8 @@ Status EventOutput::WriteLine(std::string_view event, const ChunkKey& key) const
   if (unfolds_) {
     if (!defined_)
       defined_.emplace(find_definitions_ ? find_definitions_() : LogColumnDefinitions());
-    if (const auto line = FormatLogLine(event, *defined_, key)) return out_->Write(*line);
+    if (const auto line = FormatLogLine(event, *defined_, key, ScreenWidth(1)))
+      return out_->Write(*line);
     std::string below;
     const std::string line = Unfold("", event, &below);
     return out_->Write(line + "\n" + below);
