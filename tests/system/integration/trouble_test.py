@@ -70,7 +70,7 @@ class TroubleTest(support.NodeTest):
 
     def test_queries_run_below_the_priority_of_writes_and_count_as_queries(self):
         node = self.start()
-        self.assert_done(node.cli("load", "-", stdin=b'{"type":"WEB","n":1}\n'))
+        self.assert_done(node.cli("load", "--time", "now", "-", stdin=b'{"type":"WEB","n":1}\n'))
         self.assert_done(node.cli("sql", QUESTION))
         nice = {}
         for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():

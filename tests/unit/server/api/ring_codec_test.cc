@@ -12,10 +12,10 @@ namespace {
 TEST(RingCodecTest, NewKindsOfAdviceReachOnlyClientsThatKnowThem) {
   const ClusterProblems problems = {
       {.kind = "disk_full", .severity = Severity::kCritical, .text = "a", .next = ""},
-      {.kind = kOverloaded, .text = "f", .next = ""},
       {.kind = kCollectorSilent, .text = "b", .next = ""},
       {.kind = kSourceUnreadable, .text = "c", .next = ""},
       {.kind = "follower_missed", .text = "d", .next = ""},
+      {.kind = kOverloaded, .text = "f", .next = ""},
       {.kind = "gossip_key", .severity = Severity::kInfo, .text = "e", .next = ""}};
   v1::ProblemList message;
   ToProto(problems, &message);
