@@ -118,17 +118,31 @@ ClusterProblems RequestLog::Problems(const std::string& node) const {
   const auto text_of = [](Duration time) {
     return FormatSeconds(std::chrono::duration<double>(time).count());
   };
-  const std::lock_guard lock(mutex_);
+  const auto advice = [&node](std::string text) -> ClusterProblems {
+    return {{.kind = kOverloaded, .node = node, .text = std::move(text), .next = "carillon top"}};
+  };
+  const Instant now = options_.clock->Now();
+  std::unique_lock lock(mutex_);
   for (const auto& [name, call] : writes_) {
-    const std::optional<Duration> spell = call.spell.LastingFor(options_.clock->Now());
+    const std::optional<Duration> spell = call.spell.LastingFor(now);
     if (!spell) continue;
-    return {{.kind = kOverloaded,
-             .node = node,
-             .text = fmt::format("writes to {} have been slow for {}{}; a recent one took {}: {}",
-                                 node, text_of(*spell),
-                                 call.lacks_cpu ? ", and its threads wait for the CPU" : "",
-                                 text_of(call.example.took), WaitsText(call.example)),
-             .next = "carillon top"}};
+    return advice(fmt::format("writes to {} have been slow for {}{}; a recent one took {}: {}",
+                              node, text_of(*spell),
+                              call.lacks_cpu ? ", and its threads wait for the CPU" : "",
+                              text_of(call.example.took), WaitsText(call.example)));
+  }
+  // The slowest writes have not ended yet.
+  for (const RequestTrace* trace = oldest_; trace != nullptr; trace = trace->newer_) {
+    if (now - trace->began_ < SlowWrites::kLasting || !IsSlow(now - trace->began_)) break;
+    if (!StoresEvents(trace->call_) || trace->is_open_ended_) continue;
+    RequestReport report = ReportOf(*trace, now);
+    std::unique_lock of_trace(trace->mutex_);
+    const Work work = trace->work_;
+    of_trace.unlock();
+    lock.unlock();
+    AddWaits(work, &report);
+    return advice(fmt::format("writes to {} are slow; one has been running for {}: {}", node,
+                              text_of(report.took), WaitsText(report)));
   }
   return {};
 }

@@ -29,8 +29,10 @@ void SlowWrites::AddFast(Instant now) {
 
 bool SlowWrites::AddSlow(Duration took, Instant now) {
   Advance(now);
-  if (!HasSpell(now)) first_slow_ = now;
-  last_slow_ = now;
+  const Instant began = now - took;
+  if (!HasSpell(now)) first_slow_ = last_slow_ = began;
+  first_slow_ = std::min(first_slow_, began);
+  last_slow_ = std::max(last_slow_, began);
   // A writer's next request may take longer than this one.
   ends_at_ = now + 2 * kWindow + std::min(2 * took, kLasting);
   return ++slow_ == 1;

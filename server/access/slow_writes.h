@@ -11,9 +11,9 @@ namespace carillon {
 // Whether the call or route of this name (access_table.h) stores events.
 bool StoresEvents(std::string_view call);
 
-// Tells a lasting delay of one call's requests from a short one. A *spell* begins when a slow
-// request ends. It goes on while at least a quarter of the requests of each kWindow are slow, and
-// while slow requests keep ending. So one stall of any length is not a lasting spell.
+// Tells a lasting delay of one call's requests from a short one. A *spell* goes on while slow
+// requests keep ending, and are at least a quarter of those of each kWindow. Its length is the time
+// between the first and the last arrival of a slow request, so a suspended process causes none.
 // Pure. One caller at a time.
 class SlowWrites {
  public:

@@ -73,6 +73,16 @@ TEST_F(RequestLogTest, AdvisesOfWritesThatStaySlow) {
   EXPECT_TRUE(IsClusterWell(problems));
 }
 
+TEST_F(RequestLogTest, AdvisesOfAWriteThatDoesNotEnd) {
+  const Visit query = Enter("Query", "events");
+  clock_.passed = seconds(1);
+  const Visit put = Enter("PutChunk", "events");
+  clock_.passed = seconds(30);
+  EXPECT_THAT(log_.Problems("node1"), IsEmpty());
+  clock_.passed = seconds(31);
+  EXPECT_THAT(log_.Problems("node1"), SizeIs(1));
+}
+
 TEST_F(RequestLogTest, SaysNothingOfQuickOnes) {
   Visit visit = Enter("GetChunk", "events");
   clock_.passed = milliseconds(999);

@@ -55,5 +55,10 @@ TEST_F(SlowWritesTest, NoticesOneWriterWhoseWritesTakeVeryLong) {
   EXPECT_TRUE(IsLasting());
 }
 
+TEST_F(SlowWritesTest, NoticesWritesThatPiledUpAndEndTogether) {
+  for (const int took : {50, 75, 25}) writes_.AddSlow(seconds(took), now_);
+  EXPECT_TRUE(IsLasting());
+}
+
 }  // namespace
 }  // namespace carillon
