@@ -70,8 +70,9 @@ StatusOr<double> AwaitRest(const LocalCluster& cluster, const SteadyOptions& opt
   constexpr double kNoticeSeconds = 4;   // until a node reports the lag of new events
   constexpr double kRestingCores = 0.1;  // of one node; the scrub and the expiry never stop
   ShowBenchProgress("waiting until the nodes are at rest");
-  const std::uint64_t patience =
-      std::min<std::uint64_t>(5 * options.seconds, 300) + (options.chunks / 2000);
+  // The history of the main job needs no columns.
+  const std::uint64_t for_history = options.beside.empty() ? options.chunks / 2000 : 0;
+  const std::uint64_t patience = std::min<std::uint64_t>(5 * options.seconds, 120) + for_history;
   const Stopwatch waited;
   ASSIGN_OR_RETURN(const auto meter, NodeMeter::Make(cluster.connection()));
   do {

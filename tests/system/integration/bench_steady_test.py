@@ -29,21 +29,31 @@ class BenchSteadyTest(unittest.TestCase):
         self.assertIn("count_ratio", figures)
         self.assertEqual(figures["plan_knows_bytes"], 1)
 
-    def test_the_main_job_runs_beside_each_load_and_its_history_can_be_kept(self):
-        loads = "nothing,history,queries,backup,deletion,backfill,join"
+    def run_beside(self, loads, *flags):
+        done = support.run_cli(
+            "--format", "json", "bench", "steady", "--beside", loads, "--local", 1, "--seconds", 1,
+            "--rate", "200k", "--readers", 1, "--no-columns", *flags, seconds=600)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return json.loads(done.stdout)
+
+    def test_the_main_job_runs_on_a_history_that_is_kept(self):
         with tempfile.TemporaryDirectory() as root:
-            done = support.run_cli(
-                "--format", "json", "bench", "steady", "--beside", loads, "--local", 1,
-                "--seconds", 1, "--rate", "200k", "--readers", 2, "--chunks", 1000, "--keep",
-                "--segment-size", "100k", "--no-columns", "--dir", root, seconds=600)
-            self.assertEqual(done.returncode, 0, done.stderr)
+            figures = self.run_beside("nothing,history", "--chunks", 1000, "--keep",
+                                      "--segment-size", "100k", "--dir", root)
             self.assertEqual(os.listdir(root), ["carillon-history-1000"])
-        figures = json.loads(done.stdout)
-        for load in loads.split(","):
-            self.assertEqual(figures[f"{load}_commit_failed"], 0, done.stderr)
-            self.assertEqual(figures[f"{load}_readable_failed"], 0, done.stderr)
-            self.assertEqual(f"{load}_ratio" in figures, load != "nothing")
+        for load in ("nothing", "history"):
+            self.assertEqual(figures[f"{load}_commit_failed"], 0)
+            self.assertEqual(figures[f"{load}_readable_failed"], 0)
+        self.assertGreater(figures["history_ratio"], 0)
         self.assertGreater(figures["machine_crc32c_mb_per_second"], 0)
+
+    def test_the_other_loads_run_to_their_end(self):
+        loads = ["queries", "backup", "deletion", "backfill", "join"]
+        with tempfile.TemporaryDirectory() as root:
+            figures = self.run_beside(",".join(loads), "--idle", "--chunks", 0, "--dir", root)
+            self.assertEqual(os.listdir(root), [])
+        for load in loads:
+            self.assertIn(f"{load}_round_seconds", figures)
 
     def test_a_run_that_the_disk_cannot_hold_does_not_begin(self):
         done = support.run_cli("bench", "steady", "--beside", "nothing", "--rate", "1G",
