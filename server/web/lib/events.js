@@ -10,7 +10,7 @@ import { among, field, isLogColumn, join, name, sql } from './sql.js';
  * @typedef {object} Read
  * @property {number} time seconds since 1970, as exactly as the event says
  * @property {Cursor} [cursor] only of events that a query found
- * @property {string} type @property {string} subtype as it was filed
+ * @property {string} [bucket] @property {string} type @property {string} subtype as it was filed
  * @property {any} event null: too large to come along
  * @property {Map<string, any>} [values] of the fields that were asked for
  * @property {import('./log-columns.js').LogColumns} [columns] once `addLogColumns` has added them
@@ -74,7 +74,8 @@ export async function readEvents(range, order, limit, signal) {
           signal,
         )
       ).rows[0]?.[0];
-    return { time, cursor: { at, rank }, type, subtype, event, values, start, size, whole };
+    const { bucket } = range;
+    return { time, cursor: { at, rank }, bucket, type, subtype, event, values, start, size, whole };
   });
   return { events, answer };
 }
@@ -112,7 +113,7 @@ export function readOf(bucket, { key, text }) {
   const time = [event.timestamp, event['@timestamp'], event.time]
     .map(secondsOf)
     .find((time) => Math.floor(time) === Number(epoch));
-  const filed = { time: time ?? Number(epoch), type, subtype, size };
+  const filed = { time: time ?? Number(epoch), bucket, type, subtype, size };
   if (size <= wholeCharacters) return { ...filed, event, start: '', whole: async () => event };
   // A copy: a part of a text keeps all of it in memory.
   const start = JSON.parse(JSON.stringify(text.slice(0, startCharacters)));

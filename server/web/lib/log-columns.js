@@ -14,12 +14,16 @@ const mostCharacters = 80000;
 const mostRemembered = 5000;
 const longestProbe = 100;
 
-/** @param {string[]} events their JSON @returns {Promise<LogColumns[]>} */
-async function askColumns(events) {
+/** @typedef {{bucket?: string, type: string, subtype: string}} Filed where an event is stored */
+
+/** @param {string[]} events their JSON @param {Filed[]} filed @returns {Promise<LogColumns[]>} */
+async function askColumns(events, filed = []) {
+  const bucket = JSON.stringify(filed[0]?.bucket ?? '');
+  const types = JSON.stringify(filed, ['type', 'subtype']);
   const response = await reach('v1/levels', {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
-    body: `{"columns":true,"events":[${events.join(',')}]}`,
+    body: `{"columns":true,"bucket":${bucket},"filed":${types},"events":[${events.join(',')}]}`,
   });
   const { columns = [], message_fields: names = [] } = await response.json();
   setLineFields(names);
@@ -42,8 +46,11 @@ function shortJson(event) {
   return short.length <= mostCharacters ? short : '{}';
 }
 
-/** An event whose request fails gets no columns. @param {any[]} events @returns {Promise<(LogColumns | undefined)[]>} */
-export async function columnsOfEvents(events) {
+/**
+ * An event whose request fails gets no columns. With `filed`, the definitions of the events' bucket apply.
+ * @param {any[]} events @param {Filed[]} filed @returns {Promise<(LogColumns | undefined)[]>}
+ */
+export async function columnsOfEvents(events, filed = []) {
   /** @type {string[][]} */
   const requests = [];
   let characters = Infinity;
@@ -55,7 +62,10 @@ export async function columnsOfEvents(events) {
     }
     requests[requests.length - 1].push(json);
   }
-  const answers = await Promise.all(requests.map((some) => askColumns(some).catch(() => [])));
+  const left = [...filed];
+  const answers = await Promise.all(
+    requests.map((some) => askColumns(some, left.splice(0, some.length)).catch(() => [])),
+  );
   return requests.flatMap((some, at) => some.map((_, place) => answers[at][place]));
 }
 
@@ -96,7 +106,7 @@ export async function learnFields(events) {
 export async function addLogColumns(reads) {
   const whole = reads.filter(({ event }) => event);
   const events = whole.map(({ event }) => event);
-  const [found] = await Promise.all([columnsOfEvents(events), learnFields(events)]);
+  const [found] = await Promise.all([columnsOfEvents(events, whole), learnFields(events)]);
   for (const read of reads) read.columns = {};
   whole.forEach((read, at) => (read.columns = found[at] ?? {}));
 }
