@@ -1,0 +1,52 @@
+"""Column files use a free disk, and give it back to events."""
+
+import json
+import os
+import subprocess
+import time
+import unittest
+
+from harness import support
+
+HOUR = 3600
+CONFIG = "ballast_mib = 0\nallocate_mib = 1\npartitions = 8\n"
+DISK_BYTES = 96 << 20
+
+
+@unittest.skipUnless(os.geteuid() == 0, "mounting a small disk needs root")
+class ColumnRoomTest(support.NodeTest):
+    def start_on_small_disk(self, name, config):
+        directory = os.path.join(self.root, name)
+        os.mkdir(directory)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", directory],
+                       check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", directory], check=False)
+        return self.start(directory, config)
+
+    def takes(self, node, number):
+        """Posts a batch of about 0.5 % of the disk."""
+        second = (int(time.time()) // HOUR - 30) * HOUR + number * 400
+        events = [{"timestamp": second, "id": self.random.randbytes(500).hex()} for _ in range(900)]
+        with node.client() as client:
+            return client.request("POST", "/v1/events", json.dumps(events)).status == 200
+
+    def column_bytes(self, node):
+        with node.client() as client:
+            return client.metric("carillon_column_bytes")
+
+    def test_a_disk_takes_as_many_events_as_without_columns(self):
+        plain = self.start_on_small_disk("plain", CONFIG + "columns_percent = 0\n")
+        most = next(number for number in range(999) if not self.takes(plain, number))
+        node = self.start_on_small_disk("columns", CONFIG)
+        for number in range(most * 98 // 100):
+            if number == most // 3:
+                self.wait_until(lambda: self.column_bytes(node) > DISK_BYTES / 5,
+                                "columns take a fifth of the disk", 200)
+            # This disk fills within seconds, and a node looks at its room every three.
+            self.wait_until(lambda: self.takes(node, number), "columns give way")
+        self.wait_until(lambda: b"no room for the column files" in node.cli("status").stdout,
+                        "the advice")
+
+
+if __name__ == "__main__":
+    support.main()
