@@ -40,6 +40,8 @@ class LogMeaningTest(support.NodeTest):
         _, seen = on_terminal(self.node.grpc, "read", *errors, *word)
         shown = utc(second)[:-1].replace("T", " ")
         self.assertEqual(seen, f"{shown} ERROR No 100% 'stock'  n=1 at=\"a b\" type=event\n")
+        _, seen = on_terminal(self.node.grpc, "read", *errors, *word, columns=52)
+        self.assertEqual(seen, f"{shown} ERROR No 100% 'stock'  n=1 +2\n")
         created = self.assert_done(self.node.cli(
             "alert", "create", "errors", "SELECT count(*) AS n FROM events WHERE time > '-5m' "
             "AND _level = 'error' HAVING count(*) = 2"))

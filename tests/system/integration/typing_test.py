@@ -61,6 +61,23 @@ class WordsTest(support.NodeTest):
             self.assertIn(b"carillond ", subprocess.run([daemon, "-V"], capture_output=True,
                                                         check=True, timeout=30).stdout)
 
+    def test_guesses_get_the_right_hint(self):
+        for typed, hint in (("search pay", "--grep"), ("grep pay", "--grep"), ("logs", "tail"),
+                            ("ring add", "mean join"), ("tail -f", "always follows"),
+                            ("show tables", "types"),
+                            ("read --where status:500", "write status = 500")):
+            self.assert_advice(typed, hint)
+
+    def test_the_examples_that_begin_the_help_run(self):
+        node = self.start()
+        head = self.assert_done(support.run_cli("--help")).stdout.decode().partition("Usage")[0]
+        script = head.partition("\n")[2].replace(" tail ", " tail --for 0.1 ")
+        done = self.assert_done(subprocess.run(
+            ["bash", "-ec", script.replace("carillon ", support.CLI + " ")], capture_output=True,
+            env=dict(os.environ, CARILLON_ENDPOINT=node.grpc)))
+        self.assertRegex(done.stdout, rb"signup +1\n")
+        self.assertEqual(node.output("names", "types"), b"signup\n")
+
     def test_common_spellings_are_accepted(self):
         node = self.start()
         self.assert_done(node.cli("load", "--time", "-1m", "-", stdin=b'{"type":"WEB"}\n'))

@@ -1,0 +1,93 @@
+"""A logger's PUT with commit=1, and the manifest that it leaves."""
+
+import gzip
+import json
+import subprocess
+import time
+
+from harness import node as nodes, support
+
+LINES = b'{"user":1}\n{"user":2}\n'
+# Its arguments: the first epoch, and the nodes' addresses.
+LOGGER = """
+while read -r n; do
+  path="v1/chunks/$(($0 + n)):1:cell0:WEB::chunk0?commit=1&seal=7"
+  until for node in "$@"; do echo '{"n":'$n'}' | curl -sfT- -m 20 "$node/$path" && break; done
+  do sleep 1; done
+done
+"""
+
+
+class BlobTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.epoch = int(time.time()) - 400
+
+    def key(self, number=0):
+        return f"{self.epoch}:1:cell0:WEB:app:chunk{number}"
+
+    def put(self, node, key, body, status=200, **query):
+        with node.client() as client:
+            answer = client.request("PUT", f"/v1/chunks/{key}", body, commit=1, **query)
+        self.assertEqual(answer.status, status, answer)
+        return answer.json()
+
+    def test_a_repeat_in_any_form_through_any_node_changes_nothing(self):
+        ring = self.start_ring(2)
+        zstd = subprocess.run(["zstd"], input=LINES, capture_output=True, check=True).stdout
+        of_windows = b"\xef\xbb\xbf" + LINES.replace(b"\n", b"\r\n\r\n")
+        for n, body in enumerate((LINES, LINES.rstrip(), zstd, gzip.compress(LINES), of_windows)):
+            self.assertEqual(self.put(ring[n % 2], self.key(), body, seal=7)["accepted"], 2)
+        self.put(ring[1], self.key(), b'{"user":3}', 409)
+        self.assertEqual(ring[0].output("read", "--from", "-1h"), LINES)
+        manifest = json.loads(ring[0].output("get", f"{self.epoch}-1"))
+        self.assertEqual([(one["key"], one["events"], one["raw_bytes"])
+                          for one in manifest["chunks"]], [(self.key(), 2, len(LINES))])
+        with ring[1].client() as client:
+            self.assertEqual(client.get(f"/v1/seconds/{self.epoch}-1").json()["chunks"],
+                             manifest["chunks"])
+            self.assertEqual(client.get(f"/v1/seconds/{self.epoch}-2").status, 404)
+            self.put(ring[1], f"{self.epoch + 1}:1:c:WEB::chunk0", b"", seal=7)
+            self.wait_until(lambda: client.get("/v1/seconds").json()["watermarks"]
+                            == {"1": self.epoch + 1}, "an empty blob seals")
+        ring[0].output("delete", "--from", "-1h", "--to", "now", "--where", '"user" = 1', "--yes")
+        self.assertEqual(self.put(ring[1], self.key(), LINES)["deleted"], 2)
+        self.assertEqual(ring[0].output("read", "--from", "-1h"), b'{"user":2}\n')
+
+    def test_a_bad_blob_stores_nothing(self):
+        node = self.start()
+        large = json.dumps({"a": self.random.randbytes(600_000).hex()})
+        for body, status, said in ((LINES + b"oops", 400, "line 3"), (b"[{}]", 400, "line 1"),
+                                   (b'{"a":"\xff"}', 400, "UTF-8"), (large, 413, "chunk1"),
+                                   (gzip.compress(LINES)[:-9], 400, "truncated")):
+            self.assertIn(said, self.put(node, self.key(), body, status)["detail"])
+        self.assertIn("ttl", self.put(node, "1428415043:1:c:WEB::chunk0", LINES, 400)["detail"])
+        self.put(node, f"{self.epoch + 9999}:1:c:WEB::chunk0", LINES, 400)
+        with node.client() as client:
+            self.assertEqual(client.get_chunk(self.key()).status, 404)
+            plain = client.put_chunk(self.key(), LINES).json()
+        self.assertIn("commit=1", plain["warnings"][0])
+        self.assertEqual(plain["value_crc32c"], support.describe(self.key(), LINES)["value_crc32c"])
+
+    def test_a_logger_in_shell_writes_through_a_rebalance_and_a_killed_node(self):
+        ring = self.start_ring(3)
+        self.add_member(ring)
+        logger = self.spawn("bash", "-c", LOGGER, str(self.epoch), *(one.http for one in ring[:3]),
+                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+        def write_during(numbers, change):
+            print(*numbers, sep="\n", file=logger.stdin, flush=True)
+            for n in numbers:
+                self.assertIn('"accepted":1', logger.stdout.readline())
+                if n == numbers[5]:
+                    change()
+
+        write_during(range(200), lambda: nodes.commit_ring(ring))
+        write_during(range(200, 300), ring[0].kill)
+        logger.communicate()
+        read = ring[1].output("read", "--from", "-1h").splitlines()
+        self.assertEqual([json.loads(line)["n"] for line in read], [*range(300)])
+
+
+if __name__ == "__main__":
+    support.main()
