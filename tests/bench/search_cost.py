@@ -2,13 +2,14 @@
 """What searches in application logs cost Carillon, and VictoriaLogs beside it.
 
     tests/bench/search_cost.py [--victoria PROGRAM] [--earlier CARILLOND] [--events 5000000]
-                               [--hours 24] [--nodes 3] [--only TEXT]
+                               [--hours 24] [--nodes 3] [--only TEXT] [--live]
 
 Each engine gets the same generated events by HTTP, and finishes its background work. Each search
 then runs with three values, so that no cache of results answers it. The table has the median CPU
 time of the servers, with the wall time in parentheses, and marks the searches whose answers differ.
 Carillon gets the SQL of the dashboard. A cold search begins with none of the engine's files in the
-page cache.
+page cache. With --live, 46 services have logged 200 events a second for 15 minutes, each under its
+own type, and go on logging between the searches.
 """
 
 import argparse
@@ -43,6 +44,7 @@ MESSAGES = [  # with their level and weight
     ("ERROR", 1, "could not save {noun} {number}\n\tat com.example.{noun}.Store.save(Store.java)")]
 RARE = ["OutOfMemoryError", "deadlock", "quarantined"]
 KEPT_IDS = 12  # three for each search of an id
+LIVE_SECONDS, LIVE_RATE, LIVE_TYPES = 900, 200, 46
 PAGE = 100  # rows
 STRINGS = ["_msg", "level", "service", "pod", "logger", "trace_id", "span_id", "user_id",
            "http.route"]
@@ -51,10 +53,11 @@ STRINGS = ["_msg", "level", "service", "pod", "logger", "trace_id", "span_id", "
 class Logs:
     """Writes the events to `path`, and keeps some of their ids."""
 
-    def __init__(self, path: str, events: int, hours: int) -> None:
-        self.path, self.events = path, events
-        self.end = int(time.time()) // 3600 * 3600 - 3600
-        self.first = self.end - hours * 3600
+    def __init__(self, path: str, events: int, hours: int, is_live: bool = False) -> None:
+        self.path, self.is_live = path, is_live
+        self.events = LIVE_SECONDS * LIVE_RATE if is_live else events
+        self.end = int(time.time()) if is_live else int(time.time()) // 3600 * 3600 - 3600
+        self.first = self.end - (LIVE_SECONDS if is_live else hours * 3600)
         self.traces: list[str] = []
         self.users: list[str] = []
         with open(path, "w", encoding="utf-8") as file:
@@ -84,7 +87,9 @@ class Logs:
             second, milli = divmod((self.end - self.first) * 1000 * n // self.events, 1000)
             if second != stamped:
                 stamp, stamped = time.strftime("%FT%T", time.gmtime(self.first + second)), second
-            yield (f'{{"timestamp":"{stamp}.{milli:03}Z","level":"{level}","service":"{service}",'
+            typed = f'"type":"service{bits % LIVE_TYPES}",' if self.is_live else ""
+            yield (f'{{"timestamp":"{stamp}.{milli:03}Z",{typed}"level":"{level}",'
+                   f'"service":"{service}",'
                    f'"pod":"{service}-5f7c9d-{bits >> 158}",'
                    f'"logger":"com.example.{service}.{noun}.{noun.title()}Service",'
                    f'"message":{message},"trace_id":"{trace}","span_id":"{span}",'
@@ -186,7 +191,6 @@ class Victoria:
 
 Engine = Carillon | Victoria
 NEWEST, COLD = "a common word, the newest 100", "a trace id anywhere, cold"
-# A node makes the column `_level` only for the buckets in which a query has used it.
 FIRST_LEVELS = "the first chart by level, once"
 ERASURE = "erasing a user, with the rebuild"
 
@@ -214,6 +218,7 @@ def searches(engine: Engine) -> dict[str, tuple[list[str], Callable[[str], int]]
         "a trace id anywhere": (traces[0::4], newest),
         "trace_id:ID": (traces[1::4], lambda one: engine.newest(engine.term("trace_id", one))),
         "an absent word": (["ETXTBSY", "corrupted", "rollback"], newest),
+        "a number of eight digits": (["48151623", "31415926", "27182818"], newest),
         "a rare word": (RARE, newest),
         "part of a word": ([one[1:-1] for one in RARE], functools.partial(newest, is_word=False)),
         NEWEST: (common, newest),
@@ -261,8 +266,10 @@ def drop_from_page_cache(root: str) -> None:
 def measure(engine: Engine, is_wanted: Callable[[str], bool]) -> dict[str, Figure]:
     figures = {"ingest": Figure(settled_cost(engine, lambda: load(engine)))}
     if is_wanted(FIRST_LEVELS):
-        figures[FIRST_LEVELS] = Figure(settled_cost(
-            engine, lambda: engine.by_level(engine.anywhere("published")), rest=25))
+        for name, word in ((FIRST_LEVELS, "published"), ("the second chart by level", "payload")):
+            before = cpu_seconds(*engine.servers)
+            engine.by_level(engine.anywhere(word))
+            figures[name] = Figure((cpu_seconds(*engine.servers) - before) * 1000)
     for name, (values, search) in searches(engine).items():
         if not is_wanted(name):
             continue
@@ -284,6 +291,32 @@ def measure(engine: Engine, is_wanted: Callable[[str], bool]) -> dict[str, Figur
                                   "--where", f"user_id = '{logs.users[0]}'", "--yes", seconds=3600)
         if is_wanted(ERASURE):  # a node waits 15 seconds before it rebuilds blocks
             figures[ERASURE] = Figure(settled_cost(engine, erase, rest=25))
+    return figures
+
+
+def measure_live(engine: Engine) -> dict[str, Figure]:
+    """The first query of each kind is left out: an open dashboard repeats its queries."""
+    logs = engine.logs
+    figures = {"ingest": Figure(settled_cost(engine, lambda: load(engine), rest=25))}
+    with open(logs.path, encoding="utf-8") as file:
+        second = [json.loads(file.readline()) for _ in range(LIVE_RATE)]
+    everything = "true" if isinstance(engine, Carillon) else "*"
+    queries: dict[str, Callable[[str], int]] = {
+        "an id, live": lambda one: engine.newest(engine.anywhere(one)),
+        "the chart by level, live": lambda _: engine.by_level(everything)}
+    for name, query in queries.items():
+        costs = []
+        for trace in logs.traces:
+            stamp = time.strftime("%FT%TZ", time.gmtime())
+            post(engine.address, engine.insert_path,
+                 "".join(json.dumps({**one, "timestamp": stamp}) + "\n" for one in second),
+                 "application/x-ndjson")
+            time.sleep(1)
+            logs.end = int(time.time()) + 1
+            before = cpu_seconds(*engine.servers)
+            assert query(trace) > 0
+            costs.append((cpu_seconds(*engine.servers) - before) * 1000)
+        figures[name] = Figure(statistics.median(costs[1:]))
     return figures
 
 
@@ -312,16 +345,18 @@ def main() -> None:
     parser.add_argument("--hours", type=int, default=24)
     parser.add_argument("--nodes", type=int, default=1, help="of Carillon")
     parser.add_argument("--only", metavar="TEXT", default="", help="the rows whose name has TEXT")
+    parser.add_argument("--live", action="store_true", help="search the last 15 minutes")
     options = parser.parse_args()
     results: dict[str, dict[str, Figure]] = {}
     with tempfile.TemporaryDirectory(dir="/var/tmp") as root:
-        logs = Logs(f"{root}/logs.ndjson", options.events, options.hours)
+        logs = Logs(f"{root}/logs.ndjson", options.events, options.hours, options.live)
 
         def run(name: str, start: Callable[[contextlib.ExitStack, str], Engine],
                 rows: tuple[str, ...] = ()) -> None:
             with tempfile.TemporaryDirectory(dir=root) as data, contextlib.ExitStack() as stack:
-                results[name] = measure(start(stack, data), lambda row: options.only in row
-                                        and (not rows or row in rows))
+                engine = start(stack, data)
+                results[name] = measure_live(engine) if options.live else measure(
+                    engine, lambda row: options.only in row and (not rows or row in rows))
 
         run("Carillon", lambda stack, data: Carillon(stack, data, logs, options.nodes))
         if options.victoria:
