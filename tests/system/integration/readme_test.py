@@ -157,6 +157,7 @@ exec setpriv --pdeathsig KILL {program} "$@"
             self.assertTrue(found, "\n".join([f"{commands}did not print: {line}", *printed]))
 
     def test_the_tutorial_prints_what_it_shows(self):
+        os.symlink(os.path.join(support.REPOSITORY, "docs"), os.path.join(self.root, "docs"))
         steps = list(tutorial_steps())
         self.assertGreater(len(steps), 10)
         for commands, shown in steps:
