@@ -58,11 +58,11 @@ def blocks(page, language, containing=""):
     return [text for mark, text in all_blocks(page) if mark == language and containing in text]
 
 
-def tutorial_steps():
-    """Pairs of commands and the output that the tutorial shows for them, which may be empty."""
-    found = all_blocks(TUTORIAL)
+def tutorial_steps(page=TUTORIAL):
+    """Pairs of commands and the output that the page shows for them, which may be empty."""
+    found = all_blocks(page)
     for (mark, text), (next_mark, next_text) in zip(found, [*found[1:], ("sh", "")]):
-        if mark == "sh" and not text.startswith(BUILD):
+        if mark == "sh" and not text.startswith("tools/"):
             yield text, "" if next_mark else next_text
 
 
@@ -165,9 +165,11 @@ exec setpriv --pdeathsig KILL {program} "$@"
         self.assertEqual(self.type("jobs -r"), [], "the tutorial stops all that it starts")
 
     def test_the_first_event_and_query_print_what_readme_shows(self):
-        self.start_as_in_the_tutorial("carillond")
-        (commands,) = blocks("README.md", "sh", "carillon sql")
-        self.assert_shown(blocks("README.md", "")[0], self.type(commands), commands)
+        self.start_as_in_the_tutorial("carillond", "node2", "ring plan", "ring commit")
+        steps = list(tutorial_steps("README.md"))
+        self.assertEqual(len(steps), 5)
+        for commands, shown in steps:
+            self.assert_shown(shown, self.type(commands), commands)
 
     def test_the_drill_of_a_restore_prints_what_it_shows(self):
         self.start_as_in_the_tutorial("carillond", "carillon load")
