@@ -42,11 +42,13 @@ Status CheckSecond(Epoch epoch, const Tenant& tenant, std::int64_t received_us) 
 
 // How many there are.
 StatusOr<std::size_t> CheckEvents(std::string_view lines) {
+  // A parsed event takes up to 12 times its size, which must fit beside the largest chunks too.
+  const std::size_t max_bytes = kMaxEventBytes / (lines.size() > kMaxRawChunkBytes / 2 ? 2 : 1);
   JsonDocument document;
   Status wrong;
   const std::size_t events = ForEachEvent(lines, [&](std::string_view line) {
-    wrong = line.size() <= kMaxEventBytes ? document.Parse(line)
-                                          : InvalidArgument("more than {} bytes", kMaxEventBytes);
+    wrong = line.size() <= max_bytes ? document.Parse(line)
+                                     : InvalidArgument("more than {} bytes", max_bytes);
     if (wrong.ok() && (!document.root().IsObject() || document.root().height() > kMaxEventDepth)) {
       wrong = InvalidArgument("not a JSON object, or nested deeper than {} levels", kMaxEventDepth);
     }

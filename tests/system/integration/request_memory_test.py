@@ -125,9 +125,10 @@ class RequestMemoryTest(WithCollector):
 
     def test_chunks_of_agents(self):
         key, lines = self.make_key()
-        values = b"[" + filled(b"0,", 8 * MIB - 9) + b"0]\n"
         compressor = zstandard.ZstdCompressor(1, write_content_size=False)
-        for name, events in (("many values", values * 16), ("too large", values * 17)):
+        for count, mib in ((8, 8), (16, 8), (32, 4), (33, 4)):
+            name = f"{count} arrays of {mib} MiB"
+            events = (b"[" + filled(b"0,", mib * MIB - 9) + b"0]\n") * count
             edge = self.start_collector(tenants="[tenants.acme]\npacked_chunks = true\n" + lines,
                                         open_=None)
             with self.measured("chunk, " + name, edge), edge.client() as client:
