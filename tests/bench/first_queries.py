@@ -36,12 +36,17 @@ TYPES = {
     "deploy": "service text, version text"}
 JOINS_OR_WINDOWS = re.compile(r"\b(JOIN|OVER|LATERAL|EXISTS)\b|IN \(SELECT|LIMIT 1\)")
 SHORT_QUERY = "SELECT version FROM deploy ORDER BY time DESC LIMIT 1"
+POSTGRES_SETTINGS = "SET work_mem = '1GB'; SET jit = off; SET max_parallel_workers_per_gather = 0;"
 Rows = list[list[Any]]
 
 
 def text_of(name: str, day: str) -> str:
     with open(os.path.join(HERE, name), encoding="utf-8") as file:
         return file.read().replace("$DAY", f"timestamptz '{day} 00:00:00+00'")
+
+
+def read_queries(name: str, day: str) -> dict[str, str]:
+    return dict(re.findall(r"\n\n-- (.*)\n((?s:.*?));", text_of(name, day)))
 
 
 def kept(root: str, name: str, make: Callable[[], Any]) -> Any:
@@ -61,9 +66,9 @@ def duckdb(root: str, script: str) -> subprocess.CompletedProcess[str]:
                           check=False)
 
 
-def load(root: str, node: Node, events: int, day: str) -> None:
-    duckdb(root, text_of("web_service.sql", day).replace("$EVENTS", str(events))).check_returncode()
-    for name in TYPES:
+def load(root: str, node: Node, events: int, script: str, types: dict[str, str]) -> None:
+    duckdb(root, script.replace("$EVENTS", str(events))).check_returncode()
+    for name in types:
         path = f"{root}/{name}.ndjson"
         duckdb(root, f"COPY (SELECT epoch_us(time) AS timestamp, '{name}' AS type, * EXCLUDE time "
                      f"FROM {name}) TO '{path}' (FORMAT json)").check_returncode()
@@ -81,19 +86,23 @@ def ask_duckdb(root: str, sql: str) -> tuple[Rows, float] | None:
     return [json.loads(row) for row in rows], sum(map(float, timer.split()[-3::2]))
 
 
+def fill_postgres(root: str, judge: peers.Postgres, types: dict[str, str]) -> None:
+    for name, columns in types.items():
+        rows = duckdb(root, f"COPY {name} TO '/dev/stdout' (FORMAT csv, HEADER false)").stdout
+        judge.run(f"CREATE UNLOGGED TABLE {name} (time timestamptz, {columns})")
+        judge.run(f"COPY {name} FROM STDIN (FORMAT csv)", stdin=rows.encode())
+
+
 def ask_postgres(root: str, queries: dict[str, str]) -> dict[str, Rows]:
     owner = support.NodeTest()
     try:
         judge = peers.Postgres(owner)
-        for name, columns in TYPES.items():
-            rows = duckdb(root, f"COPY {name} TO '/dev/stdout' (FORMAT csv, HEADER false)").stdout
-            judge.run(f"CREATE UNLOGGED TABLE {name} (time timestamptz, {columns})")
-            judge.run(f"COPY {name} FROM STDIN (FORMAT csv)", stdin=rows.encode())
+        fill_postgres(root, judge, TYPES)
         judge.run("CREATE INDEX ON request (user_id, time); CREATE INDEX ON request (time);"
                   "CREATE INDEX ON purchase (user_id, time); ANALYZE")
-        settings = "SET work_mem = '1GB'; SET jit = off; SET max_parallel_workers_per_gather = 0;"
         return {name: [[value for _, value in json.loads(row[0], object_pairs_hook=list)]
-                       for row in judge.ask(f"{settings} SELECT row_to_json(q) FROM ({sql}) q")]
+                       for row in judge.ask(
+                           f"{POSTGRES_SETTINGS} SELECT row_to_json(q) FROM ({sql}) q")]
                 for name, sql in queries.items()}
     finally:
         owner.doCleanups()
@@ -163,20 +172,25 @@ def start_nodes(root: str, memory_mib: int, stack: contextlib.ExitStack) -> list
     return nodes
 
 
+def wait_for_columns(nodes: list[Node]) -> None:
+    waiting.wait_until(lambda: all(metric(node, "column_bytes") > 0 and
+                                   metric(node, "column_lag_seconds") == 0 for node in nodes),
+                       "the column files are built", 3600)
+    come_to_rest(*nodes, seconds=4)
+
+
 def run(root: str, options: argparse.Namespace, stack: contextlib.ExitStack) -> bool:
     day = kept(root, "day", lambda: time.strftime("%F", time.gmtime(time.time() - 4 * 86400)))
-    queries = dict(re.findall(r"\n\n-- (.*)\n((?s:.*?));", text_of("first_queries.sql", day)))
+    queries = read_queries("first_queries.sql", day)
     nodes = start_nodes(root, options.memory_mib, stack)
-    kept(root, "loaded", lambda: load(root, nodes[0], options.events, day))
+    script = text_of("web_service.sql", day)
+    kept(root, "loaded", lambda: load(root, nodes[0], options.events, script, TYPES))
     of_duckdb = {name: kept(root, f"duckdb {name}", functools.partial(ask_duckdb, root, sql))
                  for name, sql in queries.items() if re.search(options.only, name)}
     judged = {name: answer[0] for name, answer in of_duckdb.items() if answer}
     if options.judge == "postgres":
         judged = kept(root, "postgres", lambda: ask_postgres(root, queries))
-    waiting.wait_until(lambda: all(metric(node, "column_bytes") > 0 and
-                                   metric(node, "column_lag_seconds") == 0 for node in nodes),
-                       "the column files are built", 3600)
-    come_to_rest(*nodes, seconds=4)
+    wait_for_columns(nodes)
     costs: dict[str, float] = {}
     ratios, verdicts = [], []
     for number, (name, sql) in enumerate(queries.items()):

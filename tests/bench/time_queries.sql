@@ -1,4 +1,4 @@
--- Twenty queries about before, after, within, and sliding, for first_queries.py. A model wrote
+-- Twenty queries about before, after, within, and sliding, for time_queries.py. A model wrote
 -- them. $DAY is the midnight at which the logs of ten hosts begin (host_logs.sql).
 
 -- the event before each error
