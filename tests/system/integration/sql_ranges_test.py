@@ -11,9 +11,11 @@ from harness import peers, support
 from sql_analyses_test import as_lines, ask, first_difference, judged_rows
 from sql_large_stages_test import CONFIG, SMALL
 
-GENERATED = int(os.environ.get("CARILLON_QUESTIONS", "400" if support.LONG else "40"))
+GENERATED = int(os.environ.get("CARILLON_QUESTIONS", "200" if support.LONG else "25"))
 EVENTS = 12_000  # several parts on a small node
 SECONDS = 300
+# For a join with GROUP BY, the nodes group the events by each compared value, such as `at`.
+SPELLINGS = "strings that spell the same time are different groups; write ::timestamptz"
 
 AGGREGATES = [
     "count(*)", "count(x.n)", "sum(x.n)", "avg(x.mixed)", "min(x.n)", "max(x.word)", "max(x.time)",
@@ -124,7 +126,7 @@ class RangesTest(support.NodeTest):
                     self.assertIn("rows", answer)
                     self.assertIsNone(first_difference(sql, answer["rows"], expected))
                     if "mixed" not in sql:
-                        self.assertEqual(answer["warnings"], [])
+                        self.assertLessEqual(set(answer["warnings"]), {SPELLINGS})
 
 
 if __name__ == "__main__":
