@@ -27,6 +27,8 @@ TYPES = {"log": "host text, service text, level text, ms int, user_id int",
          "restart": "host text, version text"}
 INDEXES = ["log (time)", "log (host, time)", "log (service, time)", "log (level, time)",
            "log (level, host, time)", "restart (host, time)"]
+# PostgreSQL's own choice for EXISTS is a join by the host alone, which is quadratic.
+BY_INDEXES = "SET random_page_cost = 1.1; SET enable_hashjoin = off; SET enable_mergejoin = off;"
 
 
 class Cost(NamedTuple):
@@ -45,7 +47,7 @@ def ask_postgres(root: str, queries: dict[str, str]) -> dict[str, tuple[first.Ro
         judge.run("VACUUM ANALYZE")
         answers = {}
         for name, sql in queries.items():
-            done = judge.run(f"{first.POSTGRES_SETTINGS} SET random_page_cost = 1.1;"
+            done = judge.run(f"{first.POSTGRES_SETTINGS} {BY_INDEXES}"
                              "SET client_min_messages = log; SET log_executor_stats = on;"
                              f"SELECT json_agg(q) FROM ({sql}) q")
             usage = re.findall(rb"!\s+([\d.]+) s user, ([\d.]+) s system", done.stderr)[-1]
@@ -58,7 +60,7 @@ def ask_postgres(root: str, queries: dict[str, str]) -> dict[str, tuple[first.Ro
 
 def measure(root: str, events: int, options: argparse.Namespace) -> dict[str, Cost]:
     os.makedirs(root, exist_ok=True)
-    day = first.kept(root, "day", lambda: time.strftime("%F", time.gmtime(time.time() - 4 * 86400)))
+    day = first.kept(root, "day", lambda: time.strftime("%F", time.gmtime(time.time() - 2 * 86400)))
     queries = first.read_queries("time_queries.sql", day)
     costs = {}
     with contextlib.ExitStack() as stack:
