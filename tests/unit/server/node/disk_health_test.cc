@@ -103,7 +103,12 @@ TEST_F(DiskHealthTest, WithoutBetterDisksOnlyOverdueOperationsFail) {
 }
 
 TEST_F(DiskHealthTest, QueuesNoMoreBehindTooManyAbandonedOperations) {
-  for (std::size_t i = 0; i <= NodeOptions().max_requests; ++i) Request(MeasureStore{});
+  const NodeOptions options{.self = NodeOf(1), .boot = kBoot, .max_requests = 100};
+  node_ = std::make_unique<Node>(options, SavedRing{.state = Share(State())},
+                                 std::vector<HeardSeal>(), time_);
+  Step(StartInput{});
+  TellTime();
+  for (std::size_t i = 0; i <= options.max_requests; ++i) Request(MeasureStore{});
   GoTo(time_.now + DiskStall::kGiveUpAfter);
   Stall(DiskStall::kGiveUpAfter, 0);
   effects_.clear();
