@@ -1,8 +1,8 @@
-"""Late links: what reaches a node by its advertised port comes to it, and its answers go back, after
-a time by chance. In order, as on a network that is long and not broken. TCP and UDP, on loopback.
+"""Late links: what reaches a node by its advertised port comes to it, and its answers go back,
+after a random time. In order, as on a network that is long and not broken. TCP and UDP on loopback.
 
 A process of its own, told by lines: `add PORT TARGET`, `delay PORT LOW HIGH` (seconds, one way),
-`cut PORT 1` or `0`, `forget PORT`, and `bytes PORT`.
+`cut PORT 1` or `0`, `swallow PORT 1` or `0`, `forget PORT`, and `bytes PORT`.
 """
 
 import asyncio
@@ -48,6 +48,10 @@ class Relays:
         """The open TCP connections swallow all bytes from now on, and stay open. New ones work."""
         self._tell("forget", port)
 
+    def swallow(self, port, swallows=True):
+        """As forget, but also for datagrams and new connections, until the next call."""
+        self._tell("swallow", port, int(swallows))
+
     def bytes(self, port):
         """The TCP payload so far, in both directions."""
         return int(self._tell("bytes", port)[0])
@@ -60,7 +64,7 @@ class Relay(asyncio.DatagramProtocol):
         self.packets = None  # the UDP socket
         self.last = 0.0      # when the last packet is due
         self.bytes = 0
-        self.is_cut = False
+        self.is_cut = self.swallows = False
         self.writers = set()
         self.forgotten = set()
 
@@ -73,6 +77,8 @@ class Relay(asyncio.DatagramProtocol):
         self.packets = transport
 
     def datagram_received(self, data, addr):
+        if self.swallows:
+            return
         self.last = self.due(self.last)
         asyncio.get_running_loop().call_at(self.last, self.packets.sendto, data, self.target)
 
@@ -84,6 +90,7 @@ class Relay(asyncio.DatagramProtocol):
             return
         self.writers |= {writer, onward_writer}
         self.cut(self.is_cut)
+        self.swallow(self.swallows)
         await asyncio.gather(self.pump(reader, onward_writer), self.pump(onward_reader, writer))
         self.writers -= {writer, onward_writer}
 
@@ -91,6 +98,11 @@ class Relay(asyncio.DatagramProtocol):
         self.is_cut = is_cut
         for writer in self.writers if is_cut else ():
             writer.transport.abort()
+
+    def swallow(self, swallows):
+        self.swallows = swallows
+        if swallows:
+            self.forgotten |= self.writers
 
     async def pump(self, reader, writer):
         late = collections.deque()
@@ -151,6 +163,8 @@ async def serve():
             relays[int(line[1])].low, relays[int(line[1])].high = map(float, line[2:4])
         elif line[0] == "cut":
             relays[int(line[1])].cut(line[2] == "1")
+        elif line[0] == "swallow":
+            relays[int(line[1])].swallow(line[2] == "1")
         elif line[0] == "forget":
             relays[int(line[1])].forgotten |= relays[int(line[1])].writers
         print("ok", relays[int(line[1])].bytes, flush=True)
