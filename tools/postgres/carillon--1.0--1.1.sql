@@ -116,7 +116,8 @@ BEGIN
     RETURN QUERY SELECT carillon_widen(target, wanted.name, wanted.type);
   END LOOP;
   FOR wanted IN SELECT * FROM ROWS FROM (jsonb_to_recordset(survey)
-      AS (column_name text, column_type text, field text, is_map_key boolean)) WITH ORDINALITY AS one
+      AS (column_name text, column_type text, field text, is_map_key boolean))
+      WITH ORDINALITY AS one
     WHERE NOT EXISTS (SELECT FROM carillon_columns(target) AS has
                       WHERE has.field = one.field AND carillon_holds(has.type, one.column_type))
     ORDER BY ordinality
@@ -160,7 +161,7 @@ BEGIN
   LOOP
     PERFORM carillon_lock();
     target := carillon_table(server, schema_name,
-                             CASE WHEN NOT wanted.is_all THEN ARRAY['type=' || wanted.event_type] END);
+      CASE WHEN NOT wanted.is_all THEN ARRAY['type=' || wanted.event_type] END);
     IF target IS NULL THEN
       target := carillon_create_table(server, schema_name, wanted.table_name,
         format('time timestamptz NOT NULL, %s subtype text, dc text, cell text, epoch bigint, '

@@ -4,6 +4,7 @@
 
 #include "query/events/log_column_names.h"
 #include "tools/postgres/options.h"
+#include "tools/postgres/settings.h"
 
 namespace carillon::postgres {
 namespace {
@@ -77,6 +78,17 @@ void AppendPath(StringInfo sql, const char* path) {
   if (has_empty_name) appendStringInfoChar(sql, ')');
 }
 
+// Casts the field that `sql` has from `start` on. A cast turns "007" and true into numbers without
+// a warning, so a strict query lets arithmetic test the type first.
+void AppendCastOfField(StringInfo sql, int start, Oid type) {
+  if (IsStrict() && std::string_view(CastTo(type)) == CastTo(FLOAT8OID)) {
+    const char* field = pstrdup(sql->data + start);
+    sql->len = start;
+    appendStringInfo(sql, "(CASE WHEN %s * 1 IS NOT NULL THEN %s END)", field, field);
+  }
+  appendStringInfoString(sql, CastTo(type));
+}
+
 bool IsKnown(Oid table, AttrNumber column, std::string_view name) {
   return column > 0 && OptionsOfTable(table).view == nullptr &&
          FieldOfColumn(table, column) == nullptr && get_attname(table, column, false) == name &&
@@ -98,10 +110,11 @@ void AppendColumn(StringInfo sql, Oid table, AttrNumber column) {
   get_atttypetypmodcoll(table, column, &type, &modifier, &collation);
   const char* name = get_attname(table, column, false);
   const char* field = FieldOfColumn(table, column);
+  const int start = sql->len;
   if (OptionsOfTable(table).view != nullptr) {
     AppendName(sql, field == nullptr ? name : field);
     // Conditions on its times say which of its hours are read, if they are bare.
-    if (type != TIMESTAMPTZOID) appendStringInfoString(sql, CastTo(type));
+    if (type != TIMESTAMPTZOID) AppendCastOfField(sql, start, type);
     return;
   }
   const KnownColumn* known = field == nullptr ? FindKnown(name) : nullptr;
@@ -116,7 +129,7 @@ void AppendColumn(StringInfo sql, Oid table, AttrNumber column) {
   } else {
     AppendPath(sql, path);
   }
-  appendStringInfoString(sql, CastTo(type));
+  AppendCastOfField(sql, start, type);
 }
 
 bool IsTime(Oid table, AttrNumber column) {

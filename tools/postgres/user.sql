@@ -7,7 +7,8 @@ ALTER FUNCTION carillon_refresh_views SECURITY DEFINER;
 -- The schema of a bucket. No bucket has ~ in its name.
 CREATE OR REPLACE FUNCTION carillon_schema_of(bucket text) RETURNS text
   LANGUAGE sql IMMUTABLE AS $$
-  SELECT CASE WHEN length(name) <= 63 THEN name ELSE left(name, 46) || '~' || left(md5(name), 16) END
+  SELECT CASE WHEN length(name) <= 63 THEN name
+              ELSE left(name, 46) || '~' || left(md5(name), 16) END
   FROM regexp_replace(bucket, '^(public$|information_schema$|pg_)', '~\1') AS name $$;
 
 -- Gives each further bucket of the user a schema and a foreign server, and drops those of other
