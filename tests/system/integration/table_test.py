@@ -139,6 +139,12 @@ class TableTest(backups.BackupTest):
                          "--column 'cart.\"Price\":double'\n--column 'timestamp:integer'\n")
         self.assertIn('columns cart."Price":double timestamp:integer\n', self.export())
 
+    def test_a_proposal_has_the_fields_that_the_newest_events_lack(self):
+        self.add({"timestamp": FIRST, "type": "WEB", "error": "x", "n": "x"} for _ in range(50))
+        self.add({"timestamp": FIRST + 1, "type": "WEB", "n": n} for n in range(1100))
+        self.assertEqual(self.export("--propose-columns").split()[1::2],
+                         ["'error:string'", "'n:integer'", "'timestamp:integer'"])
+
     def test_fields_that_an_engine_would_confuse_get_no_column(self):
         self.add([{"timestamp": FIRST, "type": "WEB", "userId": 1, "userid": 2, "err": "x",
                    "geo": {"country": "de"}, "geo_country": "flat", "n": 1},

@@ -1,6 +1,7 @@
 """The PostgreSQL service, started as its systemd unit and the manual do, with Grafana's queries."""
 
 import datetime
+import hashlib
 import json
 import os
 import pathlib
@@ -13,6 +14,7 @@ import time
 
 import psycopg
 import yaml
+from psycopg.sql import SQL, Identifier
 
 from harness import support
 
@@ -52,6 +54,11 @@ def expand(sql, first, last):
             "unixEpochGroupAlias(epoch, '1m')": "floor((epoch)/60)*60" + alias}.items():
         sql = sql.replace("$__" + macro, text)
     return sql
+
+
+def schema_of(bucket):
+    name = re.sub(r"^(?=public$|information_schema$|pg_)", "~", bucket)
+    return name if len(name) < 64 else f"{name[:46]}~{hashlib.md5(name.encode()).hexdigest()[:16]}"
 
 
 class ServiceTest(support.NodeTest):
@@ -107,6 +114,9 @@ class ServiceTest(support.NodeTest):
         with open(self.etc / "service.log", "ab") as log:
             self.service = self.spawn(support.CLI, *shlex.split(line), "--http", self.node.http,
                                       environment=self.admin, stdout=log, stderr=log)
+        self.await_service()
+
+    def await_service(self):
         self.addCleanup(self.stop_service)
         self.wait_until(lambda: "pg_hba.conf" in self.refusal("grafana", "", sslmode="disable"),
                         (self.etc / "service.log").read_text)
@@ -221,6 +231,127 @@ class ServiceTest(support.NodeTest):
         self.assertEqual(admin.execute("SELECT count(*) FROM web, shop.payment").fetchone(), (4,))
         self.stop(self.node)
         self.assertIn("cannot check the login", self.refusal("admin", PASSWORD))
+
+    def names(self, awkward, count, letters="abAB019_.-"):
+        made = {self.random.choice("qQ7_") + "".join(self.random.choices(letters, k=length - 1))
+                for length in self.random.choices([2, 5, 60, 62, 63, 64], k=count)}
+        return [*awkward, *sorted(made)]
+
+    def log_in(self, user, secret):
+        """Returns a session whose tables exist, however long the first refresh takes."""
+        session = self.connect(user, secret)
+        self.wait_until(pathlib.Path(self.folder, f"service/data/users/{user}.refreshed").exists,
+                        (self.etc / "service.log").read_text)
+        return session
+
+    def test_every_name_of_a_bucket_a_type_and_a_field_works(self):
+        self.start_node_with_users()
+        self.start_service()
+        admin = self.log_in("admin", PASSWORD)
+        buckets = self.names(["admin", "logs.prod", "Billing", "billing", "2026", "public", "event",
+                              "pg_catalog", "information_schema", "select", "bucket", "b" * 63,
+                              "b" * 64], 3)
+        for bucket in buckets:
+            self.cli("bucket", "create", bucket)
+            self.load(bucket, [{"type": "web", "dc": bucket, "timestamp": self.minute}])
+        types = self.names(["events", "web", "_web", "text", "pg_class", "order", "größe", "-",
+                            "t" * 63, "t" * 64], 3)
+        fields = self.names(["", "*", "xmin", "event", "events", "epoch", "a b", "a_b", "A_b", "0",
+                             "$1", "%s", "ü" * 40, "ü" * 41], 8, "aA0_.-'\"\\ %;=,{}\nß😀")
+        values = {name: f"is {name}" for name in fields}
+        inner = {name: f"in {name}" for name in fields}
+        self.load("shop", [{"type": one, "timestamp": self.minute, "of": f"type {one}", **values,
+                            "inner": inner, "zero\0": 1} for one in types])
+        admin.execute("SELECT carillon_refresh()")
+        self.assertEqual(admin.execute("SELECT carillon_refresh()").fetchall(), [])
+        self.assertEqual(admin.execute("SELECT count(*) FROM events").fetchone(), (4,))
+        for bucket in buckets:
+            query = SQL("SELECT event_dc FROM {}.web").format(Identifier(schema_of(bucket)))
+            self.assertEqual(admin.execute(query).fetchall(), [(bucket,)])
+        for one in types:
+            table, = admin.execute("SELECT carillon_table(':shop', 'shop', %s)::text",
+                                   [[f"type={one}"]]).fetchone()
+            (row,) = admin.execute(f"SELECT * FROM {table}").fetchall()
+            expected = {f"type {one}", *values.values(), *inner.values()}
+            self.assertEqual(expected - set(map(str, row)), set())
+
+    def test_every_name_of_a_user_works(self):
+        self.start_node_with_users()
+        self.start_service()
+        for user in self.names(["postgres", "pg_monitor", "..", "u" * 63, "u" * 64], 2):
+            self.cli("user", "create", user, "--read", "events", "--no-password")
+            token = self.cli("user", "token", user)
+            role = "~postgres" if user == "postgres" else user
+            if len(user) == 64 or user.startswith("pg_"):
+                role = re.search('use "(.*?)" as the user', self.refusal(user, token))[1]
+            with self.log_in(role, token) as session:
+                self.assertEqual(session.execute("SELECT count(*), current_setting('is_superuser') "
+                                                 "FROM web").fetchone(), (4, "off"), user)
+        self.assertIn("is wrong", self.refusal("~bob", PASSWORD))
+
+    def test_users_inherit_nothing_and_cannot_take_all_connections(self):
+        self.start_node_with_users()
+        self.start_service()
+        old = self.log_in("grafana", self.token)
+        old.execute("ALTER ROLE grafana SET carillon.strict = on")
+        with self.connect("grafana", self.cli("user", "token", "grafana")) as same:
+            self.assertEqual(same.execute("SHOW carillon.strict").fetchone(), ("on",))
+        self.assertEqual(old.execute(
+            "SELECT rolconnlimit, current_setting('max_connections')::int > 2 * rolconnlimit "
+            "FROM pg_roles WHERE rolname = user").fetchone(), (100, True))
+        with self.assertRaises(psycopg.errors.InsufficientPrivilege):
+            old.execute("ALTER ROLE grafana CONNECTION LIMIT -1")
+        self.cli("user", "remove", "grafana")
+        self.cli("user", "create", "grafana", "--read", "shop", "--no-password")
+        new = self.log_in("grafana", self.cli("user", "token", "grafana"))
+        self.assertCountEqual(new.execute(TABLES).fetchall(), [("shop.events",), ("shop.payment",)])
+        self.assertEqual(new.execute("SHOW carillon.strict").fetchone(), ("off",))
+        with self.assertRaises(psycopg.OperationalError):
+            old.execute("SELECT 1")
+        removed = "SELECT FROM pg_roles WHERE rolname ~ '^removed '"
+        self.wait_until(lambda: not new.execute(removed).fetchall(), "the old role is dropped")
+
+    def unpack_release(self):
+        """Returns private-server of 0.6.0, beside this build's library, and its environment."""
+        scripts = f"{self.folder}/release"
+        shutil.copytree(pathlib.Path(support.CLI).parent.parent / "postgres", scripts,
+                        ignore=shutil.ignore_patterns("data", "*.sql"))
+        subprocess.run(["tar", "-C", scripts, "-xf", pathlib.Path(
+            support.REPOSITORY, "tests/data/released/9ef094c5/postgres.tar.zst")], check=True)
+        os.mkdir(f"{scripts}/data")  # or it would take that of an installed package
+        settings = {"FOLDER": self.folder, "NODES": self.node.http, "BUCKET": "events",
+                    "ROLE": "postgres", "CERTS": self.admin["CARILLON_CERTS"],
+                    "TLS_CERTIFICATE": f"{self.etc}/tls.crt", "TLS_KEY": f"{self.etc}/tls.key"}
+        return f"{scripts}/private-server", {f"CARILLON_PSQL_{name}": value
+                                             for name, value in settings.items()}
+
+    def test_the_data_of_0_6_0_opens_with_its_views(self):
+        self.start_node_with_users()
+        self.cli("view", "create", "pages", "SELECT date_trunc('hour', time) AS t, count(*) AS n "
+                 "FROM events GROUP BY t", "--since", "-2h")
+        script, settings = self.unpack_release()
+        create = "CREATE VIEW slow AS SELECT page, ms FROM web WHERE ms > 5"
+        subprocess.run([script, "run", "-qXc", create], env={**os.environ, **settings}, check=True)
+        with open(self.etc / "service.log", "ab") as log:
+            self.service = self.spawn(script, "serve", stdout=log, stderr=log, environment={
+                **settings, "CARILLON_PSQL_LISTEN": f"127.0.0.1:{self.port}"})
+        self.await_service()
+        self.log_in("admin", PASSWORD).close()
+        with psycopg.connect(host=f"{self.folder}/service", port=self.port, user="postgres",
+                             dbname="admin") as owner:
+            owner.execute(create)
+        self.stop_service()
+
+        self.load("events", [{"type": "WEB", "ms": 5.25, "timestamp": self.minute}])
+        query = "SELECT sum(ms), (SELECT min(ms) FROM events WHERE ms > 5) FROM slow"
+        self.assertEqual(self.cli("psql", "--data", self.folder, "--http", self.node.http, "--",
+                                  "-qAtXc", query), "45.25|5.25")
+        self.start_service()
+        admin = self.log_in("admin", PASSWORD)
+        self.assertEqual(admin.execute(query).fetchone(), (45.25, 5.25))
+        self.assertEqual(admin.execute("SELECT sum(n) FROM pages, shop.payment").fetchone(), (5,))
+        self.wait_until(lambda: not os.path.exists(f"{self.folder}/data/postmaster.pid"),
+                        "the private server has stopped")
 
     def test_a_cluster_without_users_admits_nobody(self):
         self.node = self.start()
