@@ -176,7 +176,8 @@ class ChangeSearch {
     if (steps.size() < Shortest()) return std::nullopt;
     const LevelSample before = SumOf(shaped_, steps);
     const LevelSample during = shaped_.Sum(range);
-    const double score = EvidenceBeyondWander(rises, during, before);
+    const double score = EvidenceBeyondWander(rises, during, before) /
+                         std::max(1.0, ErrorsOfOneFailure(range) / *noise_);
     if (score < kEvidenceOfChange || !IsLarge(rises, during, before, LeastRatioOf(measure_)) ||
         (range.size() > 1 &&
          EvidenceBeyondWander(rises, WithoutPeak(rises, range), before) < kEvidenceWithoutPeak)) {
@@ -194,6 +195,20 @@ class ChangeSearch {
     change.is_ongoing = !is_over;
     change.score = score;
     return change;
+  }
+
+  // One failed request can be an error in several spans and lines. If failures are so rare that
+  // some steps have none, the noise does not show that, but the smallest step with errors does.
+  double ErrorsOfOneFailure(StepRange range) const {
+    constexpr double kMaxErrorsOfFailure = 10;
+    if (measure_ != Measure::kErrors) return 1;
+    double fewest = kMaxErrorsOfFailure;
+    bool has_gap = false;
+    for (const StepTally& step : history_.steps.subspan(range.first, range.size())) {
+      if (step.errors > 0) fewest = std::min(fewest, step.errors);
+      has_gap = has_gap || (step.errors == 0 && step.events > 0);
+    }
+    return has_gap ? fewest : 1;
   }
 
   // Whether the steps `after` a change have the baseline again, and not the level `during` it.

@@ -90,6 +90,12 @@ TEST_P(AnomaliesTest, FindsThatRareEventsHaveBecomeRarer) {
   ExpectOngoing(Measure::kCount, Kind::kDown, 96, 5, /*screen_minutes=*/60);
 }
 
+TEST_P(AnomaliesTest, TwoFailedRequestsWithSeveralSpansAreNoChange) {
+  Add(75, 14, 0);
+  steps_[295].errors = steps_[299].errors = 4;
+  EXPECT_THAT(Judge().changes, IsEmpty());
+}
+
 TEST_P(AnomaliesTest, FindsASilence) {
   Add(73, 2);
   Add(2, 0);
