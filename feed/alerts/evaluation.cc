@@ -186,7 +186,9 @@ void AddAnomalyRows(const AnomalyReport& report, const AlertState& state,
   const auto add_if_room = [&](AlertRow* row) {
     if (evaluation->rows.size() < kMaxAlertRows) AddRow(std::move(*row), evaluation);
   };
-  for (AlertRow& row : UnrecoveredRows(report, state, evaluation->rows)) add_if_room(&row);
+  std::vector<AlertRow> found = evaluation->rows;
+  found.insert(found.end(), further.begin(), further.end());
+  for (AlertRow& row : UnrecoveredRows(report, state, found)) add_if_room(&row);
   for (AlertRow& row : further) add_if_room(&row);
 }
 

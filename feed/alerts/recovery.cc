@@ -84,6 +84,13 @@ bool IsUnrecovered(const AnomalyReport& report, const AlertState& state,
   return instance.last_seen_at == 0 && LacksEvents(row, state);
 }
 
+bool HasWorseRow(const std::vector<AlertRow>& rows, const AlertLabels& of_change) {
+  return std::ranges::any_of(rows, [&](const AlertRow& row) {
+    AlertLabels labels = row.labels;
+    return labels.erase(kWorseLabel) > 0 && labels == of_change;
+  });
+}
+
 }  // namespace
 
 std::string SeriesLabelOf(const std::string& name) {
@@ -100,10 +107,12 @@ std::vector<AlertRow> UnrecoveredRows(const AnomalyReport& report, const AlertSt
     AlertLabels labels = instance.row.labels;
     if (instance.phase != AlertPhase::kFiring || instance.is_failure() || has(found, labels))
       continue;
-    // A row of a worsening stays with the first row of its change, which precedes it.
-    const bool stays = labels.erase(kWorseLabel) > 0
-                           ? instance.last_seen_at == 0 && has(kept, labels)
-                           : IsUnrecovered(report, state, instance);
+    // A row of a worsening stays with the first row of its change, which precedes it, and beside
+    // the row of a later stage.
+    const bool stays =
+        labels.erase(kWorseLabel) > 0
+            ? instance.last_seen_at == 0 && (has(kept, labels) || HasWorseRow(found, labels))
+            : IsUnrecovered(report, state, instance);
     if (!stays) continue;
     AlertRow& row = kept.emplace_back(instance.row);
     const auto level = report.LevelOf(StepsOfRow(report, row), MeasureOfRow(row));

@@ -113,6 +113,12 @@ TEST_F(WorseningTest, AHostThatDoesNotReturnFromATotalOutageFires) {
   EXPECT_THAT(Play({.silent_hosts = 1}, 1), ElementsAre(HasSubstr("resolved (`1`: was silent")));
 }
 
+TEST_F(WorseningTest, AWorseStageDoesNotResolveAMilderOne) {
+  alert_.resolve_after_seconds = 0;
+  for (const double ms : {100, 500, 5000}) Play({.ms = ms}, 2);
+  for (const AlertChange& change : state_.changes) EXPECT_EQ(change.instance.resolved_at, 0U);
+}
+
 TEST_F(WorseningTest, ErrorsDoNotBecomeTheBaseline) {
   Play({.error_share = 0.3}, 2);
   now_ += 86'400;
