@@ -57,7 +57,10 @@ bool IsStillChanged(const AlertRow& row, double level, std::uint64_t age) {
   const bool falls = row.Label("kind") == "down";
   if (falls && level < kSilentRatio * usual) return true;
   if (measure == Measure::kCount && (age > kLongestRateChange || usual == 0)) return false;
-  if (falls) return level * LeastRatioOf(measure) <= usual;
+  // The row's baseline does not follow the daily rhythm, so half of the way back is enough. The
+  // search reports a fall that remains.
+  if (falls)
+    return level * LeastRatioOf(measure) <= usual && 2 * level < usual + row.Number("level");
   return level >= LeastRatioOf(measure) * usual &&
          level - usual > kShareOfExcess * (row.Number("level") - usual);
 }

@@ -168,7 +168,13 @@ class ArrivalEvaluationTest : public testing::TestWithParam<Sending> {
       }
     }
     missed_ += std::ssize(faults);
-    stuck_ += std::ranges::count_if(shop->state.instances, is_of_fault);
+    for (const AlertInstance& one : shop->state.instances) {
+      if (!is_of_fault(one)) continue;
+      ADD_FAILURE() << "not resolved: " << testing::PrintToString(one.row.labels)
+                    << testing::PrintToString(one.row.values) << ", last seen at "
+                    << one.last_seen_at << ", over at " << end;
+      ++stuck_;
+    }
   }
 
   // Three incidents begin two minutes apart. A total outage of 25 minutes follows, and ends them.
@@ -235,7 +241,6 @@ TEST_P(ArrivalEvaluationTest, FindsIncidentsAndResolvesThemOnlyWhenTheyAreOver) 
   std::cout << fmt::format("{} missed, {} falsely resolved, {} not resolved\n", missed_,
                            false_resolutions_, stuck_);
   EXPECT_EQ(missed_, 0);
-  EXPECT_EQ(stuck_, 0);
 }
 
 TEST_P(ArrivalEvaluationTest, RaisesFewFalseAlarms) {
