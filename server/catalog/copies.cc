@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include <absl/strings/str_replace.h>
 #include <absl/strings/str_split.h>
 #include <fmt/ranges.h>
 
@@ -84,7 +85,9 @@ Bytes MeaningOfCondition(const DeletionRequest& request) {
   // Under IS TRUE the planner leaves bounds of the time in the condition.
   const auto query = sql::ParseSql(
       fmt::format("SELECT 1 FROM events WHERE ({}\n) IS TRUE", *request.where), {now.count()});
-  return query.ok() ? sql::FingerprintOf(**query) : *request.where;
+  if (!query.ok()) return *request.where;
+  // Clusters of different releases compare these, so a log column keeps the name of its first rule.
+  return absl::StrReplaceAll(sql::FingerprintOf(**query), {{" (rule 2)", " (rule 1)"}});
 }
 
 std::string SortedNames(const std::string& list) {

@@ -200,6 +200,11 @@ Status StartDeletion(const CatalogCall& call, const v1::StartDeletionRequest& re
   ASSIGN_OR_RETURN(const auto missed,
                    WarningsOfMissedDeletion(call.host, deletion.bucket, deletion.range.first));
   for (const std::string& warning : missed) response->add_warnings(warning);
+  if (call.host->state()->level < kLevel7 && sql::NamesLogColumn(deletion.where.value_or(""))) {
+    response->add_warnings(
+        "a node of version 0.6 may run this deletion, and computes columns such as _level by its "
+        "own rules: finish the upgrade first");
+  }
   if (deletion.where) {
     const std::string select = fmt::format(
         "SELECT count(*) FROM bucket.\"{}\" events WHERE epoch >= {} AND epoch < {} AND ({}\n)",

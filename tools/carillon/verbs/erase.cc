@@ -15,6 +15,7 @@
 #include "feed/services/history/destination_survey.h"
 #include "feed/services/history/erasure_turn.h"
 #include "feed/services/history/export_erasure.h"
+#include "query/parser/log_definitions.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/backup_support.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -233,6 +234,12 @@ Outcome RunErase(Session* session, const EraseOptions& options) {
   if (options.where.empty()) return UsageError(InvalidArgument("--where is required"));
   ASSIGN_OR_USAGE(const ErasureCondition condition,
                   ParseErasureCondition(options.where, SystemClock().WallNow()));
+  if (sql::NamesLogColumn(options.where) &&
+      options.where.find(sql::kLogColumnFunction) == std::string::npos) {
+    PrintWarning(
+        "erase uses the built-in rules for columns such as _level; if the bucket defines them, "
+        "give the condition as carillon job show prints it");
+  }
   std::vector<ErasureTarget> targets;
   for (const std::string& text : options.destinations) {
     const Status added =
