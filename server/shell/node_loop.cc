@@ -171,7 +171,13 @@ void NodeLoop::GetOne(GetChunksInput get, std::shared_ptr<StreamReceiver> receiv
     const RequestId request = get.request;
     Open(request, std::move(get), std::move(receiver), std::move(trace));
   };
-  if (!IsBulk(kind)) return open();
+  const auto reads_directly = [this] {
+    const Instant now = clock_->Now();
+    const std::lock_guard lock(published_mutex_);
+    return now < direct_reads_until_;
+  };
+  // Otherwise Open only posts the get, which must not wait behind reads that hang.
+  if (!IsBulk(kind) || !reads_directly()) return open();
   store_->Read(std::move(open), kind);
 }
 
