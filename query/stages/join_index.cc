@@ -263,7 +263,7 @@ JoinIndex::Candidates JoinIndex::Find(std::span<const Value> row, Scratch* scrat
     if (entry == group_of_hash_.end()) return {.examples = {groups_.back().limit - 1}};
     group = &groups_[entry->second];
   }
-  const RowSpan all{.first = group->first, .limit = group->limit};
+  const SortedSpan all{.first = group->first, .limit = group->limit};
   Candidates found{
       .span = all, .group = all, .is_exact = group->is_uniform && HasKeys(group->row, keys)};
   for (const Bound& bound : bounds_) {
@@ -301,7 +301,7 @@ std::optional<Value> JoinIndex::SearchedValue(const Bound& bound, const Value& v
 
 void JoinIndex::Narrow(const Bound& bound, const Value& value, Candidates* found) const {
   const std::vector<std::uint32_t>& rows = bound.extremes.empty() ? sorted_ : bound.extremes;
-  RowSpan& span = found->span;
+  SortedSpan& span = found->span;
   const auto end_of = [&](const auto& is_before) {
     const std::uint32_t* const end =
         std::partition_point(rows.data() + span.first, rows.data() + span.limit,
@@ -309,7 +309,7 @@ void JoinIndex::Narrow(const Bound& bound, const Value& value, Candidates* found
     return static_cast<std::size_t>(end - rows.data());
   };
   if (const std::uint32_t kind = BitOfKind(value.kind); bound.kinds != kind) {
-    const RowSpan all = span;
+    const SortedSpan all = span;
     span.first = end_of([kind](const Value& one) { return BitOfKind(one.kind) < kind; });
     span.limit = end_of([kind](const Value& one) { return BitOfKind(one.kind) == kind; });
     if (all.first < span.first) found->examples.push_back(static_cast<std::uint32_t>(all.first));
@@ -322,7 +322,7 @@ void JoinIndex::Narrow(const Bound& bound, const Value& value, Candidates* found
 }
 
 // The least leaf of `ranks_`.
-std::uint64_t JoinIndex::FirstIn(RowSpan span) const {
+std::uint64_t JoinIndex::FirstIn(SortedSpan span) const {
   std::uint64_t least = UINT64_MAX;
   for (std::size_t from = span.first + sorted_.size(), to = span.limit + sorted_.size(); from < to;
        from /= 2, to /= 2) {
@@ -332,7 +332,7 @@ std::uint64_t JoinIndex::FirstIn(RowSpan span) const {
   return least;
 }
 
-Status JoinIndex::ForEach(RowSpan span, Visit visit) const {
+Status JoinIndex::ForEach(SortedSpan span, Visit visit) const {
   bool wants_more = true;
   if (ranks_.empty()) {
     for (std::size_t i = 0; i < span.size() && wants_more; ++i) {
@@ -343,10 +343,10 @@ Status JoinIndex::ForEach(RowSpan span, Visit visit) const {
   // The first position of a span splits it in two. A heap has the spans that remain.
   struct Rest {
     std::uint64_t first_leaf = 0;
-    RowSpan span;
+    SortedSpan span;
   };
   std::vector<Rest> heap;
-  const auto push = [&](RowSpan rest) {
+  const auto push = [&](SortedSpan rest) {
     if (rest.size() == 0) return;
     heap.push_back({.first_leaf = FirstIn(rest), .span = rest});
     std::ranges::push_heap(heap, std::greater(), &Rest::first_leaf);

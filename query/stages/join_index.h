@@ -23,8 +23,8 @@ namespace carillon::sql {
 class JoinIndex {
  public:
   struct Candidates {
-    RowSpan span = {};  // has all matches
-    RowSpan group = {};
+    SortedSpan span = {};  // has all matches
+    SortedSpan group = {};
     bool is_exact = false;  // its rows meet all conditions but other_conditions()
     // Positions outside of `span` that may have a wrong type. Comparing them gives the warning.
     absl::InlinedVector<std::uint32_t, 2> examples = {};
@@ -52,7 +52,7 @@ class JoinIndex {
   // `row` is the joined row, with the columns of the tables before.
   Candidates Find(std::span<const Value> row, Scratch* scratch) const;
   // Visits the positions of Candidates::span, by JoinStep::order if it knows_order().
-  Status ForEach(RowSpan span, Visit visit) const;
+  Status ForEach(SortedSpan span, Visit visit) const;
 
  private:
   using Keys = absl::InlinedVector<Value, 8>;  // GCC 12 warns falsely if expression.cc differs
@@ -93,7 +93,7 @@ class JoinIndex {
   }
   static std::optional<Value> SearchedValue(const Bound& bound, const Value& value);
   void Narrow(const Bound& bound, const Value& value, Candidates* found) const;
-  std::uint64_t FirstIn(RowSpan span) const;
+  std::uint64_t FirstIn(SortedSpan span) const;
 
   const std::span<const Column> columns_;
   const std::uint32_t table_;

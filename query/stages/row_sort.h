@@ -9,12 +9,12 @@
 namespace carillon::sql {
 
 // Some positions in the order of sorted rows.
-struct RowSpan {
+struct SortedSpan {
   std::size_t first = 0;
   std::size_t limit = 0;
 
   std::size_t size() const { return limit - first; }
-  friend bool operator==(const RowSpan&, const RowSpan&) = default;
+  friend bool operator==(const SortedSpan&, const SortedSpan&) = default;
 };
 
 // Returns the numbers of `rows` in the order of `keys`, whose slots are columns; other keys count

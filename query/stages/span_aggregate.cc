@@ -44,7 +44,7 @@ SpanAggregate::SpanAggregate(const Aggregate* aggregate, Rows rows, const Limits
       lease_(limits->budget) {}
 
 StatusOr<Value> SpanAggregate::Compute(const Request& request) {
-  const RowSpan span = request.span;
+  const SortedSpan span = request.span;
   if (!aggregate_.argument && !aggregate_.filter) {
     return Value::Integer(static_cast<std::int64_t>(span.size()));
   }
@@ -61,8 +61,8 @@ StatusOr<Value> SpanAggregate::Compute(const Request& request) {
 }
 
 // The state of a span that slides begins at a block, so that it also serves the next few spans.
-StatusOr<Value> SpanAggregate::ByTree(RowSpan span, Series* series) {
-  RowSpan& held = series->held;
+StatusOr<Value> SpanAggregate::ByTree(SortedSpan span, Series* series) {
+  SortedSpan& held = series->held;
   if (held.limit == span.limit && span.first + 1 == held.first && series->last == held) {
     RETURN_IF_ERROR(AddRows({.first = span.first, .limit = held.first}, &series->state));
     held = span;  // it grows backwards, and needs no tree
@@ -84,8 +84,8 @@ StatusOr<Value> SpanAggregate::ByTree(RowSpan span, Series* series) {
   return merged_.Result(aggregate_, &scratch_);
 }
 
-StatusOr<Value> SpanAggregate::BySliding(RowSpan span, Series* series) {
-  RowSpan& held = series->held;
+StatusOr<Value> SpanAggregate::BySliding(SortedSpan span, Series* series) {
+  SortedSpan& held = series->held;
   const auto distance = [](std::size_t a, std::size_t b) { return a < b ? b - a : a - b; };
   const std::size_t moves = distance(held.first, span.first) + distance(held.limit, span.limit);
   if (series->values == nullptr || moves > span.size()) {
@@ -109,9 +109,9 @@ StatusOr<Value> SpanAggregate::BySliding(RowSpan span, Series* series) {
 }
 
 // A span that contains the one before only adds its further rows.
-StatusOr<Value> SpanAggregate::ByGrowing(RowSpan span, Series* series) {
+StatusOr<Value> SpanAggregate::ByGrowing(SortedSpan span, Series* series) {
   constexpr std::uint64_t kStepsToSortRow = 10;
-  RowSpan& held = series->held;
+  SortedSpan& held = series->held;
   if (series->values != nullptr || span.first > held.first || span.limit < held.limit) {
     series->values.reset();
     series->state = AggregateState();
@@ -126,7 +126,7 @@ StatusOr<Value> SpanAggregate::ByGrowing(RowSpan span, Series* series) {
   return series->state.Result(aggregate_, &scratch_);
 }
 
-Status SpanAggregate::AddRows(RowSpan span, AggregateState* state) {
+Status SpanAggregate::AddRows(SortedSpan span, AggregateState* state) {
   for (std::size_t position = span.first; position < span.limit; ++position) {
     RETURN_IF_ERROR(poller_.Step());
     const Value input = InputAt(position);
@@ -136,7 +136,7 @@ Status SpanAggregate::AddRows(RowSpan span, AggregateState* state) {
 }
 
 // No thread waits for the tree: a poll of its builder may wait for that thread's turn to end.
-Status SpanAggregate::AddBlocks(RowSpan span, AggregateState* state) {
+Status SpanAggregate::AddBlocks(SortedSpan span, AggregateState* state) {
   if (span.size() < 4 * kTreeFanOut) return AddRows(span, state);
   StateTree& tree = *rows_.tree;
   if (!tree.is_built_) {
@@ -171,7 +171,7 @@ Status SpanAggregate::BuildTree() {
     RETURN_IF_ERROR(CoverMemory(bytes, &tree.lease_));
     std::vector<AggregateState> level(blocks);
     for (std::size_t block = 0; block < blocks; ++block) {
-      const RowSpan below{.first = block * kTreeFanOut, .limit = (block + 1) * kTreeFanOut};
+      const SortedSpan below{.first = block * kTreeFanOut, .limit = (block + 1) * kTreeFanOut};
       if (tree.levels_.empty()) {
         RETURN_IF_ERROR(AddRows(below, &level[block]));
       } else {

@@ -56,7 +56,7 @@ class SpanAggregate {
     std::string_view spans;      // for errors: "the frames of a window"
   };
   struct Request {
-    RowSpan span;
+    SortedSpan span;
     std::size_t series = 0;  // a span starts from the work for the last one of its series
     bool is_fixed = false;   // no other span overlaps it
   };
@@ -71,20 +71,20 @@ class SpanAggregate {
 
  private:
   struct Series {
-    RowSpan held;  // by `values` if that is set, else by `state`
+    SortedSpan held;  // by `values` if that is set, else by `state`
     AggregateState state;
     std::unique_ptr<SlidingValues> values;
-    std::optional<RowSpan> last;
+    std::optional<SortedSpan> last;
     Value result;  // of `last`; its string is `text`
     std::string text;
     std::size_t bytes = 0;
   };
 
-  StatusOr<Value> ByTree(RowSpan span, Series* series);
-  StatusOr<Value> BySliding(RowSpan span, Series* series);
-  StatusOr<Value> ByGrowing(RowSpan span, Series* series);
-  Status AddRows(RowSpan span, AggregateState* state);
-  Status AddBlocks(RowSpan span, AggregateState* state);
+  StatusOr<Value> ByTree(SortedSpan span, Series* series);
+  StatusOr<Value> BySliding(SortedSpan span, Series* series);
+  StatusOr<Value> ByGrowing(SortedSpan span, Series* series);
+  Status AddRows(SortedSpan span, AggregateState* state);
+  Status AddBlocks(SortedSpan span, AggregateState* state);
   Status BuildTree();
   Value InputAt(std::size_t position);
   void WarnOfInput(std::size_t position, const Value& input);

@@ -162,24 +162,24 @@ class WindowRun {
     while (found > first_ && !is_before(found - 1)) --found;
     return found;
   }
-  StatusOr<RowSpan> FrameOf(std::size_t position) {
+  StatusOr<SortedSpan> FrameOf(std::size_t position) {
     ASSIGN_OR_RETURN(const std::size_t first, Locate(window_.frame.start, false, position));
     ASSIGN_OR_RETURN(const std::size_t limit, Locate(window_.frame.end, true, position));
-    return RowSpan{.first = first, .limit = std::max(first, limit)};
+    return SortedSpan{.first = first, .limit = std::max(first, limit)};
   }
 
   // Frames that reach to the end of the partition only grow if the last row comes first.
   Status AggregateFrames() {
     const AggregateKind kind = window_.aggregate.kind;
     const bool is_backwards = window_.frame.end.direction > 0 && !window_.frame.end.offset;
-    ASSIGN_OR_RETURN(const RowSpan of_first, FrameOf(first_));
-    ASSIGN_OR_RETURN(const RowSpan of_last, FrameOf(limit_ - 1));
-    std::optional<RowSpan> last;
+    ASSIGN_OR_RETURN(const SortedSpan of_first, FrameOf(first_));
+    ASSIGN_OR_RETURN(const SortedSpan of_last, FrameOf(limit_ - 1));
+    std::optional<SortedSpan> last;
     Value value;
     for (std::size_t i = 0; i < limit_ - first_; ++i) {
       RETURN_IF_ERROR(poller_.Step());
       const std::size_t position = is_backwards ? limit_ - 1 - i : first_ + i;
-      ASSIGN_OR_RETURN(const RowSpan frame, FrameOf(position));
+      ASSIGN_OR_RETURN(const SortedSpan frame, FrameOf(position));
       if (std::exchange(last, frame) != frame) {
         ASSIGN_OR_RETURN(value,
                          aggregate_.Compute({.span = frame, .is_fixed = of_first == of_last}));
@@ -224,7 +224,7 @@ class WindowRun {
   }
 
   StatusOr<Value> ValueInFrame(std::size_t position) {
-    ASSIGN_OR_RETURN(const RowSpan frame, FrameOf(position));
+    ASSIGN_OR_RETURN(const SortedSpan frame, FrameOf(position));
     const auto size = static_cast<std::int64_t>(frame.limit - frame.first);
     if (size == 0) return Value::Null();
     std::int64_t number = window_.function == Window::Function::kLastValue ? size : 1;
@@ -290,7 +290,7 @@ class WindowRun {
   std::size_t limit_ = 0;
   std::vector<std::uint32_t> group_starts_;  // of its peers; the last is `limit_`
   std::vector<std::uint32_t> groups_;        // of each of its rows
-  RowSpan edges_;                            // that LocateValue has found last
+  SortedSpan edges_;                         // that LocateValue has found last
   Warnings warnings_;
   Scratch scratch_{&warnings_};
   StateTree tree_;
