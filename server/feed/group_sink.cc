@@ -146,7 +146,16 @@ std::size_t GroupSink::OpenBatches() const {
 
 bool GroupSink::IsFull() const {
   const std::size_t postponed = group_.files ? 0 : retries_.Postponed().size();
-  return OpenBatches() >= kMaxOpen + std::min(postponed, kMaxPostponedBatches);
+  std::size_t open = OpenBatches();
+  if (open >= kMaxOpen && !store_->clock().SettledNow()) {  // then no consumer gets expired batches
+    const std::uint64_t stored = store_->Edges(group_.bucket).stored.value();
+    for (const auto& [start, held] : windows_) {
+      if (start + group_.window + kClockToleranceSeconds >= stored) break;
+      for (const GroupBatch& batch : held.window.batches()) open -= batch.done ? 0 : 1;
+      open -= held.window.IsReportDue(group_) ? 1 : 0;
+    }
+  }
+  return open >= kMaxOpen + std::min(postponed, kMaxPostponedBatches);
 }
 
 bool GroupSink::HasOpenIn(const EpochRange& range) const {
