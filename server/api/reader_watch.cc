@@ -9,6 +9,8 @@
 
 #include "base/process/log.h"
 #include "net/http/server_limits.h"
+#include "proto/byte_buffer.h"
+#include "server/api/request_parser.h"
 #include "server/api/status_codec.h"
 
 namespace carillon {
@@ -55,14 +57,31 @@ class ResponseInterceptor final : public grpc::experimental::Interceptor {
   std::optional<ReaderWatch::Reader> reader_;
 };
 
+// gRPC's own health service takes its request as bytes, which the server does not decompress.
+class HealthInterceptor final : public grpc::experimental::Interceptor {
+ public:
+  void Intercept(grpc::experimental::InterceptorBatchMethods* batch) override {
+    if (batch->QueryInterceptionHookPoint(InterceptionHookPoints::POST_RECV_MESSAGE)) {
+      auto* const request = static_cast<grpc::ByteBuffer*>(batch->GetRecvMessage());
+      if (request != nullptr && request->Length() > 0) {
+        if (auto bytes = UnpackRequest(*request); bytes.ok()) *request = ToByteBuffer(*bytes);
+      }
+    }
+    batch->Proceed();
+  }
+};
+
 class ResponseInterceptors final : public grpc::experimental::ServerInterceptorFactoryInterface {
  public:
   explicit ResponseInterceptors(ReaderWatch* watch) : watch_(watch) {}
 
   grpc::experimental::Interceptor* CreateServerInterceptor(ServerRpcInfo* call) override {
+    const std::string_view method = call->method() == nullptr ? "" : call->method();
+    if (method == "/grpc.health.v1.Health/Check" || method == "/grpc.health.v1.Health/Watch") {
+      return new HealthInterceptor;
+    }
     if (call->type() != ServerRpcInfo::Type::UNARY) return nullptr;
     // Writes do not pay for it, and their acknowledgements are never withheld.
-    const std::string_view method = call->method();
     const bool is_write = method.ends_with("/PutChunk") || method.ends_with("/CommitSecond") ||
                           method.ends_with("/Claim");
     return is_write ? nullptr : new ResponseInterceptor(watch_, call->server_context());
