@@ -281,7 +281,12 @@ StatusOr<AlertEvaluation> Evaluate(const Alert& alert, const AlertState& state, 
   const AnomalyRequest request = AnomalyRequestOf(alert, state, now);
   ASSIGN_OR_RETURN(AnomalyReport report, FindAnomalies(request, now, run, caller));
   RETURN_IF_ERROR(ExcuseBeginning(alert.anomalies->bucket, run, caller, &report));
-  AlertEvaluation evaluation = EvaluationOfAnomalies(report, state);
+  // What a filter selects may end for good, as a series may.
+  AlertState known = state;
+  std::erase_if(known.instances, [&](const AlertInstance& one) {
+    return !alert.anomalies->where.empty() && one.active_at + kLongestAnomaly < now;
+  });
+  AlertEvaluation evaluation = EvaluationOfAnomalies(report, known);
   if (alert.version >= 6 && std::ranges::any_of(evaluation.rows, IsRowOfErrors)) {
     // An alarm without a sample is better than none.
     AddErrorSamples(
