@@ -86,10 +86,11 @@ Datum Null(bool* is_null) {
 // The advice is in the message, because dashboards show no hints.
 [[noreturn]] void ReportMisfit(std::string_view value, const ColumnType& type) {
   constexpr int kMaxShownBytes = 100;
+  const char* text = pnstrdup(value.data(), value.size());
   ereport(ERROR, errcode(ERRCODE_DATA_EXCEPTION),
           errmsg("the value %.*s does not fit the type %s%s: run SELECT carillon_refresh()",
-                 pg_mbcliplen(value.data(), static_cast<int>(value.size()), kMaxShownBytes),
-                 value.data(), format_type_be(type.type),
+                 pg_mbcliplen(text, static_cast<int>(value.size()), kMaxShownBytes), text,
+                 format_type_be(type.type),
                  type.name == nullptr ? "" : psprintf(" of the column %s", type.name)),
           errhint("A refresh widens the column, or adds another one if a view uses the column. "
                   "For older events, pass since => '7 days'."));
