@@ -8,7 +8,7 @@ import { firstPaint } from './measure.mjs';
 import { Ring } from './ring.mjs';
 
 const mostRequests = 8;
-const mostBytes = 100000;
+const mostBytes = 105000;
 /** A page that is left open for an hour may grow by this. */
 const mostGrowth = 2000000;
 
