@@ -98,6 +98,7 @@ class SearchTest(support.NodeTest):
 
         load_burst(500)
         self.wait_until(lambda: glob.glob(f"{self.directory}/columns/*.columns"), "a file", 180)
+        self.await_columns()  # a file has its name before queries can use it
         self.assertIn("without a column: event", self.plan(search))
         self.wait_until(lambda: "without a column" not in self.plan(search), "all columns", 180)
         before = self.opened_bytes()
