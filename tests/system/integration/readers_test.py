@@ -28,6 +28,7 @@ OTHERS = {
 OTHER_PARTS = """copies saved jobs dictionaries cluster nodes activity sizes tenants collectors ring
     levels""".split()
 OTHER_ROUTES = {
+    "list the chunks of one manifest": "GET /v1/seconds/{second}",
     "write": "POST /v1/events, POST /v1/seconds/{second}, PUT /v1/chunks/{key}",
     "return no events; delete_test has their states":
         "POST /v1/buckets/{name}/delete, POST /v1/buckets/{name}/remove",
