@@ -215,14 +215,22 @@ class S3 final : public Destination {
     const auto found = SendWithCredentials(read, FileContent(""), [] { return true; });
     if (found.status().code() == StatusCode::kPermissionDenied) {
       // A writer that may not read has to believe an empty response.
-      if (request.method == "GET" || answer.body.empty()) return OkStatus();
-      return NotFromS3(Describe(request.name));
+      if (request.method == "GET") return CheckByReadingAgain(request, answer);
+      return answer.body.empty() ? OkStatus() : NotFromS3(Describe(request.name));
     }
     RETURN_IF_ERROR(found.status());
     // So does the writer to a plain server that only takes uploads.
     if (is_put && !*found && answer.body.empty() && !sends_request_ids_) return OkStatus();
     const bool is_proven = is_put ? *found && (*found)->body == content.bytes() : !*found;
-    return is_proven ? OkStatus() : NotFromS3(Describe(request.name));
+    if (!is_proven) return NotFromS3(Describe(request.name));
+    return request.method == "GET" ? CheckByReadingAgain(request, answer) : OkStatus();
+  }
+
+  // The proxy may have ended its maintenance between the read and the proof.
+  Status CheckByReadingAgain(const Request& read, const Object& answer) {
+    ASSIGN_OR_RETURN(const std::optional<Object> again,
+                     SendWithCredentials(read, FileContent(""), [] { return true; }));
+    return again && again->body == answer.body ? OkStatus() : NotFromS3(Describe(read.name));
   }
 
   StatusOr<std::optional<Object>> SendWithCredentials(const Request& request,
@@ -320,7 +328,7 @@ class S3 final : public Destination {
       const bool is_list =
           !request.query.empty() && answer.body.find("<ListBucketResult") != std::string::npos;
       const bool needs_proof = !is_list && !ShowsS3(easy, method, answer.body);
-      // No file of ours is a web page. The proxy may be back to normal before Prove asks.
+      // No file of ours is a web page.
       if (needs_proof && method == "GET" && IsWebPage(easy)) return NotFromS3(what);
       return Object{.body = std::move(answer.body),
                     .size = SizeIn(easy),

@@ -56,6 +56,13 @@ class ProofTest(backups.BackupTest):
         for page in PAGES:
             self.assertEqual(self.export_despite(page, "GET", "PUT"), len(self.lines))
 
+    def test_a_page_that_ends_before_the_proof_is_not_read_as_a_file(self):
+        for page in PAGES:
+            once = [page]
+            self.server.page = lambda method, _: once.pop() if method == "GET" and once else None
+            self.run_on(self.node, self.destination, "export", "--from", backups.past_hour(1))
+            self.assertFalse(once)
+
     def test_a_backup_reports_a_failed_check_for_missed_deletions(self):
         self.back_up(self.node, self.destination)
         self.delete(self.node)
