@@ -88,6 +88,30 @@ class QueriesTest(support.NodeTest):
         self.compare([questions.make().replace(judge.MORE, "time > '-2h' AND")
                       for _ in range(QUERIES)])
 
+    def test_column_files_of_the_release_give_the_answers_of_the_events(self):
+        def has_columns(node):
+            plan = self.ask(node, "EXPLAIN ANALYZE SELECT max(ms), max(_level), max(_duration_ms), "
+                                  f"{self.random.random()} FROM events WHERE time > '-6h'").body
+            return b"come from column files" in plan and b"without a column" not in plan
+
+        self.new.output("bucket", "set", "events", "--columns", "off")
+        levels = ["info", "ERROR", 50, "E", None]
+        self.load({**event, "timestamp": event["timestamp"] - 3 * HOUR,
+                   "level": self.random.choice(levels), "order": self.random.randrange(10**12)}
+                  for event in judge.make_events(self.random))
+        self.wait_until(lambda: has_columns(self.old), "the release has built columns", 200)
+        self.old.stop()
+        self.old = self.start(f"{self.root}/old", CONFIG)
+        where = "FROM events WHERE time > '-6h'"
+        self.assertIn(b"come from column files",
+                      self.ask(self.old, f"EXPLAIN ANALYZE SELECT min(ms) {where}").body)
+        questions = judge.Questions(self.random)
+        self.compare([f"SELECT _level, count(*), max(_duration_ms) {where} GROUP BY 1 ORDER BY 1",
+                      *(f"SELECT count(*) {where} AND event::text ILIKE '%{word}%'"
+                        for word in ["ann", "error", *self.random.sample(range(10**5), 20)]),
+                      *(questions.make().replace(judge.MORE, "time > '-6h' AND")
+                        for _ in range(QUERIES))])
+
     def test_joins_windows_and_arrays(self):
         self.load(analyses.make_events(self.random))
         # The queries break ties by the time or the id.
