@@ -57,9 +57,9 @@ Status Follower::Load() {
       state.stored[Checkpoint::DayOf(one.key)].push_back(one.key);
       (void)state.checkpoint.AddDay(one.line);  // the hours that it lacks are compared again
     }
-    // Otherwise the sink would take all seconds before such an hour for late ones.
+    // Otherwise the sink would take all seconds until the end of such an hour for late ones.
     std::erase_if(state.checkpoint.hours, [now = store_->NowSeconds()](const auto& one) {
-      return IsFromFuture(one.first * kHourSeconds, now);
+      return IsFromFuture(EpochsOfHour(one.first).limit.value(), now);
     });
   }
   ASSIGN_OR_RETURN(const std::uint64_t floor, sink_->Load(state.checkpoint));

@@ -74,8 +74,12 @@ StatusOr<ViewChecker::Cover> ViewChecker::CoverOf(const MaintainedView& view, Ep
       StoredPieces stored,
       ListPieces(store_, view, {.first = first_day.first, .limit = range.limit}, allow_partial));
   bool partial = stored.partial;
-  // The hours that are over, and whose events are all there.
   const std::uint64_t now = store_->NowSeconds();
+  // A node whose clock was ahead may have stored an hour that still grows.
+  for (const ViewPiece& piece : stored.pieces()) {
+    if (piece.end() > now) stored.Drop(piece);
+  }
+  // The hours that are over, and whose events are all there.
   const EpochRange checked =
       EpochsFrom(std::max(day, FirstWholeHour(store_->FindBucket(view.bucket), now)),
                  std::min(WholeHoursOf(range).limit.value(), now / kHourSeconds * kHourSeconds));

@@ -120,6 +120,22 @@ class WrongClocksTest(support.NodeTest):
             self.wrong.shift_wall_clock(change)
             self.assertIn(b" 1 event", self.node.output("backup", f"{self.root}/backup", "--once"))
 
+    def test_a_view_does_not_use_an_hour_that_a_wrong_clock_has_ended(self):
+        hour = int(time.time()) // HOUR * HOUR
+        self.wrong.shift_wall_clock(2 * HOUR)
+        with self.wrong.in_use():
+            self.node = self.start(config=CONFIG)
+        self.load(1, hour)
+        self.node.output("view", "create", "sums", "SELECT date_trunc('hour', time) AS t, "
+                                                   "sum(n) AS total FROM events GROUP BY 1")
+        with self.node.client() as client:
+            self.wait_until(lambda: client.get("/v1/seconds", bucket="sums", from_=hour,
+                                               to=hour + 1).json()["seconds"], "a stored hour")
+        self.wrong.shift_wall_clock(-2 * HOUR)
+        self.load(2, hour)
+        self.assertEqual(self.node.output("sql", "--as", "csv", "SELECT total FROM sums").split(),
+                         [b"total", b"3"])
+
     def test_a_start_far_ahead_neither_repeats_nor_skips_a_groups_events(self):
         def consume():
             lines = self.node.output("consume", "billing", "--for", 1).splitlines()
