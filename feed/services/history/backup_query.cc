@@ -9,6 +9,7 @@
 #include "feed/services/backup/restore_source.h"
 #include "query/compute.h"
 #include "query/events/field_check.h"
+#include "query/parser/log_definitions.h"
 #include "query/stages/stages.h"
 
 namespace carillon {
@@ -28,8 +29,13 @@ class BackupQueryRun {
         .read = [this](const auto& query) { return Read(*query, /*checks_fields=*/true); },
         .read_quietly =
             [this](const auto& query) { return Read(*query, /*checks_fields=*/false); }};
-    ASSIGN_OR_RETURN(sql::Result result,
-                     AnswerInStages(query_.sql, query_.options, sources, limits_));
+    sql::StatementDefinitions definitions([this](const std::string& name) {
+      const backup::SavedBucket* const bucket = state_.FindBucket(name);
+      return bucket == nullptr ? LogColumnDefinitions() : bucket->properties.log_columns;
+    });
+    sql::SqlOptions options = query_.options;
+    options.definitions = &definitions;
+    ASSIGN_OR_RETURN(sql::Result result, AnswerInStages(query_.sql, options, sources, limits_));
     for (std::string& warning : WarningsOf(result)) Warn(std::move(warning));
     return BackupAnswer{std::move(result), std::move(warnings_)};
   }

@@ -74,6 +74,19 @@ class LogDefinitionsTest(support.NodeTest):
         self.assertEqual(self.values(f"SELECT n || _level FROM events WHERE {RECENT} ORDER BY n"),
                          ["1error", "2debug"])
 
+    def test_a_backup_is_queried_and_erased_by_its_definition(self):
+        def saved(where):
+            return self.node.output("sql", "--as", "csv", "--backup", backup,
+                                    f"SELECT n FROM events WHERE {RECENT} AND {where}").split()[1:]
+
+        self.fill(self.start(), [{"grade": "error"}, {"grade": "info", "level": "error"}])
+        self.define("_level=grade")
+        backup = f"{self.root}/backup"
+        self.node.output("backup", backup, "--once")
+        self.assertEqual(saved("_level = 'error'"), [b"0"])
+        self.node.output("erase", backup, "--where", "_level = 'error'", "--yes")
+        self.assertEqual(saved("true"), [b"1"])
+
     def test_a_bad_definition_is_refused(self):
         self.node = self.start()
         for name, sql in (("level", "a"), ("_level", "a +"), ("_level", "a) || (b"),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <set>
 #include <thread>
 
 #include "base/contains.h"
@@ -230,22 +231,46 @@ std::string ReportOfErasure(const Session& session, const ErasureTarget& target,
   return text;
 }
 
-Outcome RunErase(Session* session, const EraseOptions& options) {
-  if (options.where.empty()) return UsageError(InvalidArgument("--where is required"));
-  ASSIGN_OR_USAGE(const ErasureCondition condition,
-                  ParseErasureCondition(options.where, SystemClock().WallNow()));
-  if (sql::NamesLogColumn(options.where) &&
-      options.where.find(sql::kLogColumnFunction) == std::string::npos) {
+// The condition `where` by the bucket's log columns, as the backups among `targets` have them.
+StatusOr<std::string> WithSavedLogColumns(const std::string& where, const std::string& bucket,
+                                          const std::vector<ErasureTarget>& targets) {
+  if (!sql::NamesLogColumn(where)) return where;
+  std::set<std::string> forms;
+  for (const ErasureTarget& target : targets) {
+    if (!target.is_backup) continue;
+    ASSIGN_OR_RETURN(const auto state, target.opened.repository->FindState());
+    if (const backup::SavedBucket* saved = state ? state->second.FindBucket(bucket) : nullptr) {
+      forms.insert(sql::WithLogColumnsDefined(where, saved->properties.log_columns));
+    }
+  }
+  if (forms.size() > 1) {
+    return FailedPrecondition(
+        "the backups define the log columns in different ways: give the condition as carillon job "
+        "show prints it");
+  }
+  if (!forms.empty()) return *forms.begin();
+  if (where.find(sql::kLogColumnFunction) == std::string::npos) {
     PrintWarning(
         "erase uses the built-in rules for columns such as _level; if the bucket defines them, "
         "give the condition as carillon job show prints it");
   }
+  return where;
+}
+
+Outcome RunErase(Session* session, const EraseOptions& options) {
+  if (options.where.empty()) return UsageError(InvalidArgument("--where is required"));
+  ASSIGN_OR_USAGE(const ErasureCondition condition,
+                  ParseErasureCondition(options.where, SystemClock().WallNow()));
   std::vector<ErasureTarget> targets;
   for (const std::string& text : options.destinations) {
     const Status added =
         AddErasureTargets(*session, text, condition, options.dictionaries, &targets);
     if (!added.ok()) return OutcomeOfRequest(added);
   }
+  EraseOptions defined = options;
+  ASSIGN_OR_RETURN(defined.where,
+                   WithSavedLogColumns(options.where, session->options.bucket, targets));
+  if (defined.where != options.where) return RunErase(session, defined);
   ErasureTally all;
   for (ErasureTarget& target : targets) {
     target.found.Add(RunOnTarget(condition, options, /*turn=*/nullptr, &target));
