@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "base/model/warning_kind.h"
 #include "base/text/spelling.h"
+#include "query/events/log_column_names.h"
 #include "query/functions/functions.h"
 #include "query/functions/warnings.h"
 #include "query/parser/field_names.h"
@@ -156,7 +157,10 @@ void FieldCheck::DropAlternatives() {
     return part->op == Op::kCoalesce && part->arguments.size() > 1 &&
            ReadsField(*source_, *part, is_found);
   });
-  std::erase_if(missing_, [&](const FieldPath& path) { return !Contains(needed, path); });
+  std::erase_if(missing_, [&](const FieldPath& path) {
+    // A later stage may need an event's own `_level`, which few events have, for a defined column.
+    return !Contains(needed, path) || (path.parts.size() == 1 && IsLogColumnName(path.parts[0]));
+  });
 }
 
 void FieldCheck::Add(ByteSpan ndjson, const std::vector<std::uint32_t>& absent) {

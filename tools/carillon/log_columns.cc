@@ -35,9 +35,14 @@ void ShowLogColumns(Client* client, const std::string& bucket,
     question.sql += fmt::format(", coalesce(left({}::text, 30), 'null')", name);
   }
   heads.push_back({"event"});
-  question.sql += fmt::format(
-      ", left(event::text, 70) FROM bucket.\"{}\" WHERE epoch >= 0 ORDER BY time DESC LIMIT 8",
-      bucket);
+  const std::size_t shown = heads.size();
+  question.sql += ", left(event::text, 70)";
+  // A node warns only of the unknown fields that the query itself names.
+  for (const auto& [name, definition] : columns) {
+    if (!definition.empty()) question.sql += fmt::format(", ({}) IS NULL", definition);
+  }
+  question.sql +=
+      fmt::format(" FROM bucket.\"{}\" WHERE epoch >= 0 ORDER BY time DESC LIMIT 8", bucket);
   const StatusOr<SqlAnswer> answer = client->Query(question);
   if (!answer.ok())
     return PrintWarning(fmt::format("cannot show examples: {}", Message(answer.status())));
@@ -45,8 +50,8 @@ void ShowLogColumns(Client* client, const std::string& bucket,
   Table table(std::move(heads));
   for (const auto& row : answer->rows) {
     std::vector<std::string> cells;
-    cells.reserve(row.size());
-    for (const SqlValue& value : row) cells.push_back(EscapeControls(value.text));
+    cells.reserve(shown);
+    for (std::size_t i = 0; i < shown; ++i) cells.push_back(EscapeControls(row.at(i).text));
     table.Add(std::move(cells));
   }
   fmt::print(stderr, "The newest events:\n{}\n", table.Render());

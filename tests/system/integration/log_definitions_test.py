@@ -50,10 +50,12 @@ class LogDefinitionsTest(support.NodeTest):
     def test_queries_readers_and_deletions_follow_a_definition(self):
         self.fill(self.start_ring(2)[0], [{"grade": "FATAL", "msg": "a"}, {"level": "error"},
                                           {"grade": "FATAL", "_level": "debug"}])
+        self.assertIn("did you mean grade?", self.define("_level=grde"))
         self.assertRegex(self.define("_level=coalesce(grade, 'info')"), r"event +error +\{")
         self.node.output("view", "create", "levels", "SELECT date_trunc('second', time) AS time, "
                          "n, _level, count(*) FROM events GROUP BY 1, 2, 3")
         for source in ("events", "levels", "(SELECT * FROM events) e",
+                       f"(SELECT *, lag(n) OVER (ORDER BY n) FROM events WHERE {RECENT}) e",
                        f"(SELECT * FROM events WHERE {RECENT} ORDER BY n LIMIT 9) e"):
             self.assertEqual(self.values(f"SELECT _level FROM {source} WHERE {RECENT} ORDER BY n"),
                              ["error", "info", "debug"], source)
