@@ -27,6 +27,7 @@ struct HttpRequest {
   std::string query_id;                        // the header X-Carillon-Query-Id
   std::optional<std::string> idempotency_key;  // the first one
   bool has_more_idempotency_keys = false;
+  bool has_content_range = false;
   Bytes body;
   Visit visit;  // as the gate has let it in
   // Has `gone` called if the client closes its end before it is answered. To be called only by the

@@ -55,6 +55,7 @@ StatusOr<PostRequest> ParseBlob(HttpRequest http) {
                    QueryString::Parse(http.query, {"bucket", "commit", "seal"}));
   ASSIGN_OR_RETURN(const bool commits, query.Flag("commit"));
   if (!commits) return InvalidArgument("give commit=1, or neither commit nor seal");
+  if (http.has_content_range) return InvalidArgument("send the whole blob, without Content-Range");
   ASSIGN_OR_RETURN(const ChunkKey key, ParseChunkKey(http.parameter));
   if (IsRemoval(key)) return InvalidArgument("the chunk's number is above 2^63 - 1");
   if (http.crc32c) {

@@ -137,6 +137,7 @@ void RouteService::Receive(HttpExchange* received) {
                       .if_none_match = std::string(incoming.Header("If-None-Match")),
                       .content_encoding = std::string(incoming.Header("Content-Encoding")),
                       .query_id = std::string(incoming.Header("X-Carillon-Query-Id")),
+                      .has_content_range = incoming.Count("Content-Range") > 0,
                       .body = incoming.TakeBody(),
                       .visit = exchange->visit};
   if (incoming.Count(kCrcHeader) > 0) request.crc32c = incoming.Header(kCrcHeader);

@@ -12,6 +12,7 @@ namespace carillon {
 
 ContentCoding CodingOfBlob(ByteSpan body) {
   if (body.starts_with("\x28\xb5\x2f\xfd")) return ContentCoding::kZstd;
+  if (body.starts_with("P*M\x18")) return ContentCoding::kZstd;  // the skippable frame of pzstd
   return body.starts_with("\x1f\x8b") ? ContentCoding::kGzip : ContentCoding::kIdentity;
 }
 

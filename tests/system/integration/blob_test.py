@@ -36,7 +36,9 @@ class BlobTest(support.NodeTest):
         ring = self.start_ring(2)
         zstd = subprocess.run(["zstd"], input=LINES, capture_output=True, check=True).stdout
         of_windows = b"\xef\xbb\xbf" + LINES.replace(b"\n", b"\r\n\r\n")
-        for n, body in enumerate((LINES, LINES.rstrip(), zstd, gzip.compress(LINES), of_windows)):
+        of_pzstd = b"P*M\x18\4\0\0\0" + len(zstd).to_bytes(4, "little") + zstd
+        for n, body in enumerate((LINES, LINES.rstrip(), zstd, of_pzstd, gzip.compress(LINES),
+                                  of_windows)):
             self.assertEqual(self.put(ring[n % 2], self.key(), body, seal=7)["accepted"], 2)
         self.put(ring[1], self.key(), b'{"user":3}', 409)
         self.assertEqual(ring[0].output("read", "--from", "-1h"), LINES)
@@ -64,6 +66,9 @@ class BlobTest(support.NodeTest):
         self.assertIn("ttl", self.put(node, "1428415043:1:c:WEB::chunk0", LINES, 400)["detail"])
         self.put(node, f"{self.epoch + 9999}:1:c:WEB::chunk0", LINES, 400)
         with node.client() as client:
+            part = client.request("PUT", f"/v1/chunks/{self.key()}", b"{}\n", commit=1,
+                                  headers={"Content-Range": "bytes 0-2/6"})
+            self.assertEqual(part.status, 400)
             self.assertEqual(client.get_chunk(self.key()).status, 404)
             plain = client.put_chunk(self.key(), LINES).json()
         self.assertIn("commit=1", plain["warnings"][0])
