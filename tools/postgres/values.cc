@@ -93,7 +93,8 @@ Datum Null(bool* is_null) {
                  format_type_be(type.type),
                  type.name == nullptr ? "" : psprintf(" of the column %s", type.name)),
           errhint("A refresh widens the column, or adds another one if a view uses the column. "
-                  "For older events, pass since => '7 days'."));
+                  "For older events, pass since => '7 days'. If the event has the value as a "
+                  "string, change the column's type with ALTER FOREIGN TABLE."));
 }
 
 double FloatOf(std::string_view digits, const ColumnType& type) {
