@@ -53,6 +53,7 @@ void Node::RefreshScene(const NodeTime& time) {
             .set_back_seconds = SetBackSeconds(time),
             .removed_racks = removed_.RacksAt(time.now),
             .state_since = state_since_,
+            .disk_stalls = disks_.HasStalled(time.now),
             .mutations = options_.mutations};
   watermarks_.HandleTime(scene_.now_seconds(), options_.max_future_seconds);
 }

@@ -24,6 +24,7 @@ std::set<std::vector<MemberIndex>> OwnReplicaSets(const Scene& scene) {
 void DiskHealth::HandleStall(Duration waited, Outbox* out) {
   const Scene& scene = out->scene();
   waited_ = waited;
+  if (waited > Duration::zero()) stalled_at_ = scene.time.now;
   if (waited >= kSlowWait) slow_at_ = scene.time.now;
   if (waited < DiskStall::kSuspectAfter) {
     asked_.clear();

@@ -33,12 +33,15 @@ class DiskHealth {
   void Handle(const PeerReplied& replied, const Scene& scene);
 
   bool IsHealthy(Instant now) const { return !slow_at_ || now - *slow_at_ >= kRememberFor; }
+  // Whether the watchdog has reported any wait, so a second or more, within the last kRememberFor.
+  bool HasStalled(Instant now) const { return stalled_at_ && now - *stalled_at_ < kRememberFor; }
   bool has_withdrawn() const { return has_withdrawn_; }
   // Whether the disk has hung for so long that requests stop waiting for it in any case.
   bool is_overdue() const { return waited_ >= DiskStall::kGiveUpAfter; }
 
  private:
   Duration waited_{};
+  std::optional<Instant> stalled_at_;
   std::optional<Instant> slow_at_;
   std::map<OperationId, NodeId> asked_;  // those of the current round that have not replied
   std::set<NodeId> healthy_;             // by the replies of the current round

@@ -119,6 +119,7 @@ struct Scene {
   // Of members that were removed so lately that the homes may not have compared their lines since.
   std::vector<std::string> removed_racks = {};
   Instant state_since = {};  // when this node adopted `state`, or started
+  bool disk_stalls = false;  // DiskHealth::HasStalled
   NodeMutations mutations;
 
   std::uint64_t now_seconds() const { return WallSeconds(time.wall); }

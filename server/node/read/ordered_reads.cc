@@ -36,7 +36,9 @@ bool OrderedReads::AskNext(Slot* slot, Outbox* out) {
       {.operation = out->Read(member, slot->bucket, slot->place), .member = member});
   const bool has_more = slot->next < slot->candidates.size();
   slot->hedge_at = out->scene().time.now + kHedgeAfter;
-  if (has_more && !wake_set_ && member != out->scene().self) {
+  // A read that only queues for a healthy disk of this node would gain nothing at another one.
+  const bool may_hedge = member != out->scene().self || out->scene().disk_stalls;
+  if (has_more && !wake_set_ && may_hedge) {
     out->WakeAt(slot->hedge_at);
     wake_set_ = true;
   }
