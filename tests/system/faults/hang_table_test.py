@@ -72,8 +72,10 @@ class DiskTest(RowTest):
         self.start_columns()
         self.healthy.node.output("bucket", "create", "filler")
         self.sick.disk.delay(reads=HANGS, syncs=HANGS, under="index")
+        index = pathlib.Path(self.sick.directory, "index")
+        tables = set(index.glob("*.sst"))
         second = int(time.time())
-        while not list(pathlib.Path(self.sick.directory, "index").glob("*.sst")):  # until a flush
+        while set(index.glob("*.sst")) <= tables and is_ready(self.sick):  # until a flush
             second -= 1
             self.healthy.node.output("--bucket", "filler", "load", "-", stdin="\n".join(
                 json.dumps({"timestamp": second, "type": f"{n:060}", "subtype": "s" * 60})
