@@ -81,7 +81,9 @@ class Consumer {
                             status.code() == StatusCode::kInvalidArgument ||
                             status.code() == StatusCode::kUnimplemented;
       if (is_final) return status;
-      const std::string trouble = status.ok() ? "" : session_->ExplainFailure(status);
+      std::string trouble;
+      // To examine the connection takes a second, and says nothing about a failed command.
+      if (!status.ok()) trouble = has_failed_ ? Explain(status) : session_->ExplainFailure(status);
       if (!trouble.empty() && trouble != told) PrintError(trouble + "; trying again");
       told = trouble;
       last_ = status;
