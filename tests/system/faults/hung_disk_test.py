@@ -33,6 +33,7 @@ class HungDiskTest(slow_disk.SlowDiskCluster):
         self.await_named(healthy, f"the disk of {sick.directory} on node2 hangs")
         self.await_named(healthy, "other replicas do its work")
         self.wait_until(lambda: not is_ready(sick), "the node is not ready")
+        self.assertIn(b"may be outdated", self.assert_done(sick.cli("ring", "wait"), 1).stderr)
         self.assertEqual(post(sick, [120]).status, 200)
         sick.disk.delay()
         self.await_well()

@@ -31,6 +31,16 @@ bool IsReadmissionDue(const ClusterView& view) {
   return WithSuccessorCommitted(*view.state, running).has_value();
 }
 
+// A node cannot store a newer cluster state while its disk hangs.
+Status CheckViewerHasDisk(const ClusterView& view) {
+  const auto own = std::ranges::find(view.health, view.viewer, &MemberHealth::node);
+  if (own == view.health.end() || own->health != Health::kDegraded || !view.refusal.empty())
+    return OkStatus();
+  return FailedPrecondition(
+      "a disk of the node that answers hangs, so its ring may be outdated: give another node as "
+      "--endpoint");
+}
+
 // The name of a member whose place is vacant, while no node has joined for it. Empty: none.
 std::string UnclaimedVacancy(const ClusterState& state) {
   if (AwaitsSuccessor(state) || state.IsMoving()) return "";
@@ -122,7 +132,10 @@ StatusOr<bool> PollRing(ClusterAdmin* admin, const RingWait& wait,
     } else {
       reason = awaited(*view);
     }
-    if (view.ok() && reason.empty()) return true;
+    if (view.ok() && reason.empty()) {
+      RETURN_IF_ERROR(CheckViewerHasDisk(*view));
+      return true;
+    }
   } while (SystemClock().Now() < wait.deadline &&
            !wait.stop->WaitUntil(SystemClock().Now() + kPollInterval));
   if (wait.stop->IsRaised()) return false;
