@@ -308,6 +308,14 @@ class ColumnsTest(slow_disk.SlowDiskCluster, postgres.PostgresTest):
                 self.ledger.check(name, set(found) if name in AT_LEAST_ONCE else found, wanted)
         self.assertEqual(self.ledger.violations, [])
 
+    def stop_writing(self):
+        """Ends the seals and the records of progress, which nodes that stop in turn would miss."""
+        self.writer.close()
+        self.edge.stop()
+        self.healthy.node.output("hook", "remove", "audit")
+        for group in ("billing", "mail"):
+            self.healthy.node.output("group", "remove", group)
+
     def errors(self, but=()):
         return {name: column.errors() for name, column in self.columns.items()
                 if column.errors() and name not in but}

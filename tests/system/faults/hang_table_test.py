@@ -45,6 +45,7 @@ class DiskTest(RowTest):
 
         self.check_row(row, f"{self.sick.directory} on {self.sick.name} hangs",
                        self.sick.disk.delay, meanwhile=meanwhile)
+        self.stop_writing()
         self.check_homes_agree()
 
     def test_reads_hang(self):
