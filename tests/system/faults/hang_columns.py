@@ -66,7 +66,8 @@ class Ledger:
         self.sent.add(n)
         if age:
             self.old.add(n)
-        return {"type": "web", "timestamp": int(time.time()) - age, "id": f"e{n}", "n": n}
+        # No id: replicas are compared at the end, and repair skips the claims of the last minutes.
+        return {"type": "web", "timestamp": int(time.time()) - age, "n": n}
 
     def check(self, name, found, wanted):
         doubled = [n for n, count in collections.Counter(found).items() if count > 1]
