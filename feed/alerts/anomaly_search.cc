@@ -261,14 +261,17 @@ AnomalyReport::Series JudgeNamed(const std::vector<DayTallies>& days, const Anom
           .open_steps = open_steps};
 }
 
-// When all events begin or end, that is not repeated for each series.
-bool IsChangeOfAll(const LevelChange& change, const SeriesVerdict& all) {
+// When all events begin or end, that is not repeated for each series. A series whose events arrive
+// later than the others' (`is_late`) also shows the end of an outage later.
+bool IsChangeOfAll(const LevelChange& change, bool is_late, const SeriesVerdict& all) {
+  constexpr std::size_t kStepsToShowRecovery = 6;
   return std::ranges::any_of(all.changes, [&](const LevelChange& one) {
     const bool is_total =
         one.kind == LevelChange::Kind::kNew || one.kind == LevelChange::Kind::kSilent;
     const std::size_t margin = (one.limit - one.first) / 10 + 2;
+    const bool is_known = !is_late || change.limit > one.limit + kStepsToShowRecovery;
     const bool outlasts = !change.rises() && !one.is_ongoing &&
-                          (change.is_ongoing || change.limit > one.limit + margin);
+                          (change.is_ongoing ? is_known : change.limit > one.limit + margin);
     return is_total && !outlasts && one.measure == Measure::kCount &&
            change.measure == Measure::kCount && one.rises() == change.rises() &&
            change.first <= one.first + margin && one.first <= change.first + margin;
@@ -305,9 +308,11 @@ void JudgeTallies(const std::vector<DayTallies>& days, const Arrivals& arrivals,
   };
   judge(std::nullopt);
   for (const std::string& name : names) judge(name);
+  const AnomalyReport::Series& all = report->series.front();
   for (const AnomalyReport::Series& series : report->series) {
+    const bool is_late = series.open_steps > all.open_steps;
     for (const LevelChange& change : series.verdict.changes) {
-      if (series.name && IsChangeOfAll(change, report->series.front().verdict)) continue;
+      if (series.name && IsChangeOfAll(change, is_late, all.verdict)) continue;
       report->findings.push_back({.series = series.name, .change = change});
     }
   }

@@ -259,6 +259,41 @@ TEST_P(ArrivalEvaluationTest, RaisesFewFalseAlarms) {
   EXPECT_LE(alarms, std::ssize(seeds));
 }
 
+// Whether `jobs`, whose events arrive two minutes late, is reported as silent some steps after an
+// outage of all series has ended.
+bool ReportsLateSeries(std::size_t steps_since_outage, double events_since_outage) {
+  constexpr std::uint64_t kSecondsOfStep = 15;
+  constexpr std::size_t kSteps = 300;
+  constexpr std::size_t kStepsOfOutage = 20;
+  constexpr std::uint64_t kEnd = kSteps * kSecondsOfStep;
+  const std::size_t recovered = kSteps - steps_since_outage;
+  DayTallies day;
+  for (std::size_t step = 0; step < kSteps; ++step) {
+    const bool is_down = step + kStepsOfOutage >= recovered && step < recovered;
+    const double web = is_down ? 0 : 300;
+    const double jobs = step < recovered ? web / 20 : events_since_outage;
+    day.by_name["web"].push_back({.events = web});
+    day.by_name["jobs"].push_back({.events = jobs});
+    day.all.push_back({.events = web + jobs});
+  }
+  Arrivals arrivals;
+  arrivals["web"].assign(5, {.events = 1200});
+  arrivals["jobs"].assign(5, {.events = 60, .delay = 120});
+  AnomalyReport report;
+  report.window = {.step = kSecondsOfStep, .from = kEnd - 900, .to = kEnd};
+  JudgeTallies({day}, arrivals, kEnd + 5, &report);
+  return std::ranges::any_of(report.findings, [](const AnomalyReport::Finding& one) {
+    return one.series == "jobs" && one.change.is_ongoing;
+  });
+}
+
+TEST(LateSeriesTest, OutlastsAnOutageOnlyIfItStaysSilent) {
+  for (std::size_t steps = 0; steps < 20; ++steps) {
+    EXPECT_FALSE(ReportsLateSeries(steps, /*events_since_outage=*/15)) << steps;
+  }
+  EXPECT_TRUE(ReportsLateSeries(16, /*events_since_outage=*/0));
+}
+
 // A small sweep has only the long spans, which come in batches too.
 std::vector<Sending> SweptSendings() {
   if (SweepStride() > 1) return {Sending::kLongSpans};
