@@ -285,7 +285,13 @@ StatusOr<Duration> GroupSink::CompareNextWindows(EpochSet* pending, std::uint64_
   const std::optional<EpochRange> next = pending->FirstIn(kEveryEpoch);
   if (!next || IsFull()) return kNoTurn;
   const std::uint64_t start = group_.WindowOf(next->first.value());
-  if (start >= over) return UntilSecond(start + group_.window + kDeliveryDelay, store_->clock());
+  bool is_due = start < over;
+  // A clock that was ahead may have ended the window early. Its files must follow its changes.
+  if (!is_due && start + group_.window <= end_) {
+    ASSIGN_OR_RETURN(const Held* const held, WindowAt(start));
+    is_due = !held->window.batches().empty();
+  }
+  if (!is_due) return UntilSecond(start + group_.window + kDeliveryDelay, store_->clock());
   const std::uint64_t ttl =
       store_->FindBucket(group_.bucket).value_or(BucketProperties()).ttl_seconds;
   const std::uint64_t patience = ttl == 0 ? kSealPatience : std::min(kSealPatience, ttl / 2);

@@ -136,6 +136,19 @@ class WrongClocksTest(support.NodeTest):
         self.assertEqual(self.node.output("sql", "--as", "csv", "SELECT total FROM sums").split(),
                          [b"total", b"3"])
 
+    def test_an_export_follows_a_deletion_in_a_window_that_a_wrong_clock_has_ended(self):
+        hour, lake = int(time.time()) // HOUR * HOUR, pathlib.Path(self.root, "lake")
+        self.wrong.shift_wall_clock(2 * HOUR)
+        with self.wrong.in_use():
+            self.node = self.start(config=CONFIG)
+        self.load(1, hour)
+        self.spawn(support.CLI, "--endpoint", self.node.grpc, "export", str(lake),
+                   "--from", str(hour), "--every", "1h")
+        (file,) = self.wait_until(lambda: list(lake.rglob("events-*.zst")), "the hour has a file")
+        self.wrong.shift_wall_clock(-2 * HOUR)
+        self.node.output("delete", "--from", hour, "--to", hour + 1, "--yes")
+        self.wait_until(lambda: not file.exists(), "the file is removed")
+
     def test_a_start_far_ahead_neither_repeats_nor_skips_a_groups_events(self):
         def consume():
             lines = self.node.output("consume", "billing", "--for", 1).splitlines()
