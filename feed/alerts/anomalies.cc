@@ -152,12 +152,16 @@ class ChangeSearch {
     return core.limit;
   }
 
+  bool IsInChange(std::size_t step) const {
+    return std::ranges::any_of(
+        found_, [&](const LevelChange& one) { return step >= one.first && step < one.limit; });
+  }
+
   // The last steps before `first` that are in no change.
   std::vector<std::size_t> UsualStepsBefore(std::size_t first) const {
     std::vector<std::size_t> steps;
     for (std::size_t at = first; at-- > all_.first && steps.size() < Longest();) {
-      const auto covers = [&](const LevelChange& one) { return at >= one.first && at < one.limit; };
-      if (std::ranges::none_of(found_, covers)) steps.push_back(at);
+      if (!IsInChange(at)) steps.push_back(at);
     }
     return steps;
   }
@@ -342,7 +346,11 @@ class ChangeSearch {
     const StepRange screen{.first = history_.first, .limit = all_.limit};
     const StepRange start{.first = 0, .limit = std::min(all_.size() / 4 + 1, Longest())};
     const StepRange end{.first = all_.limit - Shortest(), .limit = all_.limit};
-    const LevelSample now = plain_.Sum(screen);
+    LevelSample now;  // without the changes that have ended, which would lift its level
+    for (std::size_t at = screen.first; at < screen.limit; ++at) {
+      if (!IsInChange(at)) now.Add(plain_.Sum({.first = at, .limit = at + 1}));
+    }
+    if (now.weight <= 0) return std::nullopt;
     std::optional<LevelChange> nearest;
     for (const std::span<const StepTally> steps : history_.earlier_days) {
       const LevelSignal day(measure_, steps);
