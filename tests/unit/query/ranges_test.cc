@@ -67,12 +67,12 @@ TEST(RangesTest, TheIndexFindsTheRowsThatAComparisonOfAllPairsFinds) {
              "e.id)",
              "SELECT id, (SELECT x.id FROM events x WHERE {0} ORDER BY {1}, 1 LIMIT 1) FROM events "
              "e",
-             ("SELECT e.id * 1000 + l.id FROM events e, LATERAL (SELECT id FROM events x WHERE {0} "
-              "ORDER BY {1}, 1 LIMIT 3 OFFSET 1) l"),
-             ("SELECT id, l.* FROM events e, LATERAL (SELECT count(*), sum(x.n), min(x.id), "
-              "max(x.m) FILTER (WHERE x.n < e.n) FROM events x WHERE {0}) l"),
-             ("SELECT id, l.* FROM events e, LATERAL (SELECT count(DISTINCT x.m), median(x.m), "
-              "sum(DISTINCT x.n), array_agg(x.id ORDER BY x.id) FROM events x WHERE {0}) l")}) +
+             "SELECT e.id * 1000 + l.id FROM events e, LATERAL (SELECT id FROM events x WHERE {0} "
+             "ORDER BY {1}, 1 LIMIT 3 OFFSET 1) l",
+             "SELECT id, l.* FROM events e, LATERAL (SELECT count(*), sum(x.n), min(x.id), "
+             "max(x.m) FILTER (WHERE x.n < e.n) FROM events x WHERE {0}) l",
+             "SELECT id, l.* FROM events e, LATERAL (SELECT count(DISTINCT x.m), median(x.m), "
+             "sum(DISTINCT x.n), array_agg(x.id ORDER BY x.id) FROM events x WHERE {0}) l"}) +
         " ORDER BY 1";
     const std::string sql = fmt::format(fmt::runtime(form), condition, order);
     const std::string expected = Answer(
@@ -114,6 +114,9 @@ TEST(RangesTest, AFrameHasTheAggregateOfItsRows) {
 // Every loop of the last stage polls, so the polls measure its work.
 TEST(RangesTest, FourTimesTheRowsTakeLessThanEightTimesTheWork) {
   const std::vector<TestChunk> none;
+  constexpr char kFrames[] =
+      "stddev(e) OVER w + min(e) OVER w + median(e) OVER w + count(DISTINCT e) OVER w "
+      "FROM {0} e WINDOW w AS (ORDER BY e RANGE {1} PRECEDING)";
   for (const char* select :
        {"x FROM {0} e JOIN {0} x ON x % 2 = e % 2 AND x > e - 9 AND x < e",
         "x FROM {0} e JOIN {0} x ON e >= x AND e < x + 1 + x % 5",
@@ -124,8 +127,7 @@ TEST(RangesTest, FourTimesTheRowsTakeLessThanEightTimesTheWork) {
         "e FROM {0} e WHERE NOT EXISTS (SELECT FROM {0} x WHERE x > e AND x < e + 2)",
         "(SELECT count(*) + max(x % 99) FROM {0} x WHERE x > e * 7 % {1}) FROM {0} e",
         "(SELECT count(DISTINCT x) FROM {0} x WHERE x % 2 = e % 2 AND x > e) FROM {0} e",
-        ("stddev(e) OVER w + min(e) OVER w + median(e) OVER w + count(DISTINCT e) OVER w "
-         "FROM {0} e WINDOW w AS (ORDER BY e RANGE {1} PRECEDING)")}) {
+        kFrames}) {
     const auto polls_for = [&](int rows) {
       int polls = 0;
       const Limits limits{.poll = [&] {
