@@ -40,6 +40,12 @@ void RestoreSampleNames(const std::vector<std::string>& names, AlertState* state
   }
 }
 
+bool IsUnsentFiring(const AlertChange& change, const AlertInstance& instance) {
+  return !change.is_sent && change.instance.phase == AlertPhase::kFiring &&
+         change.instance.fired_at == instance.fired_at &&
+         change.instance.row.labels == instance.row.labels;
+}
+
 void EnterPhase(const Alert& alert, AlertPhase phase, std::uint64_t now, AlertInstance* instance,
                 AlertState* state) {
   instance->phase = phase;
@@ -50,11 +56,8 @@ void EnterPhase(const Alert& alert, AlertPhase phase, std::uint64_t now, AlertIn
   const bool is_to_send = !alert.url.empty() && instance->fired_at != 0;
   AlertChange change{.instance = *instance, .is_stored = false, .is_sent = !is_to_send};
   // Nobody hears of a row that comes and goes while the alert is muted.
-  const auto firing = std::ranges::find_if(state->changes, [&](const AlertChange& one) {
-    return !one.is_sent && one.instance.phase == AlertPhase::kFiring &&
-           one.instance.fired_at == instance->fired_at &&
-           one.instance.row.labels == instance->row.labels;
-  });
+  const auto firing = std::ranges::find_if(
+      state->changes, [&](const AlertChange& one) { return IsUnsentFiring(one, *instance); });
   if (now < alert.muted_until && phase == AlertPhase::kResolved && firing != state->changes.end()) {
     firing->is_sent = change.is_sent = true;
   }
@@ -67,6 +70,25 @@ void EndInstance(const Alert& alert, std::uint64_t now, AlertInstance* instance,
   ClearSamples(alert, &instance->row);
   EnterPhase(alert, is_pending ? AlertPhase::kCancelled : AlertPhase::kResolved, now, instance,
              state);
+}
+
+bool IsFallOfAll(const AlertInstance& instance) {
+  return instance.row.Label("kind") == "down" && !instance.row.labels.contains("series");
+}
+
+// Ends the fall of a recovered series without a message, if its beginning still waits for one.
+// Otherwise the message that ends an outage would report that series as firing.
+bool EndIfUnheard(const Alert& alert, std::uint64_t now, AlertInstance* instance,
+                  AlertState* state) {
+  const auto firing = std::ranges::find_if(state->changes, [&](const AlertChange& one) {
+    return one.is_minor && IsUnsentFiring(one, *instance);
+  });
+  if (firing == state->changes.end() || instance->row.Label("kind") != "down") return false;
+  if (!state->delivery_trouble.empty()) return false;  // a failed message may have arrived
+  firing->is_sent = true;
+  EndInstance(alert, now, instance, state);
+  state->changes.back().is_sent = true;
+  return true;
 }
 
 // Of two rows of an alert on anomalies.
@@ -197,12 +219,14 @@ std::size_t Advance(const Alert& alert, const AlertEvaluation& evaluation, std::
                 {.labels = {{"alertname", "CarillonAlertFailing"}, {"alert", alert.name}},
                  .values = {{"error", evaluation.trouble}}});
   }
+  const bool has_outage = std::ranges::any_of(state->instances, IsFallOfAll);
   std::vector<AlertInstance> instances;
   for (AlertInstance& instance : state->instances) {
     const auto row = std::ranges::find(rows, instance.row.labels, &AlertRow::labels);
     const bool is_pending = instance.phase == AlertPhase::kPending;
     const bool is_gone = row == rows.end() && evaluation.trouble.empty();
     const bool lingers = is_gone && !is_pending && !instance.is_failure();
+    if (lingers && has_outage && EndIfUnheard(alert, now, &instance, state)) continue;
     const std::uint64_t seen_at =
         instance.last_seen_at != 0 ? instance.last_seen_at : std::min(state->evaluated_at, now);
     const bool stays =

@@ -356,5 +356,28 @@ TEST(AlertTest, IsReadAsItWasWritten) {
   EXPECT_FALSE(Validate(Alert{.name = "a", .sql = "SELECT 1", .link = "javascript:x()"}).ok());
 }
 
+TEST(OutageMessagesTest, ASeriesThatHasRecoveredIsNotSentAsFiring) {
+  Alert alert{.name = "a", .anomalies = AnomalySource(), .resolve_after_seconds = 300};
+  alert.url = "http://127.0.0.1/";
+  const AlertRow all{.labels = {{"measure", "count"}, {"kind", "down"}}, .values = {}};
+  const auto of_series = [&](const char* name) {
+    AlertRow row = all;
+    row.labels["series"] = name;
+    return row;
+  };
+  AlertState state;
+  Advance(alert, {.rows = {all}}, 1000, &state);
+  state.changes.clear();
+  Advance(alert, {.rows = {all, of_series("back"), of_series("dead")}}, 1030, &state);
+  for (std::uint64_t now = 1060; now < 1500; now += 30) {
+    Advance(alert, {.rows = {of_series("dead")}}, now, &state);
+  }
+  std::vector<std::string> unsent;
+  for (const AlertChange& change : state.changes) {
+    if (!change.is_sent) unsent.push_back(change.instance.row.Label("series"));
+  }
+  EXPECT_EQ(unsent, (std::vector<std::string>{"dead", ""}));
+}
+
 }  // namespace
 }  // namespace carillon
