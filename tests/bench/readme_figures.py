@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Takes the figures of README's section "Speed" in one run, on an idle machine.
+"""Takes the comparisons of docs/MEASUREMENTS.md in one run, on an idle machine.
 
     tools/setup test && tests/system/install_peers && tests/system/install_peers engines
     cmake --preset release -D CARILLON_TESTS=ON
@@ -8,8 +8,8 @@
 
 It runs the benchmarks one after the other, and prints each command with its output. The section
 "Beside other servers" of docs/MEASUREMENTS.md names the packages that peers_bench needs. The last
-two rows of README's table each need a --suite. The events and queries of ClickBench are not in this
-repository:
+two shapes of its SQL table each need a --suite. The events and queries of ClickBench are not in
+this repository:
 
     tests/bench/social_events.py social.ndjson 1000000
     --suite hits.ndjson queries.sql /EventTime
