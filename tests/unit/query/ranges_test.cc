@@ -59,20 +59,23 @@ TEST(RangesTest, TheIndexFindsTheRowsThatAComparisonOfAllPairsFinds) {
     const std::vector<TestChunk> chunks = ChunksOfMixedTypes(&random);
     const std::string condition = MakeRangeCondition(&random);
     const std::string order = OneOfTexts(&random, {"x.n", "x.time DESC", "x.m DESC", "x.at"});
+    constexpr char kFull[] =
+        "SELECT e.id, count(*), sum(x.id) FROM events e FULL JOIN events x ON {0} GROUP BY 1";
+    constexpr char kExists[] =
+        "SELECT id FROM events e WHERE EXISTS (SELECT FROM events x WHERE {0} AND x.id <> e.id)";
+    constexpr char kScalar[] =
+        "SELECT id, (SELECT x.id FROM events x WHERE {0} ORDER BY {1}, 1 LIMIT 1) FROM events e";
+    constexpr char kLimited[] =
+        "SELECT e.id * 1000 + l.id FROM events e, LATERAL (SELECT id FROM events x WHERE {0} "
+        "ORDER BY {1}, 1 LIMIT 3 OFFSET 1) l";
+    constexpr char kSummed[] =
+        "SELECT id, l.* FROM events e, LATERAL (SELECT count(*), sum(x.n), min(x.id), "
+        "max(x.m) FILTER (WHERE x.n < e.n) FROM events x WHERE {0}) l";
+    constexpr char kDistinct[] =
+        "SELECT id, l.* FROM events e, LATERAL (SELECT count(DISTINCT x.m), median(x.m), "
+        "sum(DISTINCT x.n), array_agg(x.id ORDER BY x.id) FROM events x WHERE {0}) l";
     const std::string form =
-        OneOfTexts(
-            &random,
-            {"SELECT e.id, count(*), sum(x.id) FROM events e FULL JOIN events x ON {0} GROUP BY 1",
-             "SELECT id FROM events e WHERE EXISTS (SELECT FROM events x WHERE {0} AND x.id <> "
-             "e.id)",
-             "SELECT id, (SELECT x.id FROM events x WHERE {0} ORDER BY {1}, 1 LIMIT 1) FROM events "
-             "e",
-             "SELECT e.id * 1000 + l.id FROM events e, LATERAL (SELECT id FROM events x WHERE {0} "
-             "ORDER BY {1}, 1 LIMIT 3 OFFSET 1) l",
-             "SELECT id, l.* FROM events e, LATERAL (SELECT count(*), sum(x.n), min(x.id), "
-             "max(x.m) FILTER (WHERE x.n < e.n) FROM events x WHERE {0}) l",
-             "SELECT id, l.* FROM events e, LATERAL (SELECT count(DISTINCT x.m), median(x.m), "
-             "sum(DISTINCT x.n), array_agg(x.id ORDER BY x.id) FROM events x WHERE {0}) l"}) +
+        OneOfTexts(&random, {kFull, kExists, kScalar, kLimited, kSummed, kDistinct}) +
         " ORDER BY 1";
     const std::string sql = fmt::format(fmt::runtime(form), condition, order);
     const std::string expected = Answer(
