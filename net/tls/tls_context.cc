@@ -22,6 +22,22 @@ std::string LastError() {
   return text.data();
 }
 
+// Moves AES-128 before the other cipher suites of TLS 1.3, as it takes a quarter less CPU than
+// OpenSSL's first choice, AES-256. The system's configuration still decides which are allowed.
+Status PreferAes128(SSL_CTX* context) {
+  std::string suites;
+  const auto* allowed = ::SSL_CTX_get_ciphers(context);
+  for (int i = 0; i < sk_SSL_CIPHER_num(allowed); ++i) {
+    const SSL_CIPHER* suite = sk_SSL_CIPHER_value(allowed, i);
+    if (::SSL_CIPHER_get_kx_nid(suite) != NID_kx_any) continue;  // one of TLS 1.2
+    const bool is_first = ::SSL_CIPHER_get_id(suite) == TLS1_3_CK_AES_128_GCM_SHA256;
+    suites.insert(is_first ? 0 : suites.size(), fmt::format("{}:", ::SSL_CIPHER_get_name(suite)));
+  }
+  if (!suites.empty()) suites.pop_back();
+  if (::SSL_CTX_set_ciphersuites(context, suites.c_str()) == 1) return OkStatus();
+  return Unavailable("TLS: {}", LastError());
+}
+
 }  // namespace
 
 StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsPaths& paths) {
@@ -39,6 +55,7 @@ StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Parse(PemFiles files) {
       context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
   ::SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  RETURN_IF_ERROR(PreferAes128(context));
   EnableAlpn(context);
   if (!loaded->files_.paths.certificate.empty()) RETURN_IF_ERROR(loaded->Show());
   RETURN_IF_ERROR(loaded->Believe());

@@ -10,6 +10,7 @@ import ssl
 import struct
 import subprocess
 import time
+from unittest import mock
 
 from harness import collector, programs, shim, support
 from readme_test import blocks
@@ -93,6 +94,19 @@ class CertificatesTest(support.NodeTest):
     def date(self, path, which):
         text = self.openssl("x509", "-in", path, "-noout", f"-{which}date").decode()
         return ssl.cert_time_to_seconds(text.strip().partition("=")[2])
+
+    def test_aes_128_is_preferred_unless_the_system_forbids_it(self):
+        self.issue_node()
+        policy = pathlib.Path(self.root, "openssl.cnf")
+        for rule, suite in (("MinProtocol = TLSv1.2", "TLS_AES_128_GCM_SHA256"),
+                            ("Ciphersuites = TLS_AES_256_GCM_SHA384", "TLS_AES_256_GCM_SHA384")):
+            policy.write_text("openssl_conf = init\n[init]\nssl_conf = ssl\n[ssl]\n"
+                              f"system_default = rules\n[rules]\n{rule}\n", encoding="ascii")
+            with mock.patch.dict(os.environ, OPENSSL_CONF=str(policy)):
+                node = self.start_node()
+            with self.connect(node.grpc, None, b"CARILTLS") as connection:
+                self.assertEqual(connection.cipher()[0], suite)
+            node.stop()
 
     def test_a_certificate_lasts_at_most_825_days(self):
         self.issue_node()
