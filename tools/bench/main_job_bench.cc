@@ -101,6 +101,10 @@ Status GivePast(const SteadyOptions& options, LocalCluster* cluster) {
   return WriteExpiringPast(options, ExpiringSeconds(options), cluster->DataOfAll());
 }
 
+double LoggedSeconds(const SteadyLoad& job) {
+  return static_cast<double>(job.commits.took.count() + job.commits.failed);
+}
+
 void AddMainJob(BenchFigures* figures, const SteadyLoad& job, double seconds) {
   AddFigure(figures, "written_mb_per_second", "written, MB/s",
             static_cast<double>(job.bytes_written) / 1e6 / seconds, 1);
@@ -111,7 +115,7 @@ void AddMainJob(BenchFigures* figures, const SteadyLoad& job, double seconds) {
   AddFigure(figures, "readable_max_ms", "second read whole: longest, ms",
             job.new_reads.took.max_ms(), 1);
   AddFigure(figures, "timely_percent", "seconds read within 1 s, %",
-            100 * static_cast<double>(job.timely_seconds) / seconds, 1);
+            100 * static_cast<double>(job.timely_seconds) / LoggedSeconds(job), 1);
 }
 
 class MainJobRun {
@@ -144,7 +148,7 @@ class MainJobRun {
     } else {
       ASSIGN_OR_RETURN(const SteadyLoad job,
                        RunMainJob(options_, chunks_, cluster_->connection(), run));
-      seconds = static_cast<double>(job.commits.took.count() + job.commits.failed);
+      seconds = std::max(LoggedSeconds(job), job.seconds);  // a job that falls behind takes longer
       AddMainJob(&figures, job, seconds);
       const double median = job.new_reads.took.PercentileMs(0.5);
       if (alone_ms_ > 0) {
