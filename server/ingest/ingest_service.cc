@@ -333,9 +333,14 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   }
 
   Status HandleRound() {
-    ASSIGN_OR_RETURN(const Duration pause, writes_->Handle(results_, MayWait()));
-    if (pause == Duration::zero()) return SendRound();
-    After(pause, &Job::SendRound);
+    const StatusOr<Duration> pause = writes_->Handle(results_, MayWait());
+    if (request_.blob && pause.status().code() == StatusCode::kAborted) {
+      return Aborted("{}; send further events of this second under the next chunk number",
+                     Message(pause.status()));
+    }
+    RETURN_IF_ERROR(pause.status());
+    if (*pause == Duration::zero()) return SendRound();
+    After(*pause, &Job::SendRound);
     return OkStatus();
   }
 

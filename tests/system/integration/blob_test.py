@@ -40,7 +40,7 @@ class BlobTest(support.NodeTest):
         for n, body in enumerate((LINES, LINES.rstrip(), zstd, of_pzstd, gzip.compress(LINES),
                                   of_windows)):
             self.assertEqual(self.put(ring[n % 2], self.key(), body, seal=7)["accepted"], 2)
-        self.put(ring[1], self.key(), b'{"user":3}', 409)
+        self.assertIn("next chunk number", str(self.put(ring[1], self.key(), b'{"user":3}', 409)))
         self.assertEqual(ring[0].output("read", "--from", "-1h"), LINES)
         manifest = json.loads(ring[0].output("get", f"{self.epoch}-1"))
         self.assertEqual([(one["key"], one["events"], one["raw_bytes"])

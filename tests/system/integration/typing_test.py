@@ -64,7 +64,8 @@ class WordsTest(support.NodeTest):
     def test_guesses_get_the_right_hint(self):
         for typed, hint in (("search pay", "--grep"), ("grep pay", "--grep"), ("logs", "tail"),
                             ("ring add", "mean join"), ("tail -f", "always follows"),
-                            ("show tables", "types"),
+                            ("show tables", "types"), ("nodes", "ring status"),
+                            ("get 1428415043", "1428415043-1"),
                             ("read --where status:500", "write status = 500")):
             self.assert_advice(typed, hint)
 

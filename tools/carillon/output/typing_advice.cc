@@ -58,6 +58,7 @@ constexpr std::pair<std::string_view, std::string_view> kGuesses[] = {
     {"logs", "read --newest 20, or tail"},
     {"show", "types, or bucket list"},
     {"tables", "types, or bucket list"},
+    {"nodes", "ring status"},
     {"tail -f", "tail alone, which always follows"},
     {"tail --follow", "tail alone, which always follows"},
     {"tail -n", "read --newest N"},

@@ -40,6 +40,10 @@ Outcome RunGet(Session* session, const GetOptions& options) {
   if (end_of_epoch != std::string::npos && options.key[end_of_epoch] == '-') {
     return PrintManifest(session, options.key);
   }
+  if (end_of_epoch == std::string::npos && !options.key.empty()) {
+    return UsageError(
+        InvalidArgument("a manifest's key also names the data center, as in {}-1", options.key));
+  }
   ASSIGN_OR_USAGE(const ChunkKey key, ParseChunkKey(options.key));
   ASSIGN_OR_RETURN(Client* const client, session->client());
   ASSIGN_OR_RETURN(Bytes value, client->GetChunk(session->options.bucket, key));
