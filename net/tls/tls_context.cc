@@ -22,8 +22,8 @@ std::string LastError() {
   return text.data();
 }
 
-// Moves AES-128 before the other cipher suites of TLS 1.3, as it takes a quarter less CPU than
-// OpenSSL's first choice, AES-256. The system's configuration still decides which are allowed.
+// Moves AES-128 before the other cipher suites of TLS 1.3, as it takes less CPU than OpenSSL's first
+// choice, AES-256. The system's configuration decides which suites are allowed, not their order.
 Status PreferAes128(SSL_CTX* context) {
   std::string suites;
   const auto* allowed = ::SSL_CTX_get_ciphers(context);
