@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -28,6 +29,9 @@ namespace carillon {
 namespace {
 
 using WriteDoneCallback = std::function<void(ChunkWrites::Result)>;
+
+constexpr std::string_view kUseNextChunk =
+    "send further events of this second under the next chunk number";
 
 // Passes on the one value of a GetChunks.
 class StoredValue final : public StreamReceiver {
@@ -290,6 +294,11 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     if (calls.empty() && request_.seal && request_.blob) return SendSeal(*request_.blob);
     if (calls.empty()) {
       counts_.deleted = writes_->deleted_events();
+      // The deleted events are gone, so new events under their key look like a repeat.
+      if (request_.blob && counts_.deleted > 0) {
+        counts_.warnings.push_back(fmt::format("nothing is stored: a deletion has changed {}; {}",
+                                               ToString(*request_.blob), kUseNextChunk));
+      }
       ReportCounts();
       Finish(std::move(counts_));
       return OkStatus();
@@ -335,8 +344,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   Status HandleRound() {
     const StatusOr<Duration> pause = writes_->Handle(results_, MayWait());
     if (request_.blob && pause.status().code() == StatusCode::kAborted) {
-      return Aborted("{}; send further events of this second under the next chunk number",
-                     Message(pause.status()));
+      return Aborted("{}; {}", Message(pause.status()), kUseNextChunk);
     }
     RETURN_IF_ERROR(pause.status());
     if (*pause == Duration::zero()) return SendRound();

@@ -54,7 +54,11 @@ class BlobTest(support.NodeTest):
                             == {"1": self.epoch + 1}, "an empty blob seals")
         ring[0].output("delete", "--from", "-1h", "--to", "now", "--where", '"user" = 1', "--yes")
         self.assertEqual(self.put(ring[1], self.key(), LINES)["deleted"], 2)
+        warning, = self.put(ring[1], self.key(), b'{"user":3}')["warnings"]
+        self.assertRegex(warning, "^nothing is stored: .* next chunk number$")
         self.assertEqual(ring[0].output("read", "--from", "-1h"), b'{"user":2}\n')
+        self.assertNotIn("warnings", self.put(ring[1], self.key(1), b'{"user":3}'))
+        self.assertEqual(ring[0].output("read", "--from", "-1h"), b'{"user":2}\n{"user":3}\n')
 
     def test_a_bad_blob_stores_nothing(self):
         node = self.start()
