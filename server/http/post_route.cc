@@ -65,7 +65,10 @@ StatusOr<PostRequest> ParseBlob(HttpRequest http) {
   PostRequest post{.body = std::move(http.body), .trace = std::move(http.visit.trace), .blob = key};
   ASSIGN_OR_RETURN(post.target.bucket, BucketOf(query));
   ASSIGN_OR_RETURN(post.coding, ParseContentCoding(http.content_encoding));
-  if (post.coding == ContentCoding::kIdentity) post.coding = CodingOfBlob(post.body);
+  // A logger may send its usual Content-Encoding with the empty body of a seal.
+  if (post.coding == ContentCoding::kIdentity || post.body.empty()) {
+    post.coding = CodingOfBlob(post.body);
+  }
   if (const std::optional<std::string> writer = query.Find("seal")) {
     ASSIGN_OR_RETURN(const std::uint64_t number,
                      ParseDecimal("seal, the writer's number,", *writer, Seal::kMarks - 1));
@@ -74,10 +77,11 @@ StatusOr<PostRequest> ParseBlob(HttpRequest http) {
   return post;
 }
 
-HttpResponse PostProblem(const Status& status) {
+// ALREADY_EXISTS is about the key of a blob, or else about an Idempotency-Key.
+HttpResponse PostProblem(const Status& status, bool is_blob = false) {
   if (status.code() == StatusCode::kOutOfRange) return Problem(413, status);
   if (status.code() == StatusCode::kUnimplemented) return Problem(415, status);
-  if (status.code() == StatusCode::kAlreadyExists) return Problem(422, status);
+  if (status.code() == StatusCode::kAlreadyExists && !is_blob) return Problem(422, status);
   return Problem(status);
 }
 
@@ -108,10 +112,11 @@ HttpResponse PostResponse(const PostCounts& counts) {
 
 void StoreEvents(const RouteContext& context, StatusOr<PostRequest> post, Reply reply) {
   if (!post.ok()) return reply(PostProblem(post.status()));
-  context.ingest->Post(*std::move(post),
-                       [reply = std::move(reply)](const StatusOr<PostCounts>& counts) {
-                         reply(counts.ok() ? PostResponse(*counts) : PostProblem(counts.status()));
-                       });
+  const bool is_blob = post->blob.has_value();
+  context.ingest->Post(
+      *std::move(post), [is_blob, reply = std::move(reply)](const StatusOr<PostCounts>& counts) {
+        reply(counts.ok() ? PostResponse(*counts) : PostProblem(counts.status(), is_blob));
+      });
 }
 
 }  // namespace

@@ -344,7 +344,8 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   Status HandleRound() {
     const StatusOr<Duration> pause = writes_->Handle(results_, MayWait());
     if (request_.blob && pause.status().code() == StatusCode::kAborted) {
-      return Aborted("{}; {}", Message(pause.status()), kUseNextChunk);
+      return AlreadyExists("chunk {} holds other events; {}", ToString(*request_.blob),
+                           kUseNextChunk);
     }
     RETURN_IF_ERROR(pause.status());
     if (*pause == Duration::zero()) return SendRound();

@@ -26,9 +26,9 @@ class BlobTest(support.NodeTest):
     def key(self, number=0):
         return f"{self.epoch}:1:cell0:WEB:app:chunk{number}"
 
-    def put(self, node, key, body, status=200, **query):
+    def put(self, node, key, body, status=200, headers=None, **query):
         with node.client() as client:
-            answer = client.request("PUT", f"/v1/chunks/{key}", body, commit=1, **query)
+            answer = client.request("PUT", f"/v1/chunks/{key}", body, headers, commit=1, **query)
         self.assertEqual(answer.status, status, answer)
         return answer.json()
 
@@ -37,10 +37,12 @@ class BlobTest(support.NodeTest):
         zstd = subprocess.run(["zstd"], input=LINES, capture_output=True, check=True).stdout
         of_windows = b"\xef\xbb\xbf" + LINES.replace(b"\n", b"\r\n\r\n")
         of_pzstd = b"P*M\x18\4\0\0\0" + len(zstd).to_bytes(4, "little") + zstd
-        for n, body in enumerate((LINES, LINES.rstrip(), zstd, of_pzstd, gzip.compress(LINES),
-                                  of_windows)):
+        for n, body in enumerate((LINES, LINES.rstrip(), zstd, of_pzstd, b"\x5f" + of_pzstd[1:],
+                                  gzip.compress(LINES), of_windows)):
             self.assertEqual(self.put(ring[n % 2], self.key(), body, seal=7)["accepted"], 2)
-        self.assertIn("next chunk number", str(self.put(ring[1], self.key(), b'{"user":3}', 409)))
+        conflict = self.put(ring[1], self.key(), b'{"user":3}', 409)
+        self.assertEqual(conflict["code"], "ALREADY_EXISTS")
+        self.assertIn("next chunk number", conflict["detail"])
         self.assertEqual(ring[0].output("read", "--from", "-1h"), LINES)
         manifest = json.loads(ring[0].output("get", f"{self.epoch}-1"))
         self.assertEqual([(one["key"], one["events"], one["raw_bytes"])
@@ -49,9 +51,10 @@ class BlobTest(support.NodeTest):
             self.assertEqual(client.get(f"/v1/seconds/{self.epoch}-1").json()["chunks"],
                              manifest["chunks"])
             self.assertEqual(client.get(f"/v1/seconds/{self.epoch}-2").status, 404)
-            self.put(ring[1], f"{self.epoch + 1}:1:c:WEB::chunk0", b"", seal=7)
-            self.wait_until(lambda: client.get("/v1/seconds").json()["watermarks"]
-                            == {"1": self.epoch + 1}, "an empty blob seals")
+            for epoch, headers in enumerate(({}, {"Content-Encoding": "gzip"}), self.epoch + 1):
+                self.put(ring[1], f"{epoch}:1:c:WEB::chunk0", b"", headers=headers, seal=7)
+                self.wait_until(lambda: client.get("/v1/seconds").json()["watermarks"]
+                                == {"1": epoch}, "an empty blob seals")
         ring[0].output("delete", "--from", "-1h", "--to", "now", "--where", '"user" = 1', "--yes")
         self.assertEqual(self.put(ring[1], self.key(), LINES)["deleted"], 2)
         warning, = self.put(ring[1], self.key(), b'{"user":3}')["warnings"]
