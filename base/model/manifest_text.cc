@@ -18,7 +18,7 @@ StatusOr<Second> ParseManifestKey(std::string_view key) {
 StatusOr<std::string> ManifestJson(std::string_view key, const std::vector<Second>& listed,
                                    bool is_partial) {
   if (is_partial) return ListIsPartial();
-  if (listed.empty()) return NotFound("no manifest {}: that second has no committed chunk", key);
+  if (listed.empty()) return NotFound("no manifest {}: no chunk is committed to it", key);
   const Second& second = listed.front();
   JsonWriter json;
   json.BeginObject().Field("epoch", second.epoch.value()).Field("dc", second.dc);

@@ -2,6 +2,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/model/manifest_text.h"
 #include "base/text/json_writer.h"
 #include "base/text/split.h"
 #include "server/http/accept_header.h"
@@ -54,8 +55,8 @@ std::string MembersOfValue(ByteSpan value) {
   const bool is_json =
       TrimAny(value.substr(0, kStartBytes), " \t\r\n\xef\xbb\xbf").starts_with('{');
   if (is_json || CodingOfBlob(value) == ContentCoding::kGzip) {
-    members += R"(,"warnings":["the body is no zstd frame, so readers of events will skip it: )"
-               R"(send it under a new key with ?commit=1"])";
+    members += R"(,"warnings":["without ?commit=1, the body is neither committed nor compressed )"
+               R"(with zstd, so readers get no events: send it under a new key with ?commit=1"])";
   }
   return members;
 }
@@ -63,7 +64,9 @@ std::string MembersOfValue(ByteSpan value) {
 }  // namespace
 
 StatusOr<PutChunkInput> ParsePutChunk(HttpRequest request) {
-  ASSIGN_OR_RETURN(const QueryString query, QueryString::Parse(request.query, {"bucket"}));
+  // HandlePutBlob takes `commit` and `seal`. The error for a misspelt parameter lists them too.
+  ASSIGN_OR_RETURN(const QueryString query,
+                   QueryString::Parse(request.query, {"bucket", "commit", "seal"}));
   PutChunkInput input;
   ASSIGN_OR_RETURN(input.bucket, BucketOf(query));
   RETURN_IF_ERROR(ParseChunkKey(request.parameter).status());
@@ -86,6 +89,10 @@ void HandleGetChunk(const RouteContext& context, HttpRequest request, Reply repl
   if (!query.ok()) return reply(Problem(query.status()));
   auto bucket = BucketOf(*query);
   if (!bucket.ok()) return reply(Problem(bucket.status()));
+  if (ParseManifestKey(request.parameter).ok()) {
+    return reply(Problem(
+        InvalidArgument("that is the key of a manifest: GET /v1/seconds/{}", request.parameter)));
+  }
   const bool events = WantsEvents(request.accept);
   Lease permit(context.streams);
   if (const Status room = permit.Resize(events ? 1 : 0); !room.ok()) return reply(Problem(room));

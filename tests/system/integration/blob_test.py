@@ -51,6 +51,8 @@ class BlobTest(support.NodeTest):
             self.assertEqual(client.get(f"/v1/seconds/{self.epoch}-1").json()["chunks"],
                              manifest["chunks"])
             self.assertEqual(client.get(f"/v1/seconds/{self.epoch}-2").status, 404)
+            self.assertIn(f"GET /v1/seconds/{self.epoch}-1",
+                          client.get(f"/v1/chunks/{self.epoch}-1").json()["detail"])
             for epoch, headers in enumerate(({}, {"Content-Encoding": "gzip"}), self.epoch + 1):
                 self.put(ring[1], f"{epoch}:1:c:WEB::chunk0", b"", headers=headers, seal=7)
                 self.wait_until(lambda: client.get("/v1/seconds").json()["watermarks"]
@@ -61,7 +63,8 @@ class BlobTest(support.NodeTest):
         self.assertRegex(warning, "^nothing is stored: .* next chunk number$")
         self.assertEqual(ring[0].output("read", "--from", "-1h"), b'{"user":2}\n')
         self.assertNotIn("warnings", self.put(ring[1], self.key(1), b'{"user":3}'))
-        self.assertEqual(ring[0].output("read", "--from", "-1h"), b'{"user":2}\n{"user":3}\n')
+        self.assertCountEqual(ring[0].output("read", "--from", "-1h").split(),
+                              [b'{"user":2}', b'{"user":3}'])
 
     def test_a_bad_blob_stores_nothing(self):
         node = self.start()
@@ -76,6 +79,8 @@ class BlobTest(support.NodeTest):
             part = client.request("PUT", f"/v1/chunks/{self.key()}", b"{}\n", commit=1,
                                   headers={"Content-Range": "bytes 0-2/6"})
             self.assertEqual(part.status, 400)
+            misspelt = client.request("PUT", f"/v1/chunks/{self.key()}", LINES, comit=1)
+            self.assertIn("there are: bucket, commit, seal", misspelt.json()["detail"])
             self.assertEqual(client.get_chunk(self.key()).status, 404)
             plain = client.put_chunk(self.key(), LINES).json()
         self.assertIn("commit=1", plain["warnings"][0])

@@ -65,7 +65,8 @@ class WordsTest(support.NodeTest):
         for typed, hint in (("search pay", "--grep"), ("grep pay", "--grep"), ("logs", "tail"),
                             ("ring add", "mean join"), ("tail -f", "always follows"),
                             ("show tables", "types"), ("nodes", "ring status"),
-                            ("get 1428415043", "1428415043-1"),
+                            ("get 1428415043", "1428415043-1"), ("manifest 1", "get EPOCH-DC"),
+                            ("stats", "top"), ("traffic", "top"), ("metrics", "GET /metrics"),
                             ("read --where status:500", "write status = 500")):
             self.assert_advice(typed, hint)
 
