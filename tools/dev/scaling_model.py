@@ -8,11 +8,10 @@ import contextlib
 import math
 import sys
 
-# The cores of all nodes at this write rate, with TLS, expiry, and six readers, on an AMD EPYC
-# (`carillon bench steady --tls --seconds 10m --rate 8M`, release 0.5.0). Take both from a run that
-# leaves some CPU idle.
-STEADY_CORES = 1.39
-STEADY_WRITE_GB_PER_SECOND = 0.0079
+# The cores of all nodes at this write rate, with TLS, expiry, and six readers: "A dashboard and
+# followers" in docs/MEASUREMENTS.md. Take both from a run that leaves some CPU idle.
+STEADY_CORES = 1.03
+STEADY_WRITE_GB_PER_SECOND = 0.002
 # The columns of five fields, beside the eight of the run above (tests/bench/column_cost.py).
 COLUMN_CPU_SECONDS_PER_JSON_GB = 3.4
 # A request between two nodes, on both of them (`carillon bench scale --nodes 30`).
