@@ -22,8 +22,8 @@ std::string LastError() {
   return text.data();
 }
 
-// Moves AES-128 before the other cipher suites of TLS 1.3, as it takes less CPU than OpenSSL's first
-// choice, AES-256. The system's configuration decides which suites are allowed, not their order.
+// Moves AES-128 before the other cipher suites of TLS 1.3, as it takes less CPU than OpenSSL's
+// first choice, AES-256. The system's configuration decides the allowed suites, not their order.
 Status PreferAes128(SSL_CTX* context) {
   std::string suites;
   const auto* allowed = ::SSL_CTX_get_ciphers(context);
