@@ -29,6 +29,8 @@ std::string_view VersionOfLevel(RingLevel level) {
       return "0.6";
     case kLevel7:
       return "0.7";
+    case kLevel8:
+      return "0.8";
     default:
       return "newer";
   }

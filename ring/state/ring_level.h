@@ -48,8 +48,11 @@ inline constexpr RingLevel kLevel6 = 6;
 // Version 0.7 switches on what docs/FORMATS.md marks "from level 7".
 inline constexpr RingLevel kLevel7 = 7;
 
+// Version 0.8 switches on what docs/FORMATS.md marks "from level 8".
+inline constexpr RingLevel kLevel8 = 8;
+
 // The highest level that this program supports. It also works in a ring of any lower level.
-inline constexpr RingLevel kNewestLevel = kLevel7;
+inline constexpr RingLevel kNewestLevel = kLevel8;
 
 // The first version that knows a level, for people: "0.2". A level that this program does not
 // know: "newer"; kLevelUnknown: "?".

@@ -148,7 +148,7 @@ void RegisterNumbers(Metrics* metrics, const Store* store, const NodeLoop* node)
       "Partitions that this node held as a fallback, and has handed to their replicas.",
       [node] { return static_cast<double>(node->counters().handoffs); });
   metrics->AddGauge("ring_level",
-                    "The format version that the cluster uses; 7 is that of release 0.7.",
+                    "The format version that the cluster uses; 8 is that of release 0.8.",
                     [node] { return static_cast<double>(node->state()->level); });
   metrics->AddGauge("cluster_state_version", "Version of the cluster state of this node.",
                     [node] { return static_cast<double>(node->state()->version.value()); });

@@ -3,12 +3,14 @@
 tests/data/released/README.md describes the files.
 """
 
+import base64
 import json
 import os
 import pathlib
 import re
 import subprocess
 import sys
+import unittest.mock
 
 from harness import collector, support
 from harness.programs import cli_output
@@ -36,6 +38,9 @@ MERGED_WORDS = ("zeppelin", "9e3779b97f4a7c15f39cc0605cedc835", "37.50", "absent
 MERGED_LEVELS = ("SELECT _level, count(*), sum(_duration_ms), max(_http_status), min(_message), "
                  "min(_trace_id), count(*) FILTER (WHERE visitor = 'v5') AS v5 FROM app "
                  "GROUP BY 1 ORDER BY 1")
+DEFINED_LEVELS = ("SELECT _level, count(*), sum(_duration_ms), max(_http_status), min(_message), "
+                  "count(*) FILTER (WHERE visitor = 'v5') AS v5 FROM events WHERE type = 'APP' "
+                  "GROUP BY 1 ORDER BY 1")
 FROM_AGENT = "FROM events WHERE type IN ('shop', 'cart', 'lines')"
 
 
@@ -233,6 +238,74 @@ def merged_answers(test, node, directory):
     for bucket, name in (("events", "pinned_fields"), ("undone", "columns")):
         properties = json.loads(empty.output("--format", "json", "bucket", "show", bucket))
         yield f'"{name}":{json.dumps(properties[name])}\n'
+
+
+def defined_node_answers(test, node, password):
+    """Yields the part of defined-answers.txt that the node gives to its admin."""
+    def shown(*arguments):
+        return json.loads(node.output("--format", "json", *arguments))
+
+    def http(method, route, body=None, **query):
+        login = base64.b64encode(b"admin:" + password).decode()
+        with node.client() as client:
+            return client.request(method, route, body, {"Authorization": f"Basic {login}"}, **query)
+
+    yield "== defined log columns, after a deletion by one of them\n"
+    yield f"{sorted(shown('bucket', 'show', 'events')['log_columns'].items())}\n"
+    errors = node.output("read", "--from", 0, "--to", "now", "--type", "APP",
+                         "--where", "_level = 'error'")
+    yield f"{csv_of(node, DEFINED_LEVELS)}{len(errors.splitlines())}\n== a view over them\n"
+    yield csv_of(node, "SELECT level, sum(lines), sum(ms) FROM levels GROUP BY 1 ORDER BY 1")
+
+    yield "== blobs: their manifest and events, a repeat, and other events under a key\n"
+    second = int(last_row(node, "SELECT min(epoch) FROM app")) + 700
+    listed = sorted((chunk["key"].split(":", 3)[3], chunk["events"], chunk["raw_bytes"])
+                    for chunk in http("GET", f"/v1/seconds/{second}-1").json()["chunks"])
+    yield f"{listed}\n"
+    for count in (3, 4):
+        blob = "".join(f'{{"n":{n + 1}}}\n' for n in range(count))
+        answer = http("PUT", f"/v1/chunks/{second}:1:cell0:blob:plain:chunk0", blob, commit=1)
+        yield f"{answer.status}\n"
+    yield csv_of(node, "SELECT subtype, count(*), sum(n) FROM blob GROUP BY 1 ORDER BY 1")
+
+    yield "== an alert on a type that has the name of a system bucket\n"
+    yield re.search(r"\b\d\d,\d{3}\b", node.output("alert", "test", "queue").decode())[0] + "\n"
+    yield ("== the group has one postponed batch, and delivers neither the skipped one nor those "
+           "that are done\n")
+    (batch,) = test.wait_until(lambda: shown("group", "show", "billing").get("postponed"),
+                               "the group has read its progress")
+    yield node.output("group", "show", "billing", "--batch", batch).decode()
+    yield test.wait_until(lambda: node.output("consume", "billing", "--for", 5), "a batch").decode()
+    yield "== the user has a generation\n"
+    yield f"{http('GET', '/v1/buckets').json()['user_generation'] > 0}\n"
+
+
+def defined_answers(test, directory):
+    """Yields the text of defined-answers.txt in parts. `test` is a NodeTest. The unpacked
+    `directory` changes."""
+    password = pathlib.Path(directory, "password")
+    as_admin = unittest.mock.patch.dict(os.environ, CARILLON_USER="admin",
+                                        CARILLON_PASSWORD_FILE=str(password))
+    node = test.start(f"{directory}/node")
+    with as_admin:
+        yield from defined_node_answers(test, node, password.read_bytes().strip())
+    test.stop(node)
+
+    yield "== an export with a gap keeps it through an erasure\n"
+    erasure = support.run_cli("erase", f"{directory}/export", "--where", "visitor = 'v7'", "--yes")
+    yield re.search(r"\b7 events", (erasure.stdout + erasure.stderr).decode())[0] + "\n"
+    (file,) = pathlib.Path(directory, "export").rglob("*.manifest.json")
+    window = json.loads(file.read_bytes())
+    gaps = [(gap["from"][14:19], gap["to"][14:19]) for gap in window["gaps"]]
+    yield f"{window['events']} {window['from'][14:19]} {window['to'][14:19]} {gaps}\n"
+
+    yield "== the backup, queried and restored with its definitions\n"
+    yield cli_output("sql", "--all", "--as", "csv", "--backup", f"{directory}/backup",
+                     DEFINED_LEVELS).decode().replace("\r", "")
+    empty = test.start(f"{directory}/empty")
+    empty.output("restore", f"{directory}/backup")
+    with as_admin:
+        yield csv_of(empty, DEFINED_LEVELS)
 
 
 def json_list(printed):

@@ -434,6 +434,19 @@ class MergedProgressTest(ReleaseTest):
         self.check_answers(directory)
 
 
+@releases.for_each(releases.having("defined.tar.zst"))
+class DefinedColumnsTest(ReleaseTest):
+    """A node with defined log columns, blobs, and a postponed batch; its backup and an export."""
+
+    seconds_later = 3600
+
+    def test_they_answer_as_the_release_did(self):
+        directory = self.unpack("defined")
+        self.assertEqual("".join(releases.defined_answers(self, directory)),
+                         self.read("defined-answers.txt").decode())
+        self.assert_done(support.run_cli("check", f"{directory}/node"))
+
+
 if __name__ == "__main__":
     namespaces.enter_own_network()  # where the ports of a stored ring are free
     support.main()

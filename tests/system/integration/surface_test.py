@@ -305,6 +305,10 @@ class WiderAnswers(Answers):
             yield from self.route(client, "POST", f"/v1/seconds/{second}-1",
                                   {"chunks": [support.describe(key, EVENT)]},
                                   label="/v1/seconds/EPOCH-DC", bucket="mine")
+            yield from self.route(client, "PUT", f"/v1/chunks/{key[:-1]}1", EVENT,
+                                  label="/v1/chunks/KEY?commit=1", bucket="mine", commit=1)
+            yield from self.route(client, "GET", f"/v1/seconds/{second}-1",
+                                  label="/v1/seconds/EPOCH-DC", bucket="mine")
             yield from self.route(client, "PUT", "/v1/buckets/empty", {})
             yield from self.route(client, "DELETE", "/v1/buckets/empty")
         yield from self.answer(node, "delete", "--bucket", "mine", *span, "--yes")
