@@ -123,12 +123,26 @@ function(carillon_compile_quickly target)
   endif()
 endfunction()
 
-# carillon_touches_events(TARGET): for code that runs for every event or byte. The quick build
-# optimizes only these targets, and none under a sanitizer, where optimizing takes too long.
+# carillon_touches_events(TARGET [EXCEPT subfolders...]): for code that runs for every event or byte.
+# The quick build optimizes only these targets, and none under a sanitizer, where optimizing takes
+# too long.
 function(carillon_touches_events target)
-  if(CMAKE_BUILD_TYPE STREQUAL "Quick" AND NOT CARILLON_SANITIZE)
-    target_compile_options(${target} PRIVATE -O1)
-    carillon_use_precompiled(${target} common_headers_o1)
+  if(NOT CMAKE_BUILD_TYPE STREQUAL "Quick" OR CARILLON_SANITIZE)
+    return()
+  endif()
+  target_compile_options(${target} PRIVATE -O1)
+  carillon_use_precompiled(${target} common_headers_o1)
+  cmake_parse_arguments(PARSE_ARGV 1 with "" "" EXCEPT)
+  if(with_EXCEPT)  # a target of their own, because a precompiled header serves one level
+    carillon_sources(unoptimized ${with_EXCEPT})
+    get_target_property(sources ${target} SOURCES)
+    get_target_property(libraries ${target} LINK_LIBRARIES)
+    list(REMOVE_ITEM sources ${unoptimized})
+    add_library(${target}_o0 OBJECT ${unoptimized})
+    carillon_join(${target}_o0)
+    carillon_use_precompiled(${target}_o0 common_headers)
+    target_link_libraries(${target}_o0 PRIVATE ${libraries})
+    set_property(TARGET ${target} PROPERTY SOURCES ${sources} $<TARGET_OBJECTS:${target}_o0>)
   endif()
 endfunction()
 

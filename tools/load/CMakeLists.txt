@@ -2,4 +2,3 @@
 find_package(Iconv REQUIRED)  # part of glibc, unless GNU libiconv's header comes first
 carillon_library(base_chunk base_ingest collector_formats ZLIB::ZLIB PkgConfig::archive
   Iconv::Iconv)
-carillon_touches_events(tools_load)
