@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Runs clang-tidy over the C++ files that .ci/old-files does not name.
 
-    tools/dev/tidy.py [--joined] [FILE.cc...]     these only, whatever their age
+    tools/dev/tidy.py [--joined] [--changed] [FILE.cc...]     these only, whatever their age
 
 A source that was found clean is left out until it, a header that it includes, or the configuration
 changes. What was clean is kept in the compiler cache's folder, as names of empty files.
 
 --joined reads the sources of a folder together, as the build does, which is quicker. The few
 checks that look only at a main file, such as that for unused `using`, see nothing then.
+
+--changed reads only the files that differ from the last release. A header is read through one
+source that includes it. Without that release in the git history, all files are read.
 """
 
 import argparse
@@ -23,7 +26,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
-from check_units import units
+from check_units import INCLUDE, units
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build" / "dev"  # compiles each source alone
@@ -44,6 +47,33 @@ def run(*command: str) -> str:
 
 def new_files() -> list[str]:
     return run("tools/dev/new_files", "*.h", "*.cc", ":!tests/data").split()
+
+
+def changed_files() -> set[str] | None:
+    """The files that differ from the last release; None if git lacks its commit."""
+    newest = max(ROOT.glob("tests/data/released/*/made"), key=lambda path: int(path.read_text()))
+    done = subprocess.run(["git", "diff", "--name-only", newest.parent.name, "--"], cwd=ROOT,
+                          capture_output=True, text=True)
+    if done.returncode != 0:
+        return None
+    return {*done.stdout.split(), *run("git", "ls-files", "-o", "--exclude-standard").split()}
+
+
+@cache
+def reached_from(name: str) -> frozenset[str]:
+    """A file and the project's headers that it includes, directly or not."""
+    headers = [one for one in INCLUDE.findall((ROOT / name).read_text()) if (ROOT / one).exists()]
+    return frozenset({name}).union(*map(reached_from, headers))
+
+
+def covering(files: set[str], sources: list[str]) -> list[str]:
+    """Those of `sources` that are among `files`, and one for each header that these leave out."""
+    chosen = [name for name in sources if name in files]
+    for header in sorted(files):
+        readers = [name for name in sources if header in reached_from(name)]
+        if readers and set(readers).isdisjoint(chosen):
+            chosen.append(min(readers, key=lambda name: len(reached_from(name))))
+    return chosen
 
 
 def prepare() -> dict[str, list[str]]:
@@ -148,6 +178,7 @@ class Tidy:
 def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     parser.add_argument("--joined", action="store_true", help="many sources at once")
+    parser.add_argument("--changed", action="store_true", help="since the last release")
     parser.add_argument("files", nargs="*", metavar="FILE.cc", help="only these, of any age")
     options = parser.parse_args()
     if not shutil.which(TIDY):
@@ -156,6 +187,9 @@ def main() -> int:
     wanted = sorted({*new_files(), *options.files})
     commands = prepare()
     sources = {name: commands[name] for name in options.files or wanted if name in commands}
+    changed = changed_files() if options.changed else None
+    if changed is not None and ".clang-tidy" not in changed:
+        sources = {name: sources[name] for name in covering(changed & set(wanted), list(sources))}
     if options.joined:
         sources = join(sources)
     tidy = Tidy(wanted, sources)
