@@ -37,8 +37,8 @@ class WritableFile {
   // RESOURCE_EXHAUSTED: no space; the file is as before.
   virtual Status Allocate(std::uint64_t size) = 0;
   virtual Status Truncate(std::uint64_t size) = 0;
-  // Gives the whole 4 KiB blocks inside [offset, offset + size) back to the disk; they read as
-  // zeros. The size of the file stays.
+  // Makes [offset, offset + size) read as zeros, and gives the whole blocks inside it back to the
+  // disk. The size of the file stays.
   virtual Status PunchHole(std::uint64_t offset, std::uint64_t size) = 0;
   virtual Status Close() = 0;
 };
@@ -57,6 +57,8 @@ class ReadableFile {
     return false;
   }
   virtual StatusOr<std::uint64_t> Size() const = 0;
+  // The disk space that the file takes: less than Size if it has holes.
+  virtual StatusOr<std::uint64_t> AllocatedBytes() const { return Size(); }
   // Asks that the next reads come from the disk, not from memory. Best effort.
   virtual void DropCache() const = 0;
 };

@@ -102,12 +102,9 @@ class PosixWritableFile final : public WritableFile {
 
   Status PunchHole(std::uint64_t offset, std::uint64_t size) override {
     const WatchedCall call("resize", path_);
-    constexpr std::uint64_t kBlock = 4096;
-    const std::uint64_t first = (offset + kBlock - 1) / kBlock * kBlock;
-    const std::uint64_t limit = (offset + size) / kBlock * kBlock;
-    if (first >= limit) return OkStatus();
+    if (size == 0) return OkStatus();
     if (::fallocate(fd_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-                    static_cast<off_t>(first), static_cast<off_t>(limit - first)) != 0) {
+                    static_cast<off_t>(offset), static_cast<off_t>(size)) != 0) {
       return ErrnoStatus("punch hole in", path_, errno);
     }
     return OkStatus();
@@ -173,6 +170,12 @@ class PosixReadableFile final : public ReadableFile {
     struct stat status;
     if (::fstat(fd_.get(), &status) != 0) return ErrnoStatus("stat", path_, errno);
     return static_cast<std::uint64_t>(status.st_size);
+  }
+
+  StatusOr<std::uint64_t> AllocatedBytes() const override {
+    struct stat status;
+    if (::fstat(fd_.get(), &status) != 0) return ErrnoStatus("stat", path_, errno);
+    return static_cast<std::uint64_t>(status.st_blocks) * 512;
   }
 
   void DropCache() const override {

@@ -66,6 +66,7 @@ StatusOr<std::optional<ScanItem>> SegmentScanner::ReadRecord(std::uint64_t offse
   } else if (const std::uint32_t crc = Crc32c(value); crc != head->value_crc) {
     item.value_status =
         DataLoss("damaged record: value crc {:08x}, want {:08x}", crc, head->value_crc);
+    item.is_erased = value.find_first_not_of('\0') == ByteSpan::npos;
   } else {
     item.value = Bytes(value);
   }

@@ -25,6 +25,7 @@ struct ScanItem {
   Bytes key;                // of a record
   Bytes value;              // of a record, when values are read (always for other than chunks)
   Status value_status;      // DATA_LOSS: the value does not match its CRC
+  bool is_erased = false;   // such a value has only zeros
   bool clean = false;
   std::string reason;  // of damage, and of an unclean end
 };

@@ -77,15 +77,12 @@ void SimulatedBytes::Resize(std::uint64_t size) {
 }
 
 void SimulatedBytes::Punch(std::uint64_t offset, std::uint64_t limit) {
-  const std::uint64_t first = (offset + kBlock - 1) / kBlock;
-  const std::uint64_t last = limit / kBlock;
-  if (first >= last) return;
-  Free(first, last);
-  const std::uint64_t end = std::min<std::uint64_t>(last * kBlock, cached_.size());
-  if (first * kBlock >= end) return;
-  Bytes zeros(end - first * kBlock, '\0');
-  Place(&cached_, first * kBlock, zeros);
-  pending_.push_back({Change::Kind::kPunch, first * kBlock, std::move(zeros), cached_.size()});
+  Free((offset + kBlock - 1) / kBlock, limit / kBlock);
+  const std::uint64_t end = std::min<std::uint64_t>(limit, cached_.size());
+  if (offset >= end) return;
+  Bytes zeros(end - offset, '\0');
+  Place(&cached_, offset, zeros);
+  pending_.push_back({Change::Kind::kPunch, offset, std::move(zeros), cached_.size()});
 }
 
 void SimulatedBytes::Sync() {

@@ -112,6 +112,10 @@ class SimulatedReadableFile final : public ReadableFile {
     RETURN_IF_ERROR(disk_->BeginFor(DiskCall::kOpenReadable, handle_));
     return handle_.file->size();
   }
+  StatusOr<std::uint64_t> AllocatedBytes() const override {
+    const std::lock_guard lock(disk_->mutex_);
+    return handle_.file->allocated_bytes();
+  }
   void DropCache() const override {
     const std::lock_guard lock(disk_->mutex_);
     if (handle_.boot == disk_->boot_) handle_.file->DropCache();

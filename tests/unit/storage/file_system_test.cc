@@ -88,16 +88,17 @@ TEST_P(FileSystemTest, TruncateCutsAndGrowsWithZeros) {
   EXPECT_EQ(Content(path_), Bytes("ab\0\0", 4));
 }
 
-TEST_P(FileSystemTest, AHoleHoldsWholeBlocksOnly) {
+TEST_P(FileSystemTest, AHoleZeroesExactlyItsRange) {
   const auto file = files_->Create(path_);
   const Bytes bytes(16384, 'x');
   ASSERT_TRUE(Write(file->get(), 0, {bytes}).ok());
   ASSERT_TRUE((*file)->PunchHole(4000, 9000).ok());
   Bytes want = bytes;
-  std::fill(want.begin() + 4096, want.begin() + 12288, '\0');
+  std::fill(want.begin() + 4000, want.begin() + 13000, '\0');
   EXPECT_TRUE(Content(path_) == want);
-  ASSERT_TRUE((*file)->PunchHole(10, 4000).ok());
-  EXPECT_TRUE(Content(path_) == want) << "less than a block is left alone";
+  ASSERT_TRUE((*file)->PunchHole(10, 100).ok());
+  std::fill(want.begin() + 10, want.begin() + 110, '\0');
+  EXPECT_TRUE(Content(path_) == want) << "also less than a block";
 }
 
 TEST_P(FileSystemTest, CreateWantsANewNameAndOpenAnOldOne) {
