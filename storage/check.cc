@@ -107,7 +107,7 @@ class Checker {
   struct Suspect {  // damage, unless a drop of its partition or a removal explains it
     std::uint32_t ttl_class = 0;
     std::optional<RecordHeader> header;
-    std::uint64_t key = 0;  // its hash
+    Bytes key;
     std::string where;
     std::string what;
     std::pair<SegmentId, std::uint64_t> place;  // segment and offset
@@ -149,7 +149,7 @@ class Checker {
       if (!item.value_status.ok()) {
         suspects_.push_back({ttl_class,
                              item.header,
-                             Hash64(item.key),
+                             item.key,
                              where + ", " + NameOf(item),
                              std::string(Message(item.value_status)),
                              {id, item.offset}});
@@ -241,7 +241,7 @@ class Checker {
     } else if (!doomed_.contains(id)) {
       suspects_.push_back({ttl_class,
                            item.header,
-                           Hash64(item.key),
+                           item.key,
                            where + ", " + NameOf(item),
                            "the record is good, and not in the index",
                            {id, item.offset}});
@@ -251,10 +251,10 @@ class Checker {
 
   void JudgeSuspects() {
     for (Suspect& suspect : suspects_) {
-      const auto removed = removed_.find(suspect.key);
+      const auto removed = removed_.find(Hash64(suspect.key));
       bool dropped = removed != removed_.end() && suspect.header->sequence < removed->second;
       for (const PartitionDrop& drop : drops_[suspect.ttl_class]) {
-        dropped = dropped || (suspect.header && drop.Covers(*suspect.header));
+        dropped = dropped || (suspect.header && drop.Covers(*suspect.header, suspect.key));
       }
       if (dropped) {
         freed_.insert(suspect.place);

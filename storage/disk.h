@@ -48,6 +48,7 @@ class Disk {
   void SetTtlChanges(std::shared_ptr<const TtlChanges> changes);
   void Maintain();
   bool Expire();
+  bool IsMerging() const;
   bool TallyHours();
   enum class IfExpired : std::uint8_t { kRefuse, kRead };
   StatusOr<StoredChunk> ReadChunk(const ChunkRef& ref,
@@ -62,7 +63,9 @@ class Disk {
   bool HasPartition(PartitionId partition) const;
   StatusOr<std::vector<PartitionId>> HeldPartitions() const;
   StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const;
-  StatusOr<Digest> TotalDigest(PartitionId partition) const;
+  StatusOr<std::map<std::string, Digest>> BucketDigests(PartitionId partition) const;
+  // Here and in the drops, an empty `bucket` means all buckets.
+  StatusOr<Digest> TotalDigest(PartitionId partition, const std::string& bucket) const;
   StatusOr<HourTotals> SumHours() const;
   StatusOr<std::vector<HourDigest>> ListDigestsOf(PartitionId partition, const std::string& bucket,
                                                   std::uint64_t first_hour, std::size_t most) const;
@@ -77,8 +80,9 @@ class Disk {
                                                   std::size_t max_entries) const;
   StatusOr<std::vector<OpenRemoval>> OpenRemovals(std::span<const OpenRemoval> done,
                                                   std::size_t most);
-  Status DropPartition(PartitionId partition);
-  StatusOr<bool> DropPartitionIf(PartitionId partition, const Digest& total);
+  Status DropPartition(PartitionId partition, const std::string& bucket);
+  StatusOr<bool> DropPartitionIf(PartitionId partition, const std::string& bucket,
+                                 const Digest& total);
   Status SetPartitionBits(std::uint32_t bits);
   Status Scrub(std::uint64_t bytes);
   std::vector<Loss> Losses() const;
@@ -101,8 +105,10 @@ class Disk {
   Status LoadForgotten(const std::shared_ptr<SegmentReader>& reader);
   Status LoadLost(const SegmentEntry& entry);
   Status Recover();
+  Status ReplayDrops(const std::vector<SegmentEntry>& segments, const CoveredPosition& covered,
+                     Replayer* replayer);
   Status RecoverStream(std::uint32_t ttl_class, const std::vector<SegmentEntry>& segments,
-                       const std::optional<CoveredPosition>& covered);
+                       const std::optional<CoveredPosition>& covered, Replayer* replayer);
   Status ReplaySegment(const SegmentEntry& entry, bool last,
                        const std::optional<CoveredPosition>& covered, Replayer* replayer);
   Status QuarantineLost(const SegmentEntry& known, SegmentReplay* replay);
@@ -242,8 +248,8 @@ class Disk {
   StatusOr<bool> TallyPartition(PartitionId partition, const IndexVersion& version);
 
   // Dropping (disk_drop.cc).
-  Status Drop(PartitionId partition);
-  Status DropIndexed(PartitionId partition);
+  Status Drop(PartitionId partition, const std::string& bucket);
+  Status DropIndexed(PartitionId partition, const std::string& bucket);
   Status LogDrop(const PartitionDrop& drop, std::uint32_t ttl_class);
   StatusOr<std::vector<RecordLocation>> IndexDrop(const PartitionDrop& drop,
                                                   const std::vector<std::uint32_t>& classes,

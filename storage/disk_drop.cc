@@ -17,55 +17,52 @@ std::uint64_t BytesOfBlocks(std::uint64_t first, std::uint64_t limit) {
   return from < to ? to - from : 0;
 }
 
-bool DropCovers(const PartitionDrop& drop, const QuarantineEntry& entry) {
-  return !entry.record_key.empty() && entry.ring_position >= drop.first &&
-         entry.ring_position <= drop.last && entry.sequence < drop.below_sequence;
-}
-
 }  // namespace
 
-Status Disk::DropPartition(PartitionId partition) {
+Status Disk::DropPartition(PartitionId partition, const std::string& bucket) {
   const std::lock_guard writing(write_mutex_);
-  return Drop(partition);
+  return Drop(partition, bucket);
 }
 
-StatusOr<bool> Disk::DropPartitionIf(PartitionId partition, const Digest& total) {
+StatusOr<bool> Disk::DropPartitionIf(PartitionId partition, const std::string& bucket,
+                                     const Digest& total) {
   if (const std::scoped_lock lock(unpunched_mutex_); unpunched_.size() > kMaxUnpunched)
     return false;
   const std::lock_guard writing(write_mutex_);
-  ASSIGN_OR_RETURN(const auto digests, ListDigests(partition));
-  if (TotalOf(digests) != total) return false;
-  RETURN_IF_ERROR(Drop(partition));
+  ASSIGN_OR_RETURN(const Digest present, TotalDigest(partition, bucket));
+  if (present != total) return false;
+  RETURN_IF_ERROR(Drop(partition, bucket));
   return true;
 }
 
-Status Disk::Drop(PartitionId partition) {
+Status Disk::Drop(PartitionId partition, const std::string& bucket) {
   std::uint64_t generation = 0;
   Status dropped = OkStatus();
   {
     const std::shared_lock lock(index_mutex_);
     generation = index_generation_;
-    dropped = DropIndexed(partition);
+    dropped = DropIndexed(partition, bucket);
   }
   // Only a damaged index says DATA_LOSS here. It is derived: make it anew and drop again.
   if (dropped.code() != StatusCode::kDataLoss) return dropped;
   RETURN_IF_ERROR(RebuildIndex(generation));
   const std::shared_lock lock(index_mutex_);
-  return DropIndexed(partition);
+  return DropIndexed(partition, bucket);
 }
 
 // The drop is written to every stream, and synced, before a hole is punched: after a crash the log
 // itself says that those records are dead.
-Status Disk::DropIndexed(PartitionId partition) {
+Status Disk::DropIndexed(PartitionId partition, const std::string& bucket) {
   RETURN_IF_ERROR(closed_);
   RETURN_IF_ERROR(Writable());
-  ASSIGN_OR_RETURN(const bool held, index_->HasPartition(partition));
+  ASSIGN_OR_RETURN(const bool held, index_->HasPartition(partition, bucket));
   if (!held) return OkStatus();
   const std::uint32_t shift = 16 - partition_bits_;
   const std::uint32_t first = std::uint32_t{partition.value()} << shift;
   const PartitionDrop drop{.first = static_cast<std::uint16_t>(first),
                            .last = static_cast<std::uint16_t>(first + (1u << shift) - 1),
-                           .below_sequence = log_.next_sequence};
+                           .below_sequence = log_.next_sequence,
+                           .bucket = bucket};
   std::vector<std::uint32_t> logged;
   Status dropped = OkStatus();
   for (const std::uint32_t ttl_class : segments_.TtlClasses()) {
@@ -90,7 +87,7 @@ Status Disk::DropIndexed(PartitionId partition) {
   PunchSome();
   RETURN_IF_ERROR(dropped);
   ForgetDamageOf(drop);
-  return index_->RemoveEmptyDigests(PartitionPrefix(partition));
+  return index_->RemoveEmptyDigests(BucketPrefix(partition, bucket));
 }
 
 Status Disk::LogDrop(const PartitionDrop& drop, std::uint32_t ttl_class) {
@@ -127,11 +124,12 @@ StatusOr<std::vector<RecordLocation>> Disk::IndexDrop(const PartitionDrop& drop,
     const PartitionId partition = PartitionAt(drop.first, partition_bits_);
     RETURN_IF_ERROR(index_->ForEachChunk(
         partition,
-        [&](const ParsedIndexKey&, const ChunkEntry& entry) { chunks.push_back(entry.location); }));
-    RETURN_IF_ERROR(update.RemovePartition(partition));
+        [&](const ParsedIndexKey&, const ChunkEntry& entry) { chunks.push_back(entry.location); },
+        drop.bucket));
+    RETURN_IF_ERROR(update.RemovePartition(partition, drop.bucket));
     ASSIGN_OR_RETURN(const auto quarantine, index_->Quarantine());
     for (const QuarantineEntry& entry : quarantine) {
-      if (DropCovers(drop, entry)) update.DeleteQuarantine(entry.segment, entry.offset);
+      if (entry.IsDroppedBy(drop)) update.DeleteQuarantine(entry.segment, entry.offset);
     }
   } else {
     for (const std::uint32_t ttl_class : classes) {
@@ -199,7 +197,7 @@ void Disk::PunchOut(std::vector<RecordLocation> chunks) {
 // What was known to be damaged is dead.
 void Disk::ForgetDamageOf(const PartitionDrop& drop) {
   const std::lock_guard lock(quarantine_mutex_);
-  std::erase_if(quarantine_, [&](const auto& place) { return DropCovers(drop, place.second); });
+  std::erase_if(quarantine_, [&](const auto& place) { return place.second.IsDroppedBy(drop); });
 }
 
 }  // namespace carillon

@@ -45,6 +45,10 @@ bool Disk::MergesProgress() const {
   return options_.merges_progress && options_.merges_progress();
 }
 
+bool Disk::IsMerging() const {
+  return !expiry_.waiting.empty() && expiry_.waiting.front().reason == DropReason::kMerge;
+}
+
 std::uint64_t Disk::MergeTime() const {
   const std::scoped_lock lock(merge_clock_mutex_);
   return merge_clock_.TimeAt(NowSeconds());

@@ -286,11 +286,20 @@ Status Disk::Recover() {
   for (const auto& [ttl_class, position] : positions) {
     log_.next_sequence = std::max(log_.next_sequence, position.next_sequence);
   }
+  // A line that was dropped from one class may have been committed again in an earlier class. The
+  // old entry must be gone before that commit is replayed, or the drop would take the only one.
+  std::map<std::uint32_t, Replayer> replayers;
+  for (const auto& [ttl_class, segments] : by_class) {
+    replayers.try_emplace(ttl_class, index_.get(), partition_bits_, &segments_, NowSeconds());
+    if (replayers.size() == 1 || !positions.contains(ttl_class)) continue;
+    RETURN_IF_ERROR(ReplayDrops(segments, positions.at(ttl_class), &replayers.at(ttl_class)));
+  }
   for (const auto& [ttl_class, segments] : by_class) {
     const auto position = positions.find(ttl_class);
-    RETURN_IF_ERROR(RecoverStream(
-        ttl_class, segments,
-        position == positions.end() ? std::nullopt : std::optional(position->second)));
+    RETURN_IF_ERROR(
+        RecoverStream(ttl_class, segments,
+                      position == positions.end() ? std::nullopt : std::optional(position->second),
+                      &replayers.at(ttl_class)));
   }
   RETURN_IF_ERROR(LoadQuarantine());
   ASSIGN_OR_RETURN(const auto damage, index_->Quarantine());
@@ -298,13 +307,24 @@ Status Disk::Recover() {
   return OkStatus();
 }
 
+Status Disk::ReplayDrops(const std::vector<SegmentEntry>& segments, const CoveredPosition& covered,
+                         Replayer* replayer) {
+  for (const SegmentEntry& entry : segments) {
+    if (entry.id < covered.segment) continue;
+    ASSIGN_OR_RETURN(const auto reader, segments_.Open(entry.id));
+    if (entry.id == segments.back().id || suspects_.contains(entry.id)) reader->file().DropCache();
+    RETURN_IF_ERROR(replayer->ReplayDrops(
+        *reader, entry.id == covered.segment ? covered.offset : kSegmentHeaderBytes));
+  }
+  return OkStatus();
+}
+
 Status Disk::RecoverStream(std::uint32_t ttl_class, const std::vector<SegmentEntry>& segments,
-                           const std::optional<CoveredPosition>& covered) {
-  Replayer replayer(index_.get(), partition_bits_, &segments_, NowSeconds());
+                           const std::optional<CoveredPosition>& covered, Replayer* replayer) {
   for (const SegmentEntry& entry : segments) {
     if (covered && entry.id < covered->segment) continue;
     const bool last = entry.id == segments.back().id;
-    RETURN_IF_ERROR(ReplaySegment(entry, last, covered, &replayer));
+    RETURN_IF_ERROR(ReplaySegment(entry, last, covered, replayer));
   }
   LogStream* stream = StreamOf(ttl_class);
   IndexUpdate update(index_.get());
@@ -312,7 +332,7 @@ Status Disk::RecoverStream(std::uint32_t ttl_class, const std::vector<SegmentEnt
   if (const auto position = stream->position()) update.PutPosition(ttl_class, *position);
   RETURN_IF_ERROR(index_->Apply(&update));
   // What a crash kept a drop from. The drops are on disk for good: ResumeStream has synced them.
-  if (Writable().ok()) PunchOut(replayer.TakeDropped());
+  if (Writable().ok()) PunchOut(replayer->TakeDropped());
   return OkStatus();
 }
 

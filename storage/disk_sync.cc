@@ -66,8 +66,17 @@ StatusOr<std::vector<HourDigest>> Disk::ListDigests(PartitionId partition) const
   return WithIndex([&](const Index& index) { return index.ListDigests(partition); });
 }
 
-StatusOr<Digest> Disk::TotalDigest(PartitionId partition) const {
-  return WithIndex([&](const Index& index) { return index.TotalDigest(partition); });
+StatusOr<std::map<std::string, Digest>> Disk::BucketDigests(PartitionId partition) const {
+  return WithIndex([&](const Index& index) { return index.BucketDigests(partition); });
+}
+
+StatusOr<Digest> Disk::TotalDigest(PartitionId partition, const std::string& bucket) const {
+  ASSIGN_OR_RETURN(const auto sums, BucketDigests(partition));
+  Digest total;
+  for (const auto& [name, sum] : sums) {
+    if (bucket.empty() || name == bucket) total.Add(sum);
+  }
+  return total;
 }
 
 StatusOr<HourTotals> Disk::SumHours() const {

@@ -58,8 +58,9 @@ StatusOr<Digest> Index::ReadDigest(PartitionId partition, std::string_view bucke
 
 Status Index::ForEachChunk(
     PartitionId partition,
-    const std::function<void(const ParsedIndexKey&, const ChunkEntry&)>& visit) const {
-  return ForEachWithPrefix(*entries_, Family::kChunks, PartitionPrefix(partition),
+    const std::function<void(const ParsedIndexKey&, const ChunkEntry&)>& visit,
+    std::string_view only_bucket) const {
+  return ForEachWithPrefix(*entries_, Family::kChunks, BucketPrefix(partition, only_bucket),
                            [&](std::string_view key, std::string_view value) -> Status {
                              ASSIGN_OR_RETURN(const ParsedIndexKey parsed, ParseChunkIndexKey(key));
                              ASSIGN_OR_RETURN(const ChunkEntry entry, DecodeChunkEntry(value));
@@ -70,8 +71,9 @@ Status Index::ForEachChunk(
 
 Status Index::ForEachManifestEntry(
     PartitionId partition,
-    const std::function<void(const ParsedIndexKey&, const ManifestEntry&)>& visit) const {
-  return ForEachWithPrefix(*entries_, Family::kManifests, PartitionPrefix(partition),
+    const std::function<void(const ParsedIndexKey&, const ManifestEntry&)>& visit,
+    std::string_view only_bucket) const {
+  return ForEachWithPrefix(*entries_, Family::kManifests, BucketPrefix(partition, only_bucket),
                            [&](std::string_view key, std::string_view value) -> Status {
                              ASSIGN_OR_RETURN(const ParsedIndexKey parsed, ParseChunkIndexKey(key));
                              ASSIGN_OR_RETURN(const ManifestEntry entry,
@@ -81,10 +83,11 @@ Status Index::ForEachManifestEntry(
                            });
 }
 
-Status Index::ForEachClaim(PartitionId partition,
-                           const std::function<void(std::string_view bucket, const ClaimId& id,
-                                                    const ClaimEntry&)>& visit) const {
-  return ForEachWithPrefix(*entries_, Family::kClaims, PartitionPrefix(partition),
+Status Index::ForEachClaim(
+    PartitionId partition,
+    const std::function<void(std::string_view bucket, const ClaimId& id, const ClaimEntry&)>& visit,
+    std::string_view only_bucket) const {
+  return ForEachWithPrefix(*entries_, Family::kClaims, BucketPrefix(partition, only_bucket),
                            [&](std::string_view key, std::string_view value) -> Status {
                              ASSIGN_OR_RETURN(const ParsedClaimKey parsed, ParseClaimKey(key));
                              if (parsed.claimed_at) return OkStatus();
@@ -112,8 +115,8 @@ StatusOr<std::vector<std::optional<ClaimEntry>>> Index::FindClaims(
   return found;
 }
 
-StatusOr<bool> Index::HasPartition(PartitionId partition) const {
-  const Bytes prefix = PartitionPrefix(partition);
+StatusOr<bool> Index::HasPartition(PartitionId partition, std::string_view only_bucket) const {
+  const Bytes prefix = BucketPrefix(partition, only_bucket);
   for (const Family family : kPartitionedFamilies) {
     const auto cursor = entries_->NewCursor(family);
     cursor->SeekWithin(prefix, PrefixLimit(prefix));
@@ -177,17 +180,18 @@ StatusOr<std::vector<HourDigest>> Index::ListDigestsOf(PartitionId partition,
   return digests;
 }
 
-StatusOr<Digest> Index::TotalDigest(PartitionId partition) const {
+StatusOr<std::map<std::string, Digest>> Index::BucketDigests(PartitionId partition) const {
   std::unique_lock lock(totals_mutex_);
-  const Total before = totals_[partition];
-  if (before.sum) return *before.sum;
+  Total before = totals_[partition];
+  if (before.sums) return *std::move(before.sums);
   lock.unlock();  // writes do not wait for the list
   ASSIGN_OR_RETURN(const std::vector<HourDigest> digests, ListDigests(partition));
-  const Digest sum = TotalOf(digests);
+  std::map<std::string, Digest> sums;
+  for (const HourDigest& hour : digests) sums[hour.bucket].Add(hour.digest);
   lock.lock();
   Total& total = totals_[partition];
-  if (!is_writing_ && total.changes == before.changes) total.sum = sum;
-  return sum;
+  if (!is_writing_ && total.changes == before.changes) total.sums = sums;
+  return sums;
 }
 
 // A write notes its hours after it is visible, so a change that this call misses is read next time.
@@ -242,15 +246,16 @@ Status Index::Write(const KeyValueBatch& batch) {
   is_writing_ = false;
   for (const KeyValueBatch::Change& change : batch.changes) {
     if (change.kind != KeyValueBatch::Kind::kMergeDigest) continue;
-    if (changed_hours_) {
-      ParsedDigestKey parsed = ParseDigestKey(change.key).value();
-      changed_hours_->insert({std::move(parsed.bucket), parsed.hour});
-    }
-    const auto total = totals_.find(ParsePartition(change.key).value());
+    const ParsedDigestKey parsed = ParseDigestKey(change.key).value();
+    if (changed_hours_) changed_hours_->insert({parsed.bucket, parsed.hour});
+    const auto total = totals_.find(parsed.partition);
     if (total == totals_.end()) continue;
     ++total->second.changes;
-    if (std::optional<Digest>& sum = total->second.sum)
-      sum->Add(DecodeDigest(change.value).value());
+    auto& sums = total->second.sums;
+    if (!sums) continue;
+    const auto sum = sums->try_emplace(parsed.bucket).first;
+    sum->second.Add(DecodeDigest(change.value).value());
+    if (sum->second == Digest()) sums->erase(sum);
   }
   return written;
 }
@@ -258,7 +263,7 @@ Status Index::Write(const KeyValueBatch& batch) {
 void Index::ForgetTotals() {
   const std::lock_guard lock(totals_mutex_);
   changed_hours_.reset();
-  for (auto& [partition, total] : totals_) total = {.sum = {}, .changes = total.changes + 1};
+  for (auto& [partition, total] : totals_) total = {.sums = {}, .changes = total.changes + 1};
 }
 
 Status Index::RemoveEmptyDigests(std::string_view prefix) {

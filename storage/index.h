@@ -78,6 +78,11 @@ struct QuarantineEntry {
   std::uint16_t ring_position = 0;  // likewise
   Bytes record_key;                 // likewise; empty: unknown
   std::string reason;               // begins with kNotIndexed when it may hide lines of manifests
+
+  bool IsDroppedBy(const PartitionDrop& drop) const {
+    return !record_key.empty() &&
+           drop.Covers({.sequence = sequence, .ring_position = ring_position}, record_key);
+  }
 };
 // Up to where the index covers a stream: everything before `offset` of `segment` is in it.
 struct CoveredPosition {
@@ -179,7 +184,8 @@ class IndexUpdate {
                      SegmentId segment);
   // Takes out all entries of a partition by ranges of keys, with their digests and open removals.
   // Later lookups in this update do not see that. Cost: its hours, not its entries.
-  Status RemovePartition(PartitionId partition);
+  // With a `bucket`, only those of that bucket.
+  Status RemovePartition(PartitionId partition, std::string_view bucket);
 
   std::size_t changes() const { return batch_.changes.size() + digests_.size(); }
   bool empty() const { return changes() == 0; }
@@ -224,28 +230,30 @@ class Index {
   StatusOr<Digest> ReadDigest(PartitionId partition, std::string_view bucket,
                               std::uint64_t hour) const;
 
-  // Calls `visit` for each entry of a partition, in key order.
-  Status ForEachChunk(
-      PartitionId partition,
-      const std::function<void(const ParsedIndexKey&, const ChunkEntry&)>& visit) const;
+  // Calls `visit` for each entry of a partition, or of `only_bucket` in it, in key order.
+  Status ForEachChunk(PartitionId partition,
+                      const std::function<void(const ParsedIndexKey&, const ChunkEntry&)>& visit,
+                      std::string_view only_bucket = {}) const;
   Status ForEachManifestEntry(
       PartitionId partition,
-      const std::function<void(const ParsedIndexKey&, const ManifestEntry&)>& visit) const;
+      const std::function<void(const ParsedIndexKey&, const ManifestEntry&)>& visit,
+      std::string_view only_bucket = {}) const;
   Status ForEachClaim(PartitionId partition,
                       const std::function<void(std::string_view bucket, const ClaimId& id,
-                                               const ClaimEntry&)>& visit) const;
+                                               const ClaimEntry&)>& visit,
+                      std::string_view only_bucket = {}) const;
   StatusOr<std::optional<ClaimEntry>> FindClaim(std::string_view id_key) const;
   StatusOr<std::vector<std::optional<ClaimEntry>>> FindClaims(
       const std::vector<Bytes>& id_keys) const;
-  StatusOr<bool> HasPartition(PartitionId partition) const;
+  StatusOr<bool> HasPartition(PartitionId partition, std::string_view only_bucket = {}) const;
   // Those with an entry, ascending. Cost: a seek for each.
   StatusOr<std::vector<PartitionId>> HeldPartitions() const;
   // By bucket, then hour; only those that count something.
   StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const;
   StatusOr<std::vector<HourDigest>> ListDigestsOf(PartitionId partition, const std::string& bucket,
                                                   std::uint64_t first_hour, std::size_t most) const;
-  // TotalOf(ListDigests). Cost: that list the first time; from then on the sum is in memory.
-  StatusOr<Digest> TotalDigest(PartitionId partition) const;
+  // As Store::BucketDigests.
+  StatusOr<std::map<std::string, Digest>> BucketDigests(PartitionId partition) const;
   // As Store::SumHours.
   StatusOr<HourTotals> SumHours() const;
   // Deletes digests that count nothing any more, of keys that begin with `prefix`. While nothing is
@@ -276,8 +284,8 @@ class Index {
 
  private:
   struct Total {
-    std::optional<Digest> sum;  // nullopt: the digests must be listed
-    std::uint64_t changes = 0;  // of the partition's digests
+    std::optional<std::map<std::string, Digest>> sums;  // nullopt: the digests must be listed
+    std::uint64_t changes = 0;                          // of the partition's digests
   };
   using HourNames = std::set<HourTotals::key_type>;
   Status Write(const KeyValueBatch& batch);

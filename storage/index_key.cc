@@ -41,6 +41,12 @@ Bytes PartitionPrefix(PartitionId partition) {
   return key;
 }
 
+Bytes BucketPrefix(PartitionId partition, std::string_view bucket) {
+  Bytes key = PartitionPrefix(partition);
+  if (!bucket.empty()) PutName(&key, bucket);
+  return key;
+}
+
 Bytes EpochPrefix(PartitionId partition, std::string_view bucket, Epoch epoch) {
   Bytes key = PartitionPrefix(partition);
   PutName(&key, bucket);

@@ -31,6 +31,7 @@ Bytes ChunkIndexKey(PartitionId partition, std::string_view bucket, const ChunkK
 
 // The prefixes of such keys, to scan from and to.
 Bytes PartitionPrefix(PartitionId partition);
+Bytes BucketPrefix(PartitionId partition, std::string_view bucket);  // empty: of all buckets
 Bytes EpochPrefix(PartitionId partition, std::string_view bucket, Epoch epoch);
 Bytes DigestKey(PartitionId partition, std::string_view bucket, std::uint64_t hour);
 

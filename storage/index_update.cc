@@ -251,19 +251,21 @@ Status IndexUpdate::RemoveManifestEntry(PartitionId partition, std::string_view 
   return OkStatus();
 }
 
-Status IndexUpdate::RemovePartition(PartitionId partition) {
+Status IndexUpdate::RemovePartition(PartitionId partition, std::string_view bucket) {
   ASSIGN_OR_RETURN(const auto removals, index_->OpenRemovals(~std::size_t{0}));
   for (const OpenRemoval& removal : removals) {
+    if (!bucket.empty() && removal.bucket != bucket) continue;
     ASSIGN_OR_RETURN(const auto line,
                      FindLine(partition, removal.bucket, RemovalOf(removal.chunk)));
     if (line) CloseRemoval(removal);
   }
   ASSIGN_OR_RETURN(const std::vector<HourDigest> hours, index_->ListDigests(partition));
   for (const HourDigest& hour : hours) {
+    if (!bucket.empty() && hour.bucket != bucket) continue;
     digests_[DigestKey(partition, hour.bucket, hour.hour)].Add(
         {.count = 0 - hour.digest.count, .sum = hour.digest.sum});
   }
-  const Bytes prefix = PartitionPrefix(partition);
+  const Bytes prefix = BucketPrefix(partition, bucket);
   for (const Family family : {Family::kChunks, Family::kManifests, Family::kClaims}) {
     batch_.DeleteRange(family, prefix, PrefixLimit(prefix));
   }

@@ -107,6 +107,17 @@ Status Replayer::ApplyDrop(const PartitionDrop& drop, SegmentId segment) {
   return OkStatus();
 }
 
+Status Replayer::ReplayDrops(const SegmentReader& reader, std::uint64_t from) {
+  SegmentScanner scanner(&reader.file(), reader.header(), from, /*read_values=*/false);
+  while (true) {
+    ASSIGN_OR_RETURN(const ScanItem item, scanner.Next());
+    if (item.kind == ScanItem::Kind::kEnd) return OkStatus();
+    if (item.header.type != RecordType::kDrop) continue;
+    const auto drop = DecodePartitionDrop(item.value);  // Replay quarantines a damaged one
+    if (drop.ok()) RETURN_IF_ERROR(ApplyDrop(*drop, reader.header().id));
+  }
+}
+
 Status Replayer::Apply(const ScanItem& item, SegmentId segment, IndexUpdate* update) {
   switch (item.header.type) {
     case RecordType::kChunk:
@@ -275,33 +286,37 @@ StatusOr<std::vector<RecordLocation>> RemoveDropped(Index* index, const Partitio
   for (std::uint32_t p = drop.first >> shift; p <= static_cast<std::uint32_t>(drop.last >> shift);
        ++p) {
     const PartitionId partition(static_cast<std::uint16_t>(p));
-    RETURN_IF_ERROR(
-        index->ForEachChunk(partition, [&](const ParsedIndexKey& key, const ChunkEntry& entry) {
+    RETURN_IF_ERROR(index->ForEachChunk(
+        partition,
+        [&](const ParsedIndexKey& key, const ChunkEntry& entry) {
           if (!of_class(entry.location.segment)) return;
           if (entry.sequence >= drop.below_sequence) return;  // put again since
           chunks.push_back(entry.location);
           removal.Note(removal.update()->RemoveChunk(partition, key.bucket, key.key,
                                                      entry.location.segment));
-        }));
+        },
+        drop.bucket));
     // Lines have no sequence, and need none: a stream is replayed in order, so that all of its
     // lines that the index knows when a drop is applied are older than the drop.
     RETURN_IF_ERROR(index->ForEachManifestEntry(
-        partition, [&](const ParsedIndexKey& key, const ManifestEntry& entry) {
+        partition,
+        [&](const ParsedIndexKey& key, const ManifestEntry& entry) {
           if (!of_class(entry.segment)) return;
           removal.Note(
               removal.update()->RemoveManifestEntry(partition, key.bucket, key.key, entry.segment));
-        }));
+        },
+        drop.bucket));
     RETURN_IF_ERROR(index->ForEachClaim(
-        partition, [&](std::string_view bucket, const ClaimId& id, const ClaimEntry& entry) {
+        partition,
+        [&](std::string_view bucket, const ClaimId& id, const ClaimEntry& entry) {
           if (!of_class(entry.segment) || entry.sequence >= drop.below_sequence) return;
           removal.Note(removal.update()->RemoveClaim(partition, bucket, id, entry.segment));
-        }));
+        },
+        drop.bucket));
   }
   ASSIGN_OR_RETURN(const auto quarantine, index->Quarantine());
   for (const QuarantineEntry& entry : quarantine) {
-    const bool in_range = entry.ring_position >= drop.first && entry.ring_position <= drop.last;
-    if (!entry.record_key.empty() && in_range && entry.sequence < drop.below_sequence &&
-        of_class(entry.segment)) {
+    if (entry.IsDroppedBy(drop) && of_class(entry.segment)) {
       removal.update()->DeleteQuarantine(entry.segment, entry.offset);
     }
   }

@@ -39,6 +39,9 @@ class Replayer {
   StatusOr<SegmentReplay> Replay(const SegmentReader& reader, std::uint64_t from,
                                  std::uint64_t durable, bool read_values);
 
+  // Applies only the drops from `from` on. A Replay from there must follow.
+  Status ReplayDrops(const SegmentReader& reader, std::uint64_t from);
+
   // Where chunks lay that drops and removals took out of the index since the last call.
   std::vector<RecordLocation> TakeDropped() { return std::exchange(dropped_, {}); }
 

@@ -196,6 +196,7 @@ Bytes EncodePartitionDrop(const PartitionDrop& drop) {
   PutFixed(&bytes, drop.first);
   PutFixed(&bytes, drop.last);
   PutFixed(&bytes, drop.below_sequence);
+  if (!drop.bucket.empty()) PutString(&bytes, drop.bucket);
   return bytes;
 }
 
@@ -205,6 +206,7 @@ StatusOr<PartitionDrop> DecodePartitionDrop(ByteSpan bytes) {
   drop.first = decoder.Fixed<std::uint16_t>();
   drop.last = decoder.Fixed<std::uint16_t>();
   drop.below_sequence = decoder.Fixed<std::uint64_t>();
+  if (decoder.remaining() > 1) drop.bucket = decoder.String();
   if (!decoder.Done()) return DataLoss("the log record of a partition drop is malformed");
   return drop;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/bytes.h"
@@ -104,10 +105,12 @@ struct PartitionDrop {
   std::uint16_t first = 0;
   std::uint16_t last = 0;
   std::uint64_t below_sequence = 0;
+  std::string bucket = {};  // only its records are dead; empty: those of all buckets
 
-  bool Covers(const RecordHeader& header) const {
+  bool Covers(const RecordHeader& header, std::string_view record_key) const {
     return header.ring_position >= first && header.ring_position <= last &&
-           header.sequence < below_sequence;
+           header.sequence < below_sequence &&
+           (bucket.empty() || record_key.substr(0, record_key.find('\0')) == bucket);
   }
   friend bool operator==(const PartitionDrop&, const PartitionDrop&) = default;
 };

@@ -72,6 +72,7 @@ class DiskStore final : public Store {
 
   void Maintain(std::size_t disk) override { disks_[disk]->Maintain(); }
   bool Expire(std::size_t disk) override { return disks_[disk]->Expire(); }
+  bool IsMerging(std::size_t disk) const override { return disks_[disk]->IsMerging(); }
   bool TallyHours(std::size_t disk) override { return disks_[disk]->TallyHours(); }
 
   StatusOr<StoredChunk> ReadChunk(const ChunkRef& ref) const override {
@@ -144,6 +145,7 @@ class DiskStore final : public Store {
 
   StatusOr<std::vector<PartitionId>> HeldPartitions() const override;
   StatusOr<std::vector<HourDigest>> ListDigests(PartitionId partition) const override;
+  StatusOr<std::map<std::string, Digest>> BucketDigests(PartitionId partition) const override;
   StatusOr<Digest> TotalDigest(PartitionId partition) const override;
   StatusOr<HourTotals> SumHours() const override;
   StatusOr<std::vector<HourDigest>> ListDigestsOf(PartitionId partition, const std::string& bucket,
@@ -172,10 +174,17 @@ class DiskStore final : public Store {
 
   Status DropPartition(PartitionId partition) override {
     const std::shared_lock lock(numbers_mutex_);
-    for (const auto& disk : disks_) RETURN_IF_ERROR(disk->DropPartition(partition));
+    for (const auto& disk : disks_) RETURN_IF_ERROR(disk->DropPartition(partition, /*bucket=*/""));
     return OkStatus();
   }
-  StatusOr<bool> DropPartitionIf(PartitionId partition, const Digest& total) override;
+  StatusOr<bool> DropPartitionIf(PartitionId partition, const Digest& total) override {
+    return DropIf(partition, /*bucket=*/"", total);
+  }
+  StatusOr<bool> DropBucketIf(PartitionId partition, const std::string& bucket,
+                              const Digest& total) override {
+    if (bucket.empty()) return InvalidArgument("the bucket to drop has no name");
+    return DropIf(partition, bucket, total);
+  }
 
   Status Scrub(std::size_t disk, std::uint64_t bytes) override {
     return disks_[disk]->Scrub(bytes);
@@ -193,6 +202,7 @@ class DiskStore final : public Store {
   }
 
  private:
+  StatusOr<bool> DropIf(PartitionId partition, const std::string& bucket, const Digest& total);
   static bool IsNotFound(const Status& status) { return status.code() == StatusCode::kNotFound; }
 
   // A partition stays on the disk that has data of it; a new one goes where rendezvous hashing
@@ -276,10 +286,20 @@ StatusOr<std::vector<HourDigest>> DiskStore::ListDigests(PartitionId partition) 
   return merged;
 }
 
+StatusOr<std::map<std::string, Digest>> DiskStore::BucketDigests(PartitionId partition) const {
+  std::map<std::string, Digest> sums;
+  for (const auto& disk : disks_) {
+    ASSIGN_OR_RETURN(auto of_disk, disk->BucketDigests(partition));
+    sums.merge(of_disk);  // leaves the buckets that both have
+    for (const auto& [bucket, more] : of_disk) sums[bucket].Add(more);
+  }
+  return sums;
+}
+
 StatusOr<Digest> DiskStore::TotalDigest(PartitionId partition) const {
   Digest total;
   for (const auto& disk : disks_) {
-    ASSIGN_OR_RETURN(const Digest of_disk, disk->TotalDigest(partition));
+    ASSIGN_OR_RETURN(const Digest of_disk, disk->TotalDigest(partition, /*bucket=*/""));
     total.Add(of_disk);
   }
   return total;
@@ -408,22 +428,22 @@ Status DiskStore::AcceptLosses() {
 
 // Only the disk that takes the partition's new data can have more of it than before: that one asks
 // again, with nothing between the answer and the drop.
-StatusOr<bool> DiskStore::DropPartitionIf(PartitionId partition, const Digest& total) {
+StatusOr<bool> DiskStore::DropIf(PartitionId partition, const std::string& bucket,
+                                 const Digest& total) {
   const std::shared_lock lock(numbers_mutex_);
   Digest sum;
   Digest of_taker;
   for (std::size_t i = 0; i < disks_.size(); ++i) {
-    ASSIGN_OR_RETURN(const auto digests, disks_[i]->ListDigests(partition));
-    const Digest of_disk = TotalOf(digests);
+    ASSIGN_OR_RETURN(const Digest of_disk, disks_[i]->TotalDigest(partition, bucket));
     sum.Add(of_disk);
     if (i == DiskOf(partition)) of_taker = of_disk;
   }
   if (sum != total) return false;
   ASSIGN_OR_RETURN(const bool dropped,
-                   disks_[DiskOf(partition)]->DropPartitionIf(partition, of_taker));
+                   disks_[DiskOf(partition)]->DropPartitionIf(partition, bucket, of_taker));
   if (!dropped) return false;
   for (std::size_t i = 0; i < disks_.size(); ++i) {
-    if (i != DiskOf(partition)) RETURN_IF_ERROR(disks_[i]->DropPartition(partition));
+    if (i != DiskOf(partition)) RETURN_IF_ERROR(disks_[i]->DropPartition(partition, bucket));
   }
   return true;
 }
@@ -446,6 +466,11 @@ StoreStats DiskStore::stats() const {
     sum.syncs += one.syncs;
     sum.appended_bytes += one.appended_bytes;
     sum.punched_bytes += one.punched_bytes;
+    sum.live_bytes += one.live_bytes;
+    sum.dead_bytes += one.dead_bytes;
+    sum.merge_pending = sum.merge_pending || one.merge_pending;
+    sum.segments_merged += one.segments_merged;
+    sum.merged_bytes += one.merged_bytes;
     for (const auto& [bucket, chunks] : one.removed_chunks) sum.removed_chunks[bucket] += chunks;
     sum.reserved_bytes += one.reserved_bytes;
     sum.disk_full = sum.disk_full || one.disk_full;

@@ -51,6 +51,10 @@ struct StoreOptions {
   // Whether the cluster has reached level 6, so that the progress of followers gets a stream of its
   // own and is merged (merge_plan.h). Writes call it, so it must not wait. Null: no.
   std::function<bool()> merges_progress;
+  // Whether the cluster has reached level 8, so that segments with many dead bytes are merged.
+  // It must not wait. Null: no.
+  std::function<bool()> merges_dead_bytes;
+  std::uint64_t min_merge_bytes = std::uint64_t{64} << 10;  // fewer dead bytes on a disk stay
   // Whether another node of the cluster is down, and may miss removals. Null: no.
   std::function<bool()> is_node_down;
   std::vector<std::string> directories;  // at least one; made if need be
@@ -183,6 +187,13 @@ struct StoreStats {
   std::uint64_t syncs = 0;
   std::uint64_t appended_bytes = 0;
   std::uint64_t punched_bytes = 0;  // given back by holes since the start
+  // The disk space of the segments, without their headers, holes, and reserved space. A survey of
+  // the index estimates the dead part; all that was written or has died since counts as live.
+  std::uint64_t live_bytes = 0;
+  std::uint64_t dead_bytes = 0;
+  bool merge_pending = false;  // a survey or a merge is due or under way
+  std::uint64_t segments_merged = 0;
+  std::uint64_t merged_bytes = 0;  // of the records written again, also for a longer ttl
   // By bucket: how many chunks that were here were removed since the start.
   std::map<std::string, std::uint64_t> removed_chunks;
   bool disk_full = false;  // new data is refused
@@ -246,6 +257,9 @@ class Store {
   // thread that serves nobody, one caller a disk at a time. Writes go on beside it, and wait only
   // while it removes expiry_step_entries from the index. Errors are logged.
   virtual bool Expire(std::size_t disk) = 0;
+  // Whether the next step of Expire surveys or copies for a merge, which is bulk work. For the
+  // caller of Expire.
+  virtual bool IsMerging(std::size_t disk) const = 0;
 
   // Stores the sizes of past hours for Measure, for the next 64th of the partitions. True: some
   // were missing or outdated. Threads: as Expire.
@@ -282,7 +296,10 @@ class Store {
                                                           const std::string& bucket,
                                                           std::uint64_t first_hour,
                                                           std::size_t most) const = 0;
-  // The sum of a partition's ListDigests. Cost: that list the first time, and then nothing.
+  // The sum of a partition's ListDigests for each bucket that counts something. Cost: that list the
+  // first time, and then a copy.
+  virtual StatusOr<std::map<std::string, Digest>> BucketDigests(PartitionId partition) const = 0;
+  // The sum of BucketDigests.
   virtual StatusOr<Digest> TotalDigest(PartitionId partition) const = 0;
   // The ListDigests of all partitions, summed for each hour. Cost: those lists the first time, and
   // then only the digests of the hours that have changed.
@@ -325,7 +342,7 @@ class Store {
   virtual StatusOr<std::vector<OpenRemoval>> OpenRemovals(std::span<const OpenRemoval> done,
                                                           std::size_t most) = 0;
 
-  // Forgets a partition and gives its space back by punching holes; neighbours are not rewritten.
+  // Forgets a partition and erases its chunks by punching holes; a merge frees the rest.
   // It punches expiry_step_entries holes itself, and leaves the rest to Expire and Close.
   // Waits for a Write on its disk to end and keeps the next one waiting: call it through
   // GroupCommit::Run. After an error it may be forgotten in part; drop it again. It may come back:
@@ -334,6 +351,10 @@ class Store {
   // DropPartition, if its ListDigests still sum up to `total`. False: they do not, or many holes of
   // earlier drops are still to be punched; nothing is done.
   virtual StatusOr<bool> DropPartitionIf(PartitionId partition, const Digest& total) = 0;
+  // The same for the chunks, manifest entries, removals, and claims of one bucket, if its digests
+  // in the partition still sum up to `total`. From level 8. INVALID_ARGUMENT: `bucket` is empty.
+  virtual StatusOr<bool> DropBucketIf(PartitionId partition, const std::string& bucket,
+                                      const Digest& total) = 0;
 
   // Reads and verifies about `bytes` more of the sealed segments of a disk, going round; damage is
   // quarantined. While the rest of the round is more than kMaxScrubCalls times `bytes`, it also

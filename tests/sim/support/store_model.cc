@@ -16,6 +16,10 @@ std::string NameOf(const StoreModel::ChunkId& id) {
   return id.first + "/" + ToString(id.second);
 }
 
+bool Selects(const std::string& wanted, const std::string& bucket) {
+  return wanted.empty() || wanted == bucket;
+}
+
 }  // namespace
 
 StorePlace PlaceOnRing(std::string_view bucket, std::string_view key,
@@ -104,21 +108,23 @@ void StoreModel::AcknowledgeCommit(const CommitWrite& write) {
   }
 }
 
-void StoreModel::TryDrop(PartitionId partition) {
+void StoreModel::TryDrop(PartitionId partition, const std::string& bucket) {
   for (auto& [id, chunk] : chunks_) {
-    if (RefOf(id).partition == partition) chunk.owed = false;
+    if (RefOf(id).partition == partition && Selects(bucket, id.first)) chunk.owed = false;
   }
   for (TriedCommit& tried : commits_) {
-    if (tried.write.place.partition == partition) tried.owed = false;
+    if (tried.write.place.partition == partition && Selects(bucket, tried.write.commit.bucket))
+      tried.owed = false;
   }
 }
 
-void StoreModel::AcknowledgeDrop(PartitionId partition) {
+void StoreModel::AcknowledgeDrop(PartitionId partition, const std::string& bucket) {
   for (auto& [id, chunk] : chunks_) {
-    if (RefOf(id).partition == partition) chunk.gone = true;
+    if (RefOf(id).partition == partition && Selects(bucket, id.first)) chunk.gone = true;
   }
   for (TriedCommit& tried : commits_) {
-    if (tried.write.place.partition == partition) tried.gone = true;
+    if (tried.write.place.partition == partition && Selects(bucket, tried.write.commit.bucket))
+      tried.gone = true;
   }
 }
 
@@ -282,9 +288,11 @@ void StoreModel::CheckEntries(const Store& store, std::vector<std::string>* viol
   for (std::uint32_t p = 0; p < (1u << partition_bits_); ++p) {
     const PartitionId partition(static_cast<std::uint16_t>(p));
     const auto digests = store.ListDigests(partition);
+    std::map<std::string, Digest> sums;
     std::uint64_t count = store.DamagedEntries(partition).size();
     for (const HourDigest& hour : digests.ok() ? *digests : std::vector<HourDigest>()) {
       counted.insert(partition);
+      sums[hour.bucket].Add(hour.digest);
       EntryPage page;
       do {
         auto next = store.ListEntries(partition, hour.bucket, hour.hour, page.next, kPageChunks);
@@ -298,7 +306,8 @@ void StoreModel::CheckEntries(const Store& store, std::vector<std::string>* viol
         }
       } while (!page.next.empty());
     }
-    if (digests.ok() && store.TotalDigest(partition).value_or(Digest()) != TotalOf(*digests)) {
+    if (digests.ok() && (store.TotalDigest(partition).value_or(Digest()) != TotalOf(*digests) ||
+                         store.BucketDigests(partition).value() != sums)) {
       violations->push_back(fmt::format("partition {}: the total is not its digests'", partition));
     }
     if (digests.ok() && count == TotalOf(*digests).count) continue;

@@ -51,8 +51,9 @@ class StoreModel {
   void AcknowledgeReplace(const ChunkWrite& write);
   void TryCommit(const CommitWrite& write);
   void AcknowledgeCommit(const CommitWrite& write);
-  void TryDrop(PartitionId partition);
-  void AcknowledgeDrop(PartitionId partition);
+  // An empty `bucket` means all.
+  void TryDrop(PartitionId partition, const std::string& bucket = "");
+  void AcknowledgeDrop(PartitionId partition, const std::string& bucket = "");
 
   // Every way in which `store` breaks its promises, in words; empty: none. What is possible and was
   // found to be there is owed from now on: a store never takes back what it has shown.

@@ -264,11 +264,21 @@ class Workload {
   }
 
   void Drop(PartitionId partition) {
+    if (random_->OneIn(3)) return DropBucket(partition, random_->OneIn(3) ? "rollups" : "events");
     model_->TryDrop(partition);
     const Status dropped =
         random_->OneIn(2) ? machine_->store->DropPartition(partition) : DropIfUnchanged(partition);
     if (dropped.ok()) model_->AcknowledgeDrop(partition);
     if (!faults_ && !dropped.ok()) Complain("drop", dropped);
+  }
+
+  void DropBucket(PartitionId partition, const std::string& bucket) {
+    auto sums = machine_->store->BucketDigests(partition);
+    if (!sums.ok()) return;
+    model_->TryDrop(partition, bucket);
+    const auto dropped = machine_->store->DropBucketIf(partition, bucket, (*sums)[bucket]);
+    if (dropped.value_or(false)) return model_->AcknowledgeDrop(partition, bucket);
+    if (!faults_) Complain("drop of a bucket", dropped.status());
   }
 
   Status DropIfUnchanged(PartitionId partition) {

@@ -200,11 +200,19 @@ TEST(SegmentSummaryTest, DecodesWhatItEncodesAndNoOtherLength) {
 
 TEST(PartitionDropTest, CoversOlderRecordsOfItsPositions) {
   const PartitionDrop drop{.first = 10, .last = 19, .below_sequence = 100};
-  EXPECT_TRUE(drop.Covers({.sequence = 99, .ring_position = 10}));
-  EXPECT_TRUE(drop.Covers({.sequence = 99, .ring_position = 19}));
-  EXPECT_FALSE(drop.Covers({.sequence = 100, .ring_position = 10}));
-  EXPECT_FALSE(drop.Covers({.sequence = 99, .ring_position = 9}));
-  EXPECT_FALSE(drop.Covers({.sequence = 99, .ring_position = 20}));
+  EXPECT_TRUE(drop.Covers({.sequence = 99, .ring_position = 10}, ""));
+  EXPECT_TRUE(drop.Covers({.sequence = 99, .ring_position = 19}, ""));
+  EXPECT_FALSE(drop.Covers({.sequence = 100, .ring_position = 10}, ""));
+  EXPECT_FALSE(drop.Covers({.sequence = 99, .ring_position = 9}, ""));
+  EXPECT_FALSE(drop.Covers({.sequence = 99, .ring_position = 20}, ""));
+}
+
+TEST(PartitionDropTest, ADropOfABucketCoversNoOtherBucket) {
+  const PartitionDrop drop{.first = 0, .last = 2, .below_sequence = 3, .bucket = "web"};
+  EXPECT_TRUE(drop.Covers({}, Bytes("web\0key", 7)));
+  EXPECT_FALSE(drop.Covers({}, Bytes("web2\0key", 8)));
+  EXPECT_EQ(EncodePartitionDrop(drop), Bytes("\0\0\2\0\3\0\0\0\0\0\0\0\3web", 16));
+  EXPECT_EQ(*DecodePartitionDrop(EncodePartitionDrop(drop)), drop);
 }
 
 TEST(PartitionDropTest, DecodesWhatItEncodesAndNoOtherLength) {

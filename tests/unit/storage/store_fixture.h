@@ -110,6 +110,12 @@ class StoreFixture : public testing::TestWithParam<Ground> {
     ASSERT_TRUE(store_->Close().ok());
     Open();
   }
+  void Rebuild() {
+    ASSERT_EQ(store_->Close(), OkStatus());
+    store_.reset();
+    ASSERT_EQ(options_.indexes->Destroy(options_.directories[0] + "/index"), OkStatus());
+    Open();
+  }
 
   // What a node does each second.
   void Upkeep() {

@@ -68,12 +68,6 @@ class StoreMergeTest : public StoreFixture {
     clock_.Advance(seconds);
     for (int round = 0; round < 12; ++round) Upkeep();
   }
-  void Rebuild() {
-    ASSERT_EQ(store_->Close(), OkStatus());
-    store_.reset();
-    ASSERT_EQ(options_.indexes->Destroy(options_.directories[0] + "/index"), OkStatus());
-    Open();
-  }
 
   std::vector<ChunkInfo> Lines(const ChunkWrite& of) const {
     const std::uint64_t second = of.key.epoch.value();
