@@ -299,13 +299,13 @@ class FullNodeTest(ReleaseTest):
         groups = self.printed("--bucket", "groups", "read", "--from", 0, "--to", 1).splitlines()
         (destination,) = {group["purpose"] for group in map(json.loads, groups)
                           if group.get("files")}
-        self.assertRegex(destination, r"^/tmp/tmp\.\w+/full/export$")
+        self.assertRegex(destination, r"^/tmp/(\w+/)*tmp\.\w+/full/export$")
         top = os.path.dirname(os.path.dirname(destination))
         lock = os.open("/tmp", os.O_RDONLY)  # against other runs of this test
         self.addCleanup(os.close, lock)
         fcntl.flock(lock, fcntl.LOCK_EX)
         shutil.rmtree(top, ignore_errors=True)
-        os.mkdir(top, 0o700)
+        os.makedirs(top, 0o700)
         self.addCleanup(shutil.rmtree, top)
         shutil.copytree(os.path.join(self.full, "export"), destination)
         return destination
