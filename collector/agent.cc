@@ -9,9 +9,10 @@
 
 #include <simdjson.h>
 
+#include "base/model/problem_table.h"
 #include "base/process/log.h"
 #include "base/text/controls.h"
-#include "ring/report/advice.h"
+#include "ring/report/collector_status.h"
 
 namespace carillon {
 namespace {
@@ -194,7 +195,8 @@ ClusterProblems Agent::Problems() const {
     std::string text = EscapeControls(error);
     if (text.size() > kMaxBytes) text.replace(kMaxBytes / 2, text.size() - kMaxBytes, "...");
     MakeValidUtf8(&text);
-    problems.push_back({.kind = kSourceUnreadable, .text = std::move(text), .next = kFixSource});
+    problems.push_back(
+        {.kind = KnownKind(kSourceUnreadable), .text = std::move(text), .next = kFixSource});
   }
   return problems;
 }

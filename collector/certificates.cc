@@ -61,10 +61,7 @@ ClusterProblems CollectorCertificates::Problems() const {
   ClusterProblems problems;
   for (const CertificateWatch& watch : watches_) {
     for (const CertificateFinding& finding : watch.Findings()) {
-      problems.push_back({.kind = finding.kind,
-                          .severity = finding.is_fatal ? Severity::kCritical : Severity::kWarning,
-                          .text = finding.text,
-                          .next = finding.next});
+      problems.push_back({.kind = finding.kind, .text = finding.text, .next = finding.next});
     }
   }
   return problems;

@@ -41,7 +41,7 @@
 #include "collector/tenant/write_key.h"
 #include "collector/tenant_follower.h"
 #include "collector/user_agent_rules.h"
-#include "ring/report/advice.h"
+#include "ring/report/collector_status.h"
 #include "ring/report/member_problems.h"
 #include "storage/disk_watchdog.h"
 

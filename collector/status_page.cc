@@ -98,7 +98,7 @@ std::string ProblemsJson(const ClusterProblems& problems) {
   for (const ClusterProblem& problem : problems) {
     if (text.size() > 1) text += ',';
     text += Object([&](JsonObjectWriter* object) {
-      object->AddText("kind", problem.kind);
+      object->AddText("kind", problem.kind.name());
       object->AddText("severity", ToString(problem.severity));
       object->AddText("text", problem.text);
       object->AddText("next", problem.next);

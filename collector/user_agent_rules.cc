@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "base/model/problem_table.h"
 #include "base/process/log.h"
 #include "base/time/backoff.h"
 #include "collector/config.h"
@@ -42,7 +43,7 @@ bool UserAgentRules::Poll(bool is_wanted, Instant now) {
     } else {
       next_attempt_ =
           now + BackoffAfter(++failures_, std::chrono::seconds(1), std::chrono::seconds(16));
-      problem = {.kind = "user_agent_rules",
+      problem = {.kind = KnownKind("user_agent_rules"),
                  .text = fmt::format("user agents are not parsed: user_agent_rules = '{}': {}",
                                      path_, Message(parser.status())),
                  .next = "install the package uap-core, or set user_agent_rules"};

@@ -9,6 +9,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/model/problem_table.h"
 #include "base/process/log.h"
 #include "base/random.h"
 #include "server/api/acceptor.h"
@@ -190,7 +191,7 @@ FormationKeeper::FormationKeeper(ServerCore* core, Scheduler* scheduler, std::si
   core->AddProblemSource([check = check_formed_](const std::string& node) -> ClusterProblems {
     const Status formed = check();
     if (formed.ok()) return {};
-    return {{.kind = "forming",
+    return {{.kind = KnownKind("forming"),
              .node = node,
              .text = fmt::format("{} refuses writes while {}", node, Message(formed)),
              .next = "carillon ring members",

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/model/problem_table.h"
 #include "base/model/system_buckets.h"
 #include "base/text/units.h"
 #include "ring/report/problem.h"
@@ -19,30 +20,30 @@ void AddProblemsOfCopy(const v1::Copy& copy, ClusterProblems* problems) {
   const std::string subject =
       is_backup ? fmt::format("the backup to {}", copy.peer())
                 : fmt::format("the replication of dc {} from {}", copy.dc(), copy.peer());
-  const auto add = [&](const char* kind, const std::string& predicate) {
-    ClusterProblem& problem = problems->emplace_back();
-    problem.kind = kind;
-    if (!copy.bucket().empty()) problem.buckets = {copy.bucket()};
-    problem.text = fmt::format("{} {}", subject, predicate);
-    problem.next = is_backup ? fmt::format("carillon backup status {}", copy.peer())
-                             : "carillon replicate status";
+  const std::string next = is_backup ? fmt::format("carillon backup status {}", copy.peer())
+                                     : "carillon replicate status";
+  const auto add = [&](const ProblemKind& kind, const std::string& predicate) {
+    problems->push_back(
+        {.kind = kind, .text = fmt::format("{} {}", subject, predicate), .next = next});
+    if (!copy.bucket().empty()) problems->back().buckets = {copy.bucket()};
   };
   const std::string lag = FormatSeconds(static_cast<double>(copy.lag_seconds()));
   if (copy.state() == "silent") {
-    add("copy_silent", fmt::format("is not running, and is {} behind", lag));
+    add(KnownKind("copy_silent"), fmt::format("is not running, and is {} behind", lag));
   } else if (copy.state() == "failing") {
-    add("copy_failing", fmt::format("fails: {}", copy.trouble()));
+    add(KnownKind("copy_failing"), fmt::format("fails: {}", copy.trouble()));
   } else if (copy.state() == "behind") {
-    add("copy_behind", fmt::format("is {} behind", lag));
+    add(KnownKind("copy_behind"), fmt::format("is {} behind", lag));
   }
   if (copy.conflicts() != 0) {
-    add("copy_conflicts",
+    add(KnownKind("copy_conflicts"),
         fmt::format("found {} with different content at the source and the target, such as {}",
                     Counted(copy.conflicts(), "key"), copy.first_conflict()));
   }
   if (const int count = copy.replication().deletions_to_repeat_size(); count != 0) {
-    add("copy_deletions", fmt::format("cannot apply {} of older events",
-                                      Counted(static_cast<std::uint64_t>(count), "deletion")));
+    add(KnownKind("copy_deletions"),
+        fmt::format("cannot apply {} of older events",
+                    Counted(static_cast<std::uint64_t>(count), "deletion")));
   }
 }
 

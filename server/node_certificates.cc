@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/model/problem_table.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {
@@ -18,7 +19,7 @@ std::string AdvertisedHost(const ServerConfig& config) {
 }
 
 ClusterProblem GossipKeyProblem(const std::string& node) {
-  return {.kind = "gossip_key",
+  return {.kind = KnownKind("gossip_key"),
           .node = node,
           .text = fmt::format("{} uses TLS, but derives the key of its gossip from the cluster's "
                               "id, which is no secret: give all nodes the same gossip.key",
@@ -87,7 +88,6 @@ ClusterProblems NodeCertificates::Problems(const std::string& node) const {
   if (!watch_) return problems;
   for (const CertificateFinding& finding : watch_->Findings()) {
     problems.push_back({.kind = finding.kind,
-                        .severity = finding.is_fatal ? Severity::kCritical : Severity::kWarning,
                         .node = node,
                         .text = fmt::format("on {}, {}", node, finding.text),
                         .next = finding.next,

@@ -15,7 +15,7 @@ namespace {
 std::vector<Metrics::Sample> SamplesOf(const ClusterProblems& problems) {
   std::map<std::map<std::string, std::string>, double> counts;
   for (const ClusterProblem& problem : problems) {
-    ++counts[{{"kind", problem.kind},
+    ++counts[{{"kind", problem.kind.name()},
               {"severity", std::string(ToString(problem.severity))},
               {"node", problem.node}}];
   }

@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "base/model/problem_table.h"
 #include "base/process/work.h"
 
 namespace carillon {
@@ -10,8 +11,7 @@ NodeStop::NodeStop(ServerCore* core)
     : core_(core), is_stopping_(std::make_shared<std::atomic<bool>>(false)) {
   core->AddProblemSource([is_stopping = is_stopping_](const std::string& node) -> ClusterProblems {
     if (!*is_stopping) return {};
-    return {{.kind = "stopping",
-             .severity = Severity::kInfo,
+    return {{.kind = KnownKind("stopping"),
              .node = node,
              .text = node + " is stopping",
              .next = "carillon ring members",

@@ -7,6 +7,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/model/problem_table.h"
 #include "client/transport/conversion.h"
 #include "ring/changes/staged_order.h"
 
@@ -221,18 +222,21 @@ StatusOr<ClusterView> FromMessage(const v1::GetClusterViewResponse& message) {
 
 ClusterProblems FromMessage(const v1::ProblemList& message) {
   ClusterProblems problems;
-  const auto add = [&](const v1::ClusterProblem& one) {
-    problems.push_back({.kind = one.kind(),
-                        .severity = SeverityNamed(one.severity()),
-                        .node = one.node(),
-                        .buckets = {one.buckets().begin(), one.buckets().end()},
-                        .text = one.text(),
-                        .next = one.next(),
-                        .stops_node = one.stops_node()});
+  const auto add = [&](const auto& list, HealthVerdict if_unknown) {
+    for (const v1::ClusterProblem& one : list) {
+      problems.push_back({.kind = ReceivedKind(one.kind(), if_unknown),
+                          .severity = SeverityNamed(one.severity()),
+                          .node = one.node(),
+                          .buckets = {one.buckets().begin(), one.buckets().end()},
+                          .text = one.text(),
+                          .next = one.next(),
+                          .stops_node = one.stops_node()});
+    }
   };
-  std::ranges::for_each(message.problems(), add);
-  std::ranges::for_each(message.advice(), add);
-  std::ranges::for_each(message.later_advice(), add);
+  add(message.problems(), HealthVerdict::kUnhealthy);
+  add(message.advice(), HealthVerdict::kAllWell);
+  add(message.later_advice(), HealthVerdict::kAllWell);
+  add(message.other_advice(), HealthVerdict::kAllWell);
   std::ranges::stable_sort(problems, std::greater(), &ClusterProblem::severity);
   return problems;
 }

@@ -8,7 +8,7 @@
 
 #include "base/ingest/json_text.h"
 #include "base/text/controls.h"
-#include "ring/report/advice.h"
+#include "ring/report/collector_status.h"
 
 namespace carillon {
 namespace {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/contains.h"
+#include "base/model/problem_table.h"
 #include "base/process/log.h"
 
 namespace carillon {
@@ -44,21 +45,23 @@ std::vector<CertificateFinding> CertificateWatch::Findings() const {
        {std::pair(report.own, kRenewCertificate), std::pair(report.authority, kRenewAuthority)}) {
     if (!validity) continue;
     if (const Status dates = CheckDates(*validity, now); !dates.ok()) {
-      findings.push_back({.kind = "certificate_expired",
+      findings.push_back({.kind = KnownKind("certificate_expired"),
                           .is_fatal = true,
                           .text = std::string(Message(dates)),
                           .next = next});
     } else if (const auto warning = ExpiryWarning(*validity, now, warning_days_)) {
-      findings.push_back({.kind = "certificate_expires", .text = *warning, .next = next});
+      findings.push_back(
+          {.kind = KnownKind("certificate_expires"), .text = *warning, .next = next});
     }
   }
   for (const std::string& fault : report.faults) {
-    findings.push_back({.kind = "certificate_unfit", .text = fault, .next = kRenewCertificate});
+    findings.push_back(
+        {.kind = KnownKind("certificate_unfit"), .text = fault, .next = kRenewCertificate});
   }
   const std::lock_guard lock(mutex_);
   if (!reload_.ok()) {
     findings.push_back(
-        {.kind = "certificate_not_reloaded",
+        {.kind = KnownKind("certificate_not_reloaded"),
          .text =
              fmt::format("cannot reload the TLS files, so the certificates stay as they were: {}",
                          Message(reload_)),

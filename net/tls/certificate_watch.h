@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/model/problem_kind.h"
 #include "base/time/clock.h"
 #include "net/tls/tls_context.h"
 
@@ -13,7 +14,7 @@ namespace carillon {
 // Something about our own certificates that an admin must act on.
 struct CertificateFinding {
   // certificate_expires, certificate_expired, certificate_unfit, or certificate_not_reloaded
-  std::string kind;
+  ProblemKind kind;
   bool is_fatal = false;  // no peer accepts a new connection
   std::string text;       // names the file
   std::string next;       // the remedy

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/contains.h"
+#include "base/model/problem_table.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/placement/list_coverage.h"
 #include "ring/placement/preference_list.h"
@@ -143,8 +144,7 @@ void AddOutages(const ClusterView& view, const Abilities& able, ClusterProblems*
   }
   if (!unwritable.empty()) {
     problems->push_back(
-        {.kind = "writes_fail",
-         .severity = Severity::kCritical,
+        {.kind = KnownKind("writes_fail"),
          .buckets = std::move(unwritable),
          .text =
              fmt::format("writes fail in {} of {} partitions: without {}, fewer than w nodes "
@@ -154,8 +154,7 @@ void AddOutages(const ClusterView& view, const Abilities& able, ClusterProblems*
   }
   if (!unreadable.empty()) {
     problems->push_back(
-        {.kind = "reads_fail",
-         .severity = Severity::kCritical,
+        {.kind = KnownKind("reads_fail"),
          .buckets = std::move(unreadable),
          .text =
              fmt::format("reads fail or are partial in {} of {} partitions: without {}, too "
@@ -164,8 +163,7 @@ void AddOutages(const ClusterView& view, const Abilities& able, ClusterProblems*
          .next = "carillon ring members"});
   }
   if (!partial.empty()) {
-    problems->push_back({.kind = "reads_partial",
-                         .severity = Severity::kCritical,
+    problems->push_back({.kind = KnownKind("reads_partial"),
                          .buckets = std::move(partial),
                          .text = WhyPartial(view, able),
                          .next = "carillon ring members"});
@@ -186,7 +184,7 @@ void AddReplicasDown(const ClusterState& state, const Abilities& able, ClusterPr
   }
   if (partitions == 0) return;
   problems->push_back(
-      {.kind = "replicas_down",
+      {.kind = KnownKind("replicas_down"),
        .text = fmt::format("{} {} down to {} of {} replicas: stop no other node", partitions,
                            partitions == 1 ? "partition is" : "partitions are", fewest, of),
        .next = "carillon ring members"});
@@ -200,8 +198,7 @@ void AddLostMajority(const ClusterView& view, const Abilities& able, ClusterProb
   const auto present = static_cast<std::size_t>(std::ranges::count_if(view.voters, responds));
   if (view.voters.empty() || 2 * present > view.voters.size()) return;
   problems->push_back(
-      {.kind = "no_majority",
-       .severity = Severity::kCritical,
+      {.kind = KnownKind("no_majority"),
        .text = fmt::format("no majority: {} of {} voters respond, so the ring, buckets, and users "
                            "cannot change; start the others",
                            present, view.voters.size()),

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/contains.h"
+#include "base/model/problem_table.h"
 #include "base/text/units.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/changes/readmission.h"
@@ -27,7 +28,7 @@ const std::string& SeedOf(const ClusterView& view) {
 ClusterProblem AwayProblem(const ClusterView& view, std::size_t index) {
   const Member& member = view.state->members[index];
   const MemberHealth& health = view.HealthOf(index);
-  ClusterProblem problem{.kind = "away",
+  ClusterProblem problem{.kind = KnownKind("away"),
                          .node = member.name,
                          .text = fmt::format("{} is {}", member.name, ToString(health.health)),
                          .next = "carillon ring remove " + member.name};
@@ -71,12 +72,12 @@ std::optional<ClusterProblem> HealthProblem(const ClusterView& view, std::size_t
       return std::nullopt;
     case Health::kSuspect:
       return ClusterProblem{
-          .kind = "suspect",
+          .kind = KnownKind("suspect"),
           .node = name,
           .text = name + " is suspect: it will be marked dead unless it responds soon",
           .next = kShowMembers};
     case Health::kDegraded:
-      return ClusterProblem{.kind = "degraded",
+      return ClusterProblem{.kind = KnownKind("degraded"),
                             .node = name,
                             .text = name + " is degraded: requests to it fail",
                             .next = kShowMembers};
@@ -91,7 +92,7 @@ std::optional<ClusterProblem> MovesProblem(const ClusterState& state) {
   const MoveCounts moves = MovesOf(state);
   if (moves.all() == 0) return std::nullopt;
   return ClusterProblem{
-      .kind = "moves",
+      .kind = KnownKind("moves"),
       .severity = state.paused ? Severity::kWarning : Severity::kInfo,
       .text = fmt::format("{} {} ({} waiting, {} being copied, {} being compared)", moves.all(),
                           moves.all() == 1 ? "partition moves" : "partitions move", moves.waiting,
@@ -111,7 +112,7 @@ std::optional<ClusterProblem> FewHomesProblem(const ClusterView& view) {
   }
   if (few == 0 || state.members.size() == 1) return std::nullopt;
   ClusterProblem problem{
-      .kind = "few_homes",
+      .kind = KnownKind("few_homes"),
       .text = fmt::format("{} {} fewer than {} replicas, some only {}", few,
                           few == 1 ? "partition has" : "partitions have", wanted, fewest),
       .next = "carillon ring rebalance"};
@@ -140,7 +141,7 @@ std::optional<ClusterProblem> DuplicateProblem(const ClusterView& view, std::siz
   if (!duplicate) return std::nullopt;
   const std::string& name = view.state->members[index].name;
   return ClusterProblem{
-      .kind = "duplicate",
+      .kind = KnownKind("duplicate"),
       .node = name,
       .text = fmt::format("two processes run as {}, last seen {} ago: find and destroy the copy of "
                           "its data directory",
@@ -155,7 +156,7 @@ std::optional<ClusterProblem> ClosedBucketsProblem(const ClusterState& state) {
   }
   if (closed.empty()) return std::nullopt;
   std::string next = "carillon bucket remove " + closed.front();
-  return ClusterProblem{.kind = "bucket_closed",
+  return ClusterProblem{.kind = KnownKind("bucket_closed"),
                         .buckets = std::move(closed),
                         .text =
                             "a bucket refuses writes, because its removal has begun and is not "
@@ -169,15 +170,14 @@ ClusterProblems ProblemsOfViewer(const ClusterView& view) {
   const std::string viewer = NameOf(*view.state, view.viewer);
   ClusterProblems problems;
   if (!view.refusal.empty()) {
-    problems.push_back({.kind = "refused",
-                        .severity = Severity::kCritical,
+    problems.push_back({.kind = KnownKind("refused"),
                         .node = viewer,
                         .text = fmt::format("{} reports: {}", viewer, view.refusal),
                         .next = kShowMembers,
                         .stops_node = true});
   }
   if (!view.clock.empty()) {
-    problems.push_back({.kind = "clock",
+    problems.push_back({.kind = KnownKind("clock"),
                         .node = viewer,
                         .text = fmt::format("{}: {}", viewer, view.clock),
                         .next = "timedatectl set-ntp true, on its machine"});
@@ -203,8 +203,7 @@ ClusterProblems ProblemsOf(const ClusterView& view, const ClusterProblems& repor
   add(FewHomesProblem(view));
   add(ClosedBucketsProblem(state));
   if (!view.frozen.empty()) {
-    add(ClusterProblem{.kind = "frozen",
-                       .severity = Severity::kCritical,
+    add(ClusterProblem{.kind = KnownKind("frozen"),
                        .text = "the ring cannot change: " + view.frozen,
                        .next = "carillon help force-recover"});
   }

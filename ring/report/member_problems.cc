@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <span>
 
+#include "base/model/problem_table.h"
 #include "base/text/units.h"
 
 namespace carillon {
@@ -45,8 +46,7 @@ ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts)
   ClusterProblems problems;
   if (facts.has_failed || !facts.trouble.empty()) {
     problems.push_back(
-        {.kind = facts.has_failed ? kDiskFailed : "file_unreadable",
-         .severity = Severity::kCritical,
+        {.kind = facts.has_failed ? KnownKind(kDiskFailed) : KnownKind("file_unreadable"),
          .node = node,
          .text = fmt::format("{} {}{}{}", node,
                              facts.has_failed ? "has a failed disk" : "cannot open a file",
@@ -58,8 +58,7 @@ ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts)
   const bool is_known = fullest != facts.directories.end();
   const std::string space = is_known ? SpaceText(*fullest, facts.min_free) + "; " : "";
   if (facts.is_full) {
-    problems.push_back({.kind = kDiskFull,
-                        .severity = Severity::kCritical,
+    problems.push_back({.kind = KnownKind(kDiskFull),
                         .node = node,
                         .text = fmt::format("the disk of {} is full, and refuses new data: {}{}",
                                             node, space, kMakeRoom),
@@ -67,7 +66,7 @@ ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts)
   } else if (is_known &&
              FreeShareOf(*fullest) < facts.min_free + std::min(facts.min_free, kMaxMargin)) {
     problems.push_back(
-        {.kind = "disk_low",
+        {.kind = KnownKind("disk_low"),
          .node = node,
          .text = fmt::format("the disk of {} is nearly full: {}{}", node, space, kMakeRoom),
          .next = "carillon bucket list"});
@@ -84,7 +83,7 @@ ClusterProblems ProblemsOfStalls(const std::string& node, const std::vector<Disk
         fmt::format("the disk of {}{}{}", stall.directory, node.empty() ? "" : " on ", node);
     if (stall.waited >= DiskStall::kSuspectAfter) {
       const bool is_given_up = has_withdrawn || stall.waited >= DiskStall::kGiveUpAfter;
-      problems.push_back({.kind = "disk_hangs",
+      problems.push_back({.kind = KnownKind("disk_hangs"),
                           .severity = is_given_up ? Severity::kCritical : Severity::kWarning,
                           .node = node,
                           .text = fmt::format("{} hangs: a {} has waited for {} s{}", disk,
@@ -93,7 +92,7 @@ ClusterProblems ProblemsOfStalls(const std::string& node, const std::vector<Disk
                           .next = kShowDisks,
                           .stops_node = is_given_up});
     } else if (stall.is_slow) {
-      problems.push_back({.kind = "disk_slow",
+      problems.push_back({.kind = KnownKind("disk_slow"),
                           .node = node,
                           .text = disk + " is slow: its calls take more than a second",
                           .next = kShowDisks});
@@ -108,7 +107,7 @@ bool RefusesWrites(const ClusterProblem& problem) {
 
 ClusterProblems ProblemsOfQuotas(const std::string& node, const std::vector<std::string>& buckets) {
   if (buckets.empty()) return {};
-  return {{.kind = "over_quota",
+  return {{.kind = KnownKind("over_quota"),
            .node = node,
            .buckets = buckets,
            .text = fmt::format("{} refuses writes that exceed a bucket's quota", node),
@@ -127,13 +126,13 @@ ClusterProblems ProblemsOfLosses(const ClusterState& state, const std::string& n
                        [&](const std::string& bucket) { return SureCopiesOf(state, bucket) < 2; });
   if (permanent.empty()) {
     return {
-        {.kind = "data_lost",
+        {.kind = KnownKind("data_lost"),
          .node = node,
          .buckets = facts.buckets,
          .text = fmt::format("{} has lost data, and copies it from other replicas: {}", node, what),
          .next = "carillon ring transfers --watch"}};
   }
-  return {{.kind = "data_lost",
+  return {{.kind = KnownKind("data_lost"),
            .severity = Severity::kCritical,
            .node = node,
            .buckets = std::move(permanent),
@@ -148,7 +147,7 @@ ClusterProblems ProblemsOfDamage(const ClusterState& state, const std::string& n
                                  const DamageFacts& facts) {
   const std::string repair = "carillon ring repair --node " + node;
   if (facts.buckets.empty() && facts.is_unexamined) {
-    return {{.kind = "damaged",
+    return {{.kind = KnownKind("damaged"),
              .node = node,
              .text = fmt::format("{} has found damaged records, and is examining them", node),
              .next = repair}};
@@ -159,7 +158,7 @@ ClusterProblems ProblemsOfDamage(const ClusterState& state, const std::string& n
     const std::string found =
         fmt::format("{} has {}", node, Counted(damage.records, "damaged record"));
     problems.push_back(
-        {.kind = "damaged",
+        {.kind = KnownKind("damaged"),
          .severity = may_heal ? Severity::kWarning : Severity::kCritical,
          .node = node,
          .buckets = {bucket},
@@ -182,7 +181,7 @@ ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string&
   // Anybody can send packets that look like another cluster's gossip. They must not stop a node
   // that has been serving without them.
   if (facts.hears_strangers) {
-    return {{.kind = "alone",
+    return {{.kind = KnownKind("alone"),
              .severity = Severity::kCritical,
              .node = node,
              .text = fmt::format(
@@ -194,7 +193,7 @@ ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string&
   }
   if (facts.ignored_join.empty()) return {};
   return {
-      {.kind = "alone",
+      {.kind = KnownKind("alone"),
        .node = node,
        .text = fmt::format(
            "{} is alone in a cluster of its own, although `join` names {}: remove `join`; or {}",

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <span>
 
+#include "base/model/warning_kind.h"
+
 namespace carillon {
 
 std::string_view ToString(Severity severity) {
@@ -23,6 +25,19 @@ std::string_view ToString(Severity severity) {
 Severity SeverityNamed(std::string_view word) {
   if (word == ToString(Severity::kInfo)) return Severity::kInfo;
   return word == ToString(Severity::kCritical) ? Severity::kCritical : Severity::kWarning;
+}
+
+HealthVerdict VerdictOf(const ClusterProblems& problems) {
+  HealthVerdict worst = HealthVerdict::kAllWell;
+  for (const ClusterProblem& problem : problems) {
+    if (problem.kind == "clock" && IsSmallClockError(problem.text)) continue;
+    worst = std::max(worst, problem.kind.verdict());
+  }
+  return worst;
+}
+
+bool IsClusterWell(const ClusterProblems& problems) {
+  return VerdictOf(problems) != HealthVerdict::kUnhealthy;
 }
 
 std::string ToString(const ClusterProblem& problem) {

@@ -1,20 +1,16 @@
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/model/problem_kind.h"
+
 // One entry of the list that `ring status`, `top`, /readyz, the dashboard, and the metrics show.
-// docs/operating/MONITORING.md lists the kinds. Plain data.
+// base/model/problem_table.h lists the kinds. Plain data.
 namespace carillon {
 
-enum class Severity : std::uint8_t {
-  kInfo,      // the cluster resolves it without help
-  kWarning,   // redundancy is reduced, or something will fail unless an admin acts
-  kCritical,  // reads or writes fail now, or their results are partial
-};
 // "info", "warning", "critical".
 std::string_view ToString(Severity severity);
 // Parses "info", "warning", or "critical". An unknown word, which a later version may send, gives
@@ -22,8 +18,8 @@ std::string_view ToString(Severity severity);
 Severity SeverityNamed(std::string_view word);
 
 struct ClusterProblem {
-  std::string kind;  // "disk_full": one of a fixed set, since it is the label of a metric
-  Severity severity = Severity::kWarning;
+  ProblemKind kind;
+  Severity severity = kind.severity();
   std::string node = {};                  // the member's name; empty: it concerns no single one
   std::vector<std::string> buckets = {};  // those affected; empty: none in particular
   std::string text;                       // one sentence, without a full stop; it names `node`
@@ -32,6 +28,11 @@ struct ClusterProblem {
   friend bool operator==(const ClusterProblem&, const ClusterProblem&) = default;
 };
 using ClusterProblems = std::vector<ClusterProblem>;
+
+// The worst verdict of the problems' kinds. A clock error that the nodes compensate is only advice.
+HealthVerdict VerdictOf(const ClusterProblems& problems);
+// Whether all problems are only advice.
+bool IsClusterWell(const ClusterProblems& problems);
 
 // "TEXT (buckets a, b); next: COMMAND".
 std::string ToString(const ClusterProblem& problem);

@@ -3,7 +3,7 @@
 #include "base/text/json_writer.h"
 #include "ring/changes/settling.h"
 #include "ring/changes/staged_order.h"
-#include "ring/report/advice.h"
+#include "ring/report/problem.h"
 #include "ring/report/ring_summary.h"
 
 namespace carillon {
@@ -62,7 +62,9 @@ void WriteMembers(const ClusterView& view, JsonWriter* json) {
 void WriteProblems(const ClusterProblems& problems, JsonWriter* json) {
   json->BeginArray();
   for (const ClusterProblem& problem : problems) {
-    json->BeginObject().Field("kind", problem.kind).Field("severity", ToString(problem.severity));
+    json->BeginObject()
+        .Field("kind", problem.kind.name())
+        .Field("severity", ToString(problem.severity));
     json->Field("node", problem.node).Key("buckets").BeginArray();
     for (const std::string& bucket : problem.buckets) json->Text(bucket);
     json->EndArray().Field("text", problem.text).Field("next", problem.next);

@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "base/model/problem_table.h"
 #include "base/process/log.h"
 #include "base/text/units.h"
-#include "ring/report/advice.h"
 
 namespace carillon {
 namespace {
@@ -119,7 +119,10 @@ ClusterProblems RequestLog::Problems(const std::string& node) const {
     return FormatSeconds(std::chrono::duration<double>(time).count());
   };
   const auto advice = [&node](std::string text) -> ClusterProblems {
-    return {{.kind = kOverloaded, .node = node, .text = std::move(text), .next = "carillon top"}};
+    return {{.kind = KnownKind("overloaded"),
+             .node = node,
+             .text = std::move(text),
+             .next = "carillon top"}};
   };
   const Instant now = options_.clock->Now();
   std::unique_lock lock(mutex_);

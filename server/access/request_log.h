@@ -41,7 +41,7 @@ class RequestLog {
   std::shared_ptr<RequestTrace> Begin(const Visit& visit);
 
   std::uint64_t slow_requests() const { return slow_requests_; }
-  // The advice kOverloaded, while the writes to this node, which is called `node`, stay slow.
+  // The advice `overloaded`, while the writes to this node, which is called `node`, stay slow.
   ClusterProblems Problems(const std::string& node) const;
 
   struct Activity {

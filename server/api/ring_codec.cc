@@ -2,7 +2,6 @@
 
 #include "base/time/clock.h"
 #include "ring/changes/staged_order.h"
-#include "ring/report/advice.h"
 #include "server/api/codec.h"
 
 namespace carillon {
@@ -111,6 +110,21 @@ void ToProto(const ClusterState& state, const SettlingRules& settling, v1::Settl
   }
 }
 
+v1::ClusterProblem* AddEntryFor(const ProblemKind& kind, v1::ProblemList* list) {
+  if (!kind.is_advice()) return list->add_problems();
+  switch (kind.advice_since()) {
+    case AdviceSince::kRelease5:
+      return list->add_problems();
+    case AdviceSince::kRelease6:
+      return list->add_advice();
+    case AdviceSince::kRelease7:
+      return list->add_later_advice();
+    case AdviceSince::kRelease8:
+      break;
+  }
+  return list->add_other_advice();
+}
+
 }  // namespace
 
 void ToProto(const ClusterState& state, v1::GetClusterStateResponse* message) {
@@ -167,10 +181,8 @@ void ToProto(const ClusterView& view, v1::GetClusterViewResponse* message) {
 
 void ToProto(const ClusterProblems& problems, v1::ProblemList* message) {
   for (const ClusterProblem& problem : problems) {
-    v1::ClusterProblem* one = IsLaterAdvice(problem)               ? message->add_later_advice()
-                              : IsAboutSendersOrFollowers(problem) ? message->add_advice()
-                                                                   : message->add_problems();
-    one->set_kind(problem.kind);
+    v1::ClusterProblem* one = AddEntryFor(problem.kind, message);
+    one->set_kind(problem.kind.name());
     one->set_severity(std::string(ToString(problem.severity)));
     one->set_node(problem.node);
     for (const std::string& bucket : problem.buckets) one->add_buckets(bucket);

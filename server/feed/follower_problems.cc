@@ -1,8 +1,8 @@
 #include "server/feed/follower_problems.h"
 
 #include "base/model/bucket.h"
+#include "base/model/problem_table.h"
 #include "base/text/units.h"
-#include "ring/report/advice.h"
 
 namespace carillon {
 namespace {
@@ -31,7 +31,7 @@ ClusterProblems ProblemsOfFollowers(const std::string& node,
     const std::string next = StatusCommandOf(follower);
     if (follower.missed) {
       const std::string who = fmt::format("{}, which {} runs,", follower.name, node);
-      problems.push_back({.kind = "follower_missed",
+      problems.push_back({.kind = KnownKind("follower_missed"),
                           .node = node,
                           .buckets = {follower.bucket},
                           .text = DescribeMissed(who, follower.bucket, *follower.missed),
@@ -43,7 +43,7 @@ ClusterProblems ProblemsOfFollowers(const std::string& node,
         fails
             ? "fails: " + follower.trouble
             : fmt::format("is {} behind", FormatSeconds(static_cast<double>(follower.lag_seconds)));
-    problems.push_back({.kind = fails ? "follower_fails" : "follower_lags",
+    problems.push_back({.kind = fails ? KnownKind("follower_fails") : KnownKind("follower_lags"),
                         .node = node,
                         .buckets = {follower.bucket},
                         .text = fmt::format("{}, which {} runs, {}", follower.name, node, what),
@@ -63,8 +63,7 @@ ClusterProblems ProblemsOfExports(
     const std::uint64_t ttl = ttl_of(follower);
     if (ttl == 0 || follower.lag_seconds < ttl / 2) continue;
     problems.push_back(
-        {.kind = "export_near_ttl",
-         .severity = Severity::kCritical,
+        {.kind = KnownKind("export_near_ttl"),
          .node = node,
          .buckets = {follower.bucket},
          .text = fmt::format(
@@ -88,8 +87,7 @@ ClusterProblems AdviceOnReceivers(const std::string& node,
                 : fmt::format("the consumer {} to finish a batch", follower.consumer);
     const std::chrono::duration<double> waited = follower.waiting_for;
     problems.push_back(
-        {.kind = kFollowerWaits,
-         .severity = Severity::kInfo,
+        {.kind = KnownKind("follower_waits"),
          .node = node,
          .buckets = {follower.bucket},
          .text = fmt::format("{}, which {} runs, has waited {} for {}", follower.name, node,

@@ -72,7 +72,8 @@ ClusterLog::Lines ClusterLog::Observe(const ClusterView& view, const ClusterProb
   ClusterProblems logged = problems;
   std::erase_if(logged, [&](const ClusterProblem& problem) {
     // A problem that is in the log already stays open until it ends.
-    return IsPlanned(*view.state, problem) && !problems_.contains({problem.kind, problem.node});
+    return IsPlanned(*view.state, problem) &&
+           !problems_.contains({problem.kind.name(), problem.node});
   });
   ObserveProblems(logged, now, &lines);
   return lines;
@@ -137,8 +138,8 @@ void ClusterLog::ObserveCommits(const ClusterView& view, Instant now, Lines* lin
 void ClusterLog::ObserveProblems(const ClusterProblems& problems, Instant now, Lines* lines) {
   std::map<KindAndNode, ClusterProblems> groups;
   for (const ClusterProblem& problem : problems) {
-    if (std::ranges::count(kKindsWithOwnLines, problem.kind) > 0) continue;
-    groups[{problem.kind, problem.node}].push_back(problem);
+    if (std::ranges::count(kKindsWithOwnLines, problem.kind.name()) > 0) continue;
+    groups[{problem.kind.name(), problem.node}].push_back(problem);
   }
   for (const auto& [key, group] : groups) {
     OpenProblems& open = problems_.try_emplace(key, OpenProblems{.began = now}).first->second;

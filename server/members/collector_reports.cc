@@ -8,12 +8,13 @@
 #include <tuple>
 #include <utility>
 
+#include "base/model/problem_table.h"
 #include "base/text/controls.h"
 #include "base/text/json_writer.h"
 #include "base/text/split.h"
 #include "base/text/units.h"
 #include "base/time/clock_correction.h"
-#include "ring/report/advice.h"
+#include "ring/report/collector_status.h"
 
 namespace carillon {
 namespace {
@@ -42,7 +43,7 @@ ClusterProblems ProblemsIn(simdjson::dom::element report, std::string_view colle
     const std::string text = StringAt(entry, "/text");
     if (text.empty() || problems.size() == kMaxProblems) continue;
     if ((StringAt(entry, "/kind") == kSourceUnreadable) != of_sources) continue;
-    problems.push_back({.kind = of_sources ? kSourceUnreadable : "collector",
+    problems.push_back({.kind = of_sources ? KnownKind(kSourceUnreadable) : KnownKind("collector"),
                         .severity = SeverityNamed(StringAt(entry, "/severity")),
                         .text = fmt::format("on the collector {}, {}", collector, text),
                         .next = StringAt(entry, "/next")});
@@ -56,20 +57,20 @@ ClusterProblems AdviceIn(simdjson::dom::element report, std::string_view name) {
   const ClockError clock{.ahead_seconds = ValueAt<double>(report, "/clock/ahead_seconds"),
                          .is_corrected = ValueAt<bool>(report, "/clock/corrected")};
   if (clock.ahead_seconds != 0) {
-    advice.push_back({.kind = kCollectorClock,
+    advice.push_back({.kind = KnownKind("collector_clock"),
                       .text = fmt::format("on the collector {}, the {}", name, ToString(clock)),
                       .next = "set the clock that is wrong"});
   }
   if (const std::string refusal = StringAt(report, "/spool/refusal"); !refusal.empty()) {
     advice.push_back(
-        {.kind = kCollectorRefused,
+        {.kind = KnownKind("collector_refused"),
          .text = fmt::format("events of the collector {} are refused, and wait in its spool: {}",
                              name, EscapeControls(refusal)),
          .next = kListCollectors});
   }
   if (const auto bytes = ValueAt<std::uint64_t>(report, "/spool/dead_letter_bytes"); bytes > 0) {
     advice.push_back(
-        {.kind = kDeadLetters,
+        {.kind = KnownKind("dead_letters"),
          .text = fmt::format("the collector {} has {} of dead letters: events that are not stored",
                              name, FormatBytes(bytes)),
          .next = "on its machine, carillon-collector dead list"});
@@ -82,7 +83,7 @@ double SecondsIn(Duration time) {
 }
 
 ClusterProblem SilenceProblem(const std::string& name, Duration silence, bool says_goodbye) {
-  return {.kind = kCollectorSilent,
+  return {.kind = KnownKind("collector_silent"),
           .severity = says_goodbye ? Severity::kWarning : Severity::kInfo,
           .text = fmt::format("the collector {} has not reported for {}{}", name,
                               FormatSeconds(SecondsIn(silence)),
@@ -292,21 +293,22 @@ ClusterProblems CollectorReports::Advice(Instant now) const {
     }
     if (!IsCurrent(*report, now)) continue;
     for (const ClusterProblem& advice : report->advice) {
-      if (++advised[advice.kind] <= kMaxNamed) problems.push_back(advice);
+      if (++advised[advice.kind.name()] <= kMaxNamed) problems.push_back(advice);
     }
   }
-  const auto count_rest = [&problems](const char* kind, std::size_t all, std::string_view what) {
+  const auto count_rest = [&problems](const ProblemKind& kind, std::size_t all,
+                                      std::string_view what) {
     if (all <= kMaxNamed) return;
     problems.push_back({.kind = kind,
                         .severity = Severity::kInfo,
                         .text = fmt::format("{} collectors in all {}", all, what),
                         .next = kListCollectors});
   };
-  count_rest(kCollectorSilent, silent, "do not report");
-  count_rest(kSourceUnreadable, unreadable, "cannot read a source");
-  count_rest(kCollectorClock, advised[kCollectorClock], "have a wrong clock");
-  count_rest(kCollectorRefused, advised[kCollectorRefused], "have refused events");
-  count_rest(kDeadLetters, advised[kDeadLetters], "have dead letters");
+  count_rest(KnownKind("collector_silent"), silent, "do not report");
+  count_rest(KnownKind(kSourceUnreadable), unreadable, "cannot read a source");
+  count_rest(KnownKind("collector_clock"), advised["collector_clock"], "have a wrong clock");
+  count_rest(KnownKind("collector_refused"), advised["collector_refused"], "have refused events");
+  count_rest(KnownKind("dead_letters"), advised["dead_letters"], "have dead letters");
   return problems;
 }
 

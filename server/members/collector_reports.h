@@ -62,7 +62,7 @@ class CollectorReports {
   // The problems that collectors have listed in status reports of the last 30 s. Each becomes a
   // problem of the cluster with the kind "collector".
   ClusterProblems Problems(Instant now) const;
-  // The problems for which IsAboutSenders holds.
+  // The problems of collectors that are only advice.
   ClusterProblems Advice(Instant now) const;
   // For the metrics, by name: for how many seconds each silent collector has been silent, and how
   // many errors of its sources each running agent lists.

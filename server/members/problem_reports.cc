@@ -2,6 +2,7 @@
 
 #include <simdjson.h>
 
+#include "base/model/problem_table.h"
 #include "ring/report/member_problems.h"
 #include "ring/report/ring_summary.h"
 
@@ -19,7 +20,7 @@ bool FlagIn(const simdjson::dom::element& object, std::string_view key) {
 }
 
 ClusterProblem ProblemFrom(const simdjson::dom::element& object) {
-  ClusterProblem problem{.kind = StringIn(object, "kind"),
+  ClusterProblem problem{.kind = ReceivedKind(StringIn(object, "kind")),
                          .severity = SeverityNamed(StringIn(object, "severity")),
                          .node = StringIn(object, "node"),
                          .text = StringIn(object, "text"),
@@ -61,7 +62,7 @@ ClusterProblems ProblemsInReports(const ClusterView& view,
       problems.insert(problems.end(), own->begin(), own->end());
     } else if (IsWell(view.HealthOf(i)) && view.HealthOf(i).level > kLevel1) {
       problems.push_back(
-          {.kind = "unreported",
+          {.kind = KnownKind("unreported"),
            .node = member.name,
            .text = fmt::format("{} has not reported its status: {}", member.name,
                                Message(own.status())),

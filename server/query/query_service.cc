@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/model/expired_entries.h"
+#include "base/model/problem_table.h"
 #include "base/process/process_tuning.h"
 #include "base/process/resource_limits.h"
 #include "base/reason.h"
@@ -308,12 +309,10 @@ std::uint64_t QueryService::ColumnLagSeconds() const {
 
 ClusterProblems QueryService::ColumnProblems(const std::string& node) const {
   constexpr std::uint64_t kMaxLagSeconds = kHourSeconds;
-  // Only queries are slower, so `ring status` keeps its exit code.
   ClusterProblems problems;
   if (const std::uint64_t lag = ColumnLagSeconds(); lag > kMaxLagSeconds) {
     problems.push_back(
-        {.kind = "columns_behind",
-         .severity = Severity::kInfo,
+        {.kind = KnownKind("columns_behind"),
          .node = node,
          .text = fmt::format("the column files of {} are {} behind, so queries are slower", node,
                              FormatSeconds(static_cast<double>(lag))),
@@ -321,8 +320,7 @@ ClusterProblems QueryService::ColumnProblems(const std::string& node) const {
   }
   if (const std::size_t hours = column_keeper_->hours_without_room(); hours > 0) {
     problems.push_back(
-        {.kind = "columns_lack_room",
-         .severity = Severity::kInfo,
+        {.kind = KnownKind("columns_lack_room"),
          .node = node,
          .text = fmt::format("{} has no room for the column files of {}, so queries of old events "
                              "are slower: add disk space, or check columns_percent",

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/contains.h"
+#include "base/model/problem_table.h"
 #include "base/text/units.h"
 #include "ring/report/cluster_problems.h"
 #include "ring/state/bucket_ttl.h"
@@ -50,8 +51,7 @@ std::vector<std::string> BucketsThatLack(const Node& node, const std::vector<Los
 
 ClusterProblems ProblemsOfCatchUp(const std::string& node, std::size_t partitions) {
   if (partitions == 0) return {};
-  return {{.kind = "catching_up",
-           .severity = Severity::kInfo,
+  return {{.kind = KnownKind("catching_up"),
            .node = node,
            .text = fmt::format("{} has started, and is catching up with the other replicas of {}",
                                node, Counted(partitions, "partition")),

@@ -103,7 +103,7 @@ void RegisterWarnings(Metrics* metrics, const NodeLoop* node) {
         ClusterView view;
         node->Look([&view](const Node& it) { view = ViewOf(it, SystemClock().Now(), 0); });
         for (const ClusterProblem& problem : ProblemsOf(view)) {
-          if (numbers.contains(problem.kind)) ++numbers[problem.kind];
+          if (numbers.contains(problem.kind.name())) ++numbers[problem.kind.name()];
         }
         return numbers;
       });

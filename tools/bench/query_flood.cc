@@ -71,7 +71,8 @@ class QueryFlood {
       }
       const StatusOr<RingStatus> status = admin->ViewWithProblems();
       if (!status.ok()) continue;
-      for (const ClusterProblem& one : status->problems) problems_.try_emplace(one.kind, Elapsed());
+      for (const ClusterProblem& one : status->problems)
+        problems_.try_emplace(one.kind.name(), Elapsed());
     }
   }
 

@@ -5,6 +5,7 @@
 
 #include <functional>
 
+#include "base/model/problem_table.h"
 #include "ring/report/member_problems.h"
 #include "tests/unit/ring/ring_builder.h"
 
@@ -39,7 +40,7 @@ struct Situation {
   std::vector<std::string> Summary() {
     std::vector<std::string> lines;
     for (const ClusterProblem& problem : Problems()) {
-      std::string line = fmt::format("{} {}", ToString(problem.severity), problem.kind);
+      std::string line = fmt::format("{} {}", ToString(problem.severity), problem.kind.name());
       if (!problem.node.empty()) line += " of " + problem.node;
       for (std::size_t i = 0; i < problem.buckets.size(); ++i) {
         line += (i == 0 ? " " : ",") + problem.buckets[i];
@@ -263,7 +264,8 @@ TEST(ClusterProblemsTest, ShowsOnceWhatSeveralMembersReport) {
   Situation situation(3);
   situation.view.clock = "its clock is 2 days behind";
   situation.Report(situation.Problems());
-  const ClusterProblem backup{.kind = "copy_behind", .text = "it is behind", .next = "carillon x"};
+  const ClusterProblem backup{
+      .kind = KnownKind("copy_behind"), .text = "it is behind", .next = "carillon x"};
   situation.Report({backup, backup});
   EXPECT_THAT(situation.Summary(), ElementsAre("warning clock of n10", "warning copy_behind"));
 }
@@ -277,7 +279,8 @@ TEST(ClusterProblemsTest, ANodeThatHasLeftReportsOnlyItsOwnProblem) {
 }
 
 TEST(ClusterProblemsTest, PrintsOneLineForEachProblem) {
-  ClusterProblem problem{.kind = "a", .buckets = {"b"}, .text = "it said\n\033[2J", .next = "help"};
+  ClusterProblem problem{
+      .kind = ReceivedKind("a"), .buckets = {"b"}, .text = "it said\n\033[2J", .next = "help"};
   EXPECT_EQ(ProblemLines({problem}), "warning: it said  [2J (bucket b); next: help\n");
   problem.buckets.resize(11, "c");
   EXPECT_THAT(ToString(problem), HasSubstr("(buckets b, c, c, c, c, c, c, c, and 3 more)"));

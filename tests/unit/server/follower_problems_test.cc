@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ring/report/advice.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 namespace {

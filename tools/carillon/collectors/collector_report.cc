@@ -4,11 +4,12 @@
 
 #include <simdjson.h>
 
+#include "base/model/problem_table.h"
 #include "base/text/controls.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/clock_correction.h"
-#include "ring/report/advice.h"
+#include "ring/report/collector_status.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {
@@ -177,7 +178,7 @@ StatusOr<CollectorStatus> ParseCollectorStatus(std::string_view json) {
   simdjson::dom::array problems;
   if (root["problems"].get(problems) == simdjson::SUCCESS) {
     for (const simdjson::dom::element problem : problems) {
-      const bool is_advice = TextAt(problem, "/kind") == kSourceUnreadable;
+      const bool is_advice = ReceivedKind(TextAt(problem, "/kind")).is_advice();
       (is_advice ? status.advice : status.problems).push_back(TextAt(problem, "/text"));
     }
   }

@@ -8,8 +8,8 @@
 #include "base/text/units.h"
 #include "ring/changes/settling.h"
 #include "ring/changes/staged_order.h"
-#include "ring/report/advice.h"
 #include "ring/report/availability.h"
+#include "ring/report/problem.h"
 #include "ring/report/ring_summary.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/ring/ring_picture.h"
@@ -122,11 +122,9 @@ std::string SummaryText(const ClusterView& view, const ClusterProblems& problems
                         bool for_terminal) {
   const ClusterState& state = *view.state;
   std::string text = ClusterLine(state, for_terminal);
-  if (IsClusterWell(problems) && std::ranges::none_of(problems, IsAboutLoad)) {
-    const bool blames_others = std::ranges::any_of(problems, IsAboutSenders) ||
-                               std::ranges::any_of(problems, IsAboutReceivers);
-    text += blames_others ? "the nodes are well\n" : "all is well\n";
-  }
+  const HealthVerdict verdict = VerdictOf(problems);
+  if (verdict == HealthVerdict::kAllWell) text += "all is well\n";
+  if (verdict == HealthVerdict::kNodesWell) text += "the nodes are well\n";
   text += ProblemLines(problems);
   text += HintForOneNode(state);
   text += LeavingText(view);

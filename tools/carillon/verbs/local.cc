@@ -6,6 +6,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/model/problem_table.h"
 #include "base/text/units.h"
 #include "feed/services/replication/replication_service.h"
 #include "tools/carillon/child_node.h"
@@ -144,8 +145,8 @@ void AwaitCatchUp(ClusterAdmin* admin, StopSignal* stop) {
   const Instant deadline = SystemClock().Now() + kCatchUpTimeout;
   do {
     const StatusOr<RingStatus> status = admin->ViewWithProblems();
-    if (!status.ok() ||
-        std::ranges::count(status->problems, "catching_up", &ClusterProblem::kind) == 0)
+    if (!status.ok() || std::ranges::count(status->problems, ProblemKind(KnownKind("catching_up")),
+                                           &ClusterProblem::kind) == 0)
       return;
   } while (SystemClock().Now() < deadline && !stop->WaitUntil(SystemClock().Now() + kAskInterval));
 }

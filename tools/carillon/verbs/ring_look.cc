@@ -2,7 +2,7 @@
 #include <memory>
 
 #include "base/time/backoff.h"
-#include "ring/report/advice.h"
+#include "ring/report/problem.h"
 #include "ring/report/ring_json.h"
 #include "tools/carillon/ring/ring_status.h"
 #include "tools/carillon/ring/transfer_report.h"

@@ -7,6 +7,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/model/problem_table.h"
 #include "base/text/units.h"
 #include "base/time/backoff.h"
 #include "ring/changes/readmission.h"
@@ -65,7 +66,8 @@ StatusOr<bool> AwaitNewNodes(ClusterAdmin* admin, Instant deadline) {
     }
     const StatusOr<RingStatus> status = admin->ViewWithProblems();
     if (!status.ok()) return "";  // an older node reports no problems
-    const auto forming = std::ranges::find(status->problems, "forming", &ClusterProblem::kind);
+    const auto forming = std::ranges::find(status->problems, ProblemKind(KnownKind("forming")),
+                                           &ClusterProblem::kind);
     return forming == status->problems.end() ? "" : forming->text;
   };
   return PollRing(admin, {.stop = &stop, .deadline = deadline}, [&](const ClusterView& view) {

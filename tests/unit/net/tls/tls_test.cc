@@ -228,7 +228,7 @@ class CertificateWatchTest : public TlsTest {
   std::string Poll() {
     watch_->Poll();
     std::string text;
-    for (const auto& one : watch_->Findings()) text += one.kind + ": " + one.text + "\n";
+    for (const auto& one : watch_->Findings()) text += one.kind.name() + ": " + one.text + "\n";
     const std::string directory = folder_.string() + "/";
     for (std::size_t at = 0; (at = text.find(directory)) != std::string::npos;) {
       text.erase(at, directory.size());

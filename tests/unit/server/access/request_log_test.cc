@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "ring/report/advice.h"
+#include "ring/report/problem.h"
 #include "server/access/access_gate.h"
 #include "tests/unit/server/access/set_clock.h"
 

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/model/problem_table.h"
 #include "tests/unit/tools/carillon/ring_samples.h"
 
 namespace carillon {
@@ -36,7 +37,11 @@ class ClusterLogTest : public testing::Test {
   }
 
   static ClusterProblem Problem(const std::string& text, Severity severity = Severity::kWarning) {
-    return {.kind = "hook", .severity = severity, .node = "n1", .text = text, .next = "look"};
+    return {.kind = ReceivedKind("hook"),
+            .severity = severity,
+            .node = "n1",
+            .text = text,
+            .next = "look"};
   }
 
   ClusterState state_ = SampleState();
@@ -135,7 +140,7 @@ TEST_F(ClusterLogTest, LogsAFurtherProblemOfAKindAndAHigherSeverity) {
 }
 
 TEST_F(ClusterLogTest, WarnsOfTooFewReplicasOnlyWhenNoChangeIsStaged) {
-  problems_ = {{.kind = "few_homes", .text = "too few", .next = "plan"}};
+  problems_ = {{.kind = KnownKind("few_homes"), .text = "too few", .next = "plan"}};
   state_.staged.emplace_back();
   EXPECT_THAT(Observe(), IsEmpty());
   state_.staged.clear();
@@ -154,7 +159,7 @@ TEST_F(ClusterLogTest, ANodeThatHasLeftSaysSoOnceAndReportsNothingElse) {
 }
 
 TEST_F(ClusterLogTest, GivesNoDurationForAProblemThatItSawOnce) {
-  problems_ = {{.kind = "hook", .node = "n1", .text = "it fails", .next = "look"}};
+  problems_ = {{.kind = ReceivedKind("hook"), .node = "n1", .text = "it fails", .next = "look"}};
   Observe();
   problems_.clear();
   EXPECT_THAT(Observe(ClusterLog::kProblemEndsAfter),
@@ -163,7 +168,7 @@ TEST_F(ClusterLogTest, GivesNoDurationForAProblemThatItSawOnce) {
 
 TEST_F(ClusterLogTest, DoesNotRepeatHealthAsAProblem) {
   last_health_ = Health::kDead;
-  problems_ = {{.kind = "away", .node = "n3", .text = "n3 is dead", .next = "start it"}};
+  problems_ = {{.kind = KnownKind("away"), .node = "n3", .text = "n3 is dead", .next = "start it"}};
   EXPECT_THAT(Observe(), ElementsAre("W node n3 is dead"));
 }
 

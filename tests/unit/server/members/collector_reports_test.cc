@@ -2,7 +2,8 @@
 
 #include <gmock/gmock.h>
 
-#include "ring/report/advice.h"
+#include "base/model/problem_table.h"
+#include "ring/report/problem.h"
 
 namespace carillon {
 namespace {
@@ -53,7 +54,7 @@ TEST_F(CollectorReportsTest, TheProblemsOfACollectorCountWhileItReports) {
   constexpr char kReport[] =
       R"({"name":"a","problems":[7,{"kind":"x","severity":"critical","text":"t","next":"n"}]})";
   EXPECT_TRUE(first_.Hear(kReport, now_).ok());
-  const ClusterProblem want{.kind = "collector",
+  const ClusterProblem want{.kind = KnownKind("collector"),
                             .severity = Severity::kCritical,
                             .text = "on the collector a, t",
                             .next = "n"};
@@ -169,8 +170,8 @@ TEST_F(CollectorReportsTest, AdvisesOfClocksRefusalsAndDeadLettersAndNamesOnlySo
   const ClusterProblems advice = first_.Advice(now_);
   ASSERT_THAT(advice, SizeIs(3 * (CollectorReports::kMaxNamed + 1)));
   EXPECT_THAT(advice[0].text, HasSubstr("web0, the clock is 20 min 00 s behind"));
-  EXPECT_EQ(advice[1].kind, kCollectorRefused);
-  EXPECT_EQ(advice[2].kind, kDeadLetters);
+  EXPECT_EQ(advice[1].kind, "collector_refused");
+  EXPECT_EQ(advice[2].kind, "dead_letters");
   EXPECT_TRUE(IsClusterWell(advice));
   EXPECT_THAT(first_.Problems(now_), IsEmpty());
 }

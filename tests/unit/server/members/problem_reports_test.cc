@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/model/problem_table.h"
 #include "base/text/json_writer.h"
 #include "ring/report/ring_json.h"
 #include "tests/unit/ring/ring_builder.h"
@@ -27,7 +28,7 @@ auto IsOneOfKind(const std::string& kind) {
 }
 
 TEST(ProblemReportsTest, AProblemArrivesAsItWasReported) {
-  const ClusterProblems problems = {{.kind = "of_a_later_version",
+  const ClusterProblems problems = {{.kind = ReceivedKind("of_a_later_version"),
                                      .severity = Severity::kCritical,
                                      .node = "n20",
                                      .buckets = {"a", "b"},

@@ -5,6 +5,7 @@
 
 #include <sstream>
 
+#include "base/model/problem_table.h"
 #include "ring/report/ring_json.h"
 #include "ring/report/ring_summary.h"
 #include "tests/unit/tools/carillon/ring_samples.h"
@@ -44,6 +45,22 @@ TEST(RingStatusTest, ShowsSharesAndSaysThatAllIsWell) {
       "cluster 00000000-0000-0000-0000-000000000063: version 1, generation 0, 8 partitions, "
       "3 members, 3 copies of each\n"
       "all is well\n");
+}
+
+TEST(RingStatusTest, TheWorstProblemDecidesTheSummary) {
+  RingStatus status{.view = ViewOfState(SampleState()), .problems = {}};
+  const auto add = [&](const ProblemKind& kind) {
+    status.problems.push_back({.kind = kind, .text = "text", .next = "next"});
+    return StatusText(status, {});
+  };
+  for (const char* const kind : {"follower_waits", "columns_lack_room", "columns_behind"}) {
+    EXPECT_THAT(add(ReceivedKind(kind)), HasSubstr("\nall is well\ninfo: text"));
+  }
+  EXPECT_THAT(add(ReceivedKind("dead_letters")), HasSubstr("\nthe nodes are well\n"));
+  EXPECT_THAT(add(ReceivedKind("overloaded")), Not(HasSubstr("well")));
+  EXPECT_THAT(StatusJson(status), HasSubstr(R"("degraded":false)"));
+  EXPECT_THAT(add(ReceivedKind("disk_low")), Not(HasSubstr("well")));
+  EXPECT_THAT(StatusJson(status), HasSubstr(R"("degraded":true)"));
 }
 
 TEST(RingStatusTest, NamesEverythingThatIsDegraded) {

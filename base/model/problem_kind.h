@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+// The properties that all problems of one kind share. problem_table.h lists the kinds. Plain data.
+namespace carillon {
+
+enum class Severity : std::uint8_t {
+  kInfo,      // the cluster resolves it without help
+  kWarning,   // redundancy is reduced, or something will fail unless an admin acts
+  kCritical,  // reads or writes fail now, or their results are partial
+};
+
+// What `ring status` concludes from a problem, the mildest first. With every verdict but
+// kUnhealthy, the problem is only advice, and the command exits with 0.
+enum class HealthVerdict : std::uint8_t {
+  kAllWell,    // prints "all is well"
+  kNodesWell,  // prints "the nodes are well": events may not reach the cluster
+  kImpaired,   // prints neither line
+  kUnhealthy,  // prints neither line, and exits with 3
+};
+
+// The first release whose clients take a kind for advice. Older clients would take the kind for a
+// failure, so a node sends it in a field of ProblemList that they do not read.
+enum class AdviceSince : std::uint8_t {
+  kRelease5,
+  kRelease6,
+  kRelease7,
+  kRelease8,  // also for every later kind: these clients accept advice of unknown kinds
+};
+
+struct ProblemKindRow {
+  std::string_view name;
+  Severity severity = Severity::kWarning;  // unless a problem states another one
+  HealthVerdict verdict = HealthVerdict::kUnhealthy;
+  AdviceSince advice_since = AdviceSince::kRelease8;
+};
+
+// The kind of one problem: a copy of its row. Make it with KnownKind or ReceivedKind.
+class ProblemKind {
+ public:
+  ProblemKind(const ProblemKindRow& row)
+      : name_(row.name),
+        severity_(row.severity),
+        verdict_(row.verdict),
+        advice_since_(row.advice_since) {}
+
+  const std::string& name() const { return name_; }
+  Severity severity() const { return severity_; }
+  HealthVerdict verdict() const { return verdict_; }
+  bool is_advice() const { return verdict_ != HealthVerdict::kUnhealthy; }
+  AdviceSince advice_since() const { return advice_since_; }
+
+  friend bool operator==(const ProblemKind&, const ProblemKind&) = default;
+  friend bool operator==(const ProblemKind& kind, std::string_view name) {
+    return kind.name_ == name;
+  }
+
+ private:
+  std::string name_;
+  Severity severity_;
+  HealthVerdict verdict_;
+  AdviceSince advice_since_;
+};
+
+}  // namespace carillon

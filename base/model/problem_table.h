@@ -1,0 +1,89 @@
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "base/model/problem_kind.h"
+
+// Every kind of problem. docs/operating/MONITORING.md explains them, and a test compares both
+// lists. Include this file only in sources, so that a new row recompiles little. Pure.
+namespace carillon {
+
+// Scripts and upgrades wait until `ring status` exits with 0. So a state that a working cluster can
+// keep permanently must be advice. A new row leaves out `advice_since`.
+inline constexpr ProblemKindRow kProblemKinds[] = {
+    {"writes_fail", Severity::kCritical},
+    {"reads_fail", Severity::kCritical},
+    {"reads_partial", Severity::kCritical},
+    {"no_majority", Severity::kCritical},
+    {"replicas_down", Severity::kWarning},
+    {"suspect", Severity::kWarning},
+    {"away", Severity::kWarning},
+    {"degraded", Severity::kWarning},
+    {"unreported", Severity::kWarning},
+    {"disk_low", Severity::kWarning},
+    {"disk_full", Severity::kCritical},
+    {"disk_failed", Severity::kCritical},
+    {"file_unreadable", Severity::kCritical},
+    {"disk_hangs", Severity::kWarning},
+    {"disk_slow", Severity::kWarning},
+    {"damaged", Severity::kWarning},
+    {"data_lost", Severity::kWarning},
+    {"over_quota", Severity::kWarning},
+    {"bucket_closed", Severity::kWarning},
+    {"clock", Severity::kWarning},  // advice if the error is small: see VerdictOf
+    {"duplicate", Severity::kWarning},
+    {"refused", Severity::kCritical},
+    {"alone", Severity::kWarning},
+    {"forming", Severity::kWarning},
+    {"stopping", Severity::kInfo},
+    {"frozen", Severity::kCritical},
+    {"few_homes", Severity::kWarning},
+    {"catching_up", Severity::kInfo},
+    {"moves", Severity::kInfo},
+    {"follower_fails", Severity::kWarning},
+    {"follower_lags", Severity::kWarning},
+    {"export_near_ttl", Severity::kCritical},
+    {"certificate_expires", Severity::kWarning},
+    {"certificate_expired", Severity::kCritical},
+    {"certificate_unfit", Severity::kWarning},
+    {"certificate_not_reloaded", Severity::kWarning},
+    {"copy_behind", Severity::kWarning},
+    {"copy_failing", Severity::kWarning},
+    {"copy_silent", Severity::kWarning},
+    {"copy_conflicts", Severity::kWarning},
+    {"copy_deletions", Severity::kWarning},
+    {"collector", Severity::kWarning},
+    {"user_agent_rules", Severity::kWarning},
+
+    {"gossip_key", Severity::kWarning, HealthVerdict::kAllWell, AdviceSince::kRelease5},
+    {"follower_missed", Severity::kWarning, HealthVerdict::kAllWell, AdviceSince::kRelease6},
+    {"follower_waits", Severity::kInfo, HealthVerdict::kAllWell, AdviceSince::kRelease7},
+    {"columns_lack_room", Severity::kInfo, HealthVerdict::kAllWell},
+    {"columns_behind", Severity::kInfo, HealthVerdict::kAllWell},
+    {"collector_silent", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease6},
+    {"source_unreadable", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease6},
+    {"collector_clock", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
+    {"collector_refused", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
+    {"dead_letters", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
+    {"overloaded", Severity::kWarning, HealthVerdict::kImpaired, AdviceSince::kRelease7},
+};
+
+// The kind of a problem that this process finds. A name without a row does not compile.
+consteval ProblemKindRow KnownKind(std::string_view name) {
+  std::size_t row = 0;
+  while (kProblemKinds[row].name != name) ++row;  // an error here: add a row to kProblemKinds
+  return kProblemKinds[row];
+}
+
+// The kind of a problem that another process reports. A later version may send a name without a
+// row, which gets the verdict `if_unknown`.
+inline ProblemKind ReceivedKind(std::string_view name,
+                                HealthVerdict if_unknown = HealthVerdict::kUnhealthy) {
+  for (const ProblemKindRow& row : kProblemKinds) {
+    if (row.name == name) return row;
+  }
+  return ProblemKindRow{.name = name, .verdict = if_unknown};
+}
+
+}  // namespace carillon
