@@ -215,37 +215,34 @@ bool GroupSink::Answer(const Waiting& waiting, bool is_over) {
   return true;
 }
 
-// Batches that yield go only to a consumer that would otherwise get nothing. An export fails for
-// its destination and not for its events, so it keeps the order.
+// An export fails for its destination and not for its events, so it always keeps the order.
 void GroupSink::HandOut(const v1::TakeBatchesRequest& request, v1::TakeBatchesResponse* response) {
   const Instant now = store_->clock().Now();
   const std::size_t most = std::min<std::size_t>(request.max_batches(), kMaxBatchesAtOnce);
-  const auto is_full = [&] { return static_cast<std::size_t>(response->batches_size()) >= most; };
-  const auto add = [&](const BatchId& id) {
-    if (is_full() || !leases_.Take(id, request.member(), now)) return;
-    retries_.HandleDelivery(id);
-    FillBatch(id, request.reading(), response->add_batches());
-  };
-  std::set<std::pair<std::uint64_t, BatchId>> yielding;
+  std::vector<BatchId> ids;
   // A consumer skips expired chunks permanently, and they may only seem expired to a wrong clock.
   const Epoch stored = store_->Edges(group_.bucket).stored;
   const std::uint64_t doubtful_to = store_->clock().SettledNow() ? 0 : stored.value();
   for (const auto& [start, held] : windows_) {
     if (start + group_.window + kClockToleranceSeconds < doubtful_to) continue;
     for (const GroupBatch& one : held.window.batches()) {
-      if (is_full()) return;
-      if (!held.window.IsReady(one)) continue;
-      const BatchId id = held.window.IdOf(group_, one);
-      if (const auto turn = retries_.TurnIfYielding(id, now); turn && !group_.files) {
-        yielding.emplace(*turn, id);
-      } else {
-        add(id);
-      }
+      if (held.window.IsReady(one)) ids.push_back(held.window.IdOf(group_, one));
     }
-    if (held.window.IsReportDue(group_)) add({.generation = group_.generation, .window = start});
+    if (held.window.IsReportDue(group_)) {
+      ids.push_back({.generation = group_.generation, .window = start});
+    }
   }
-  if (!response->batches().empty()) return;
-  for (const auto& [turn, id] : yielding) add(id);
+  std::erase_if(ids, [&](const BatchId& id) { return !leases_.IsFree(id, now); });
+  if (group_.files) {
+    ids.resize(std::min(ids.size(), most));
+    for (const BatchId& id : ids) retries_.HandleDelivery(id);
+  } else {
+    ids = retries_.Deliver(ids, most, now);
+  }
+  for (const BatchId& id : ids) {
+    leases_.Take(id, request.member(), now);
+    FillBatch(id, request.reading(), response->add_batches());
+  }
 }
 
 void GroupSink::FillBatch(const BatchId& id, v1::Reading reading, v1::Batch* batch) const {
@@ -290,6 +287,8 @@ void GroupSink::FillStatus(v1::GroupStatus* status) const {
       }
     }
   }
+  // A consumer must not pause between a probe and the batch that passes it.
+  if (status->waiting() == 0 && retries_.IsProbing()) status->set_waiting(1);
   status->set_open(static_cast<std::uint32_t>(OpenBatches()));
   status->set_open_bytes(bytes);
   bool has_error = !trouble_.empty();

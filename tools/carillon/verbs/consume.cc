@@ -97,15 +97,21 @@ class Consumer {
   }
 
  private:
-  // The pause after a bad batch must not hold up batches that have not failed.
+  // The pause after a bad batch must not hold up batches that have not failed. The group alternates
+  // between its oldest batch and another, and an outage that ends between the two changes their
+  // order. So every second pause may end at once.
   void Pause(Instant until, bool ends_for_new_batch) {
+    const auto is_over = [&] {
+      if (!ends_for_new_batch) return false;
+      const StatusOr<BatchAnswer> answer = client_->TakeBatches({.group = options_.group});
+      return answer.ok() && (answer->status.waiting > 0 || answer->status.open == 0);
+    };
+    has_skipped_pause_ = !has_skipped_pause_ && SystemClock().Now() < until && is_over();
+    if (has_skipped_pause_) return;
     Duration step = std::chrono::milliseconds(100);
     while (!stop_.WaitUntil(std::min(until, SystemClock().Now() + step)) &&
-           SystemClock().Now() < until) {
+           SystemClock().Now() < until && !is_over()) {
       step = std::chrono::seconds(1);
-      if (!ends_for_new_batch) continue;
-      const StatusOr<BatchAnswer> answer = client_->TakeBatches({.group = options_.group});
-      if (answer.ok() && (answer->status.waiting > 0 || answer->status.open == 0)) return;
     }
   }
 
@@ -192,6 +198,7 @@ class Consumer {
   bool is_read_ = false;             // events_ are its
   bool has_failed_ = false;          // the command, for it
   bool is_finishing_ = false;        // it awaits only a node's answer
+  bool has_skipped_pause_ = false;   // after the last failure
   // The result of a printed batch. It tells a repeated request from a second delivery.
   std::string delivery_;
   Bytes events_;

@@ -229,13 +229,62 @@ TEST_F(FailingGroupTest, ABadBatchYieldsAndIsAProblemUntilItIsDone) {
 
 TEST_F(FailingGroupTest, AfterAnOutageOfItsProgramAGroupResumesWithTheOldest) {
   Begin(5);
-  EXPECT_EQ(Consume(5, 5), (Windows{0, 0, 0, 1, 2}));
-  EXPECT_EQ(Consume(9, 0), (Windows{3, 0, 1, 2, 4}));
+  EXPECT_EQ(Consume(6, 5), (Windows{0, 0, 0, 1, 0, 2}));
+  EXPECT_EQ(Consume(9, 0), (Windows{0, 1, 2, 3, 4}));
+}
+
+TEST_F(FailingGroupTest, AnOutageThatEndsDirectlyAfterAProbeLetsOneBatchPass) {
+  Begin(5);
+  EXPECT_EQ(Consume(5, 5), (Windows{0, 0, 0, 1, 0}));
+  EXPECT_EQ(Consume(9, 0), (Windows{2, 0, 1, 3, 4}));
+}
+
+TEST_F(FailingGroupTest, ABatchDoesNotPassOneThatFailedBeforeItWasThere) {
+  Begin(1);
+  EXPECT_EQ(Consume(5, 1), Windows(5, 0));
+  Add(kFirst + 60, 1);
+  EXPECT_EQ(Consume(9, 0), (Windows{0, 1}));
+}
+
+TEST_F(FailingGroupTest, AShortFailureAfterAnOutageKeepsTheOrder) {
+  Begin(4);
+  Consume(8, 4);
+  EXPECT_EQ(Consume(1, 0), (Windows{0}));
+  EXPECT_EQ(Consume(2, 4), (Windows{1, 1}));
+  EXPECT_EQ(Consume(9, 0), (Windows{1, 2, 3}));
+}
+
+TEST_F(FailingGroupTest, ANewLeaderResumesWithTheOldest) {
+  Begin(4);
+  Consume(5, 4);
+  pending_.Add(EpochsFrom(kFirst, store_.now_seconds));
+  Start(/*files=*/false);
+  EXPECT_EQ(Consume(9, 0), (Windows{0, 1, 2, 3}));
+}
+
+TEST_F(FailingGroupTest, AnOutageBesideABadBatchKeepsTheOrderOfTheOthers) {
+  Begin(5);
+  EXPECT_EQ(Consume(5, 1), (Windows{0, 0, 0, 1, 0}));
+  EXPECT_EQ(Consume(4, 5), (Windows{2, 2, 2, 3}));
+  EXPECT_EQ(Consume(3, 1), (Windows{2, 3, 4}));
+}
+
+TEST_F(FailingGroupTest, AProbeComesAloneAndItsConsumerIsToldNotToPause) {
+  Begin(2);
+  Consume(4, 2);
+  const v1::TakeBatchesResponse probe = Take(100);
+  ASSERT_EQ(probe.batches_size(), 1);
+  EXPECT_EQ(IndexOf(probe.batches(0)), 0U);
+  EXPECT_EQ(probe.status().waiting(), 1);
+  store_.now_seconds += 31;
+  const v1::TakeBatchesResponse other = Take(1);
+  EXPECT_EQ(IndexOf(other.batches(0)), 1U);
+  EXPECT_EQ(other.status().waiting(), 0);
 }
 
 TEST_F(FailingGroupTest, PostponedBatchesTakeTurns) {
   Begin(3);
-  EXPECT_EQ(Consume(9, 3), (Windows{0, 0, 0, 1, 2, 0, 1, 2, 0}));
+  EXPECT_EQ(Consume(11, 3), (Windows{0, 0, 0, 1, 0, 2, 0, 1, 0, 2, 0}));
 }
 
 TEST_F(FailingGroupTest, ABatchThatKillsItsConsumersYields) {
@@ -248,11 +297,11 @@ TEST_F(FailingGroupTest, ABatchThatKillsItsConsumersYields) {
 
 TEST_F(FailingGroupTest, TwoHundredBadBatchesHoldUpNoGoodOneAlsoAfterARestart) {
   Begin(201);
-  EXPECT_EQ(Consume(203, 200).back(), 200U);
+  EXPECT_EQ(Consume(2 + 2 * 200, 200).back(), 200U);  // each other batch follows a probe
   Add(kFirst + 201 * 60, 1);
   pending_.Add(EpochsFrom(kFirst, store_.now_seconds));  // as for hours that are not done
   Start(/*files=*/false);
-  EXPECT_EQ(Consume(1, 200), (Windows{201}));
+  EXPECT_EQ(Consume(2, 200), (Windows{0, 201}));
   EXPECT_THAT(Problem(), testing::HasSubstr("and 199 more keep failing"));
   EXPECT_EQ(Consume(999, 0).size(), 200U);
 }
@@ -287,7 +336,7 @@ TEST_F(FailingGroupTest, TheFileOfAnExportIsNotSkipped) {
 
 TEST_F(FailingGroupTest, TooManyPostponedBatchesStopNewOnes) {
   Begin(1100);
-  for (int i = 0; i < 25; ++i) {
+  for (int i = 0; i < 50; ++i) {
     Take(100);
     store_.now_seconds += 31;
     Take(0);
