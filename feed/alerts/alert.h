@@ -31,7 +31,8 @@ inline constexpr std::size_t kMaxAlerts = 256;  // of a cluster
 //   4  every string column is a label that identifies the row, and the search for anomalies
 //      recognizes only a few spellings of an error
 //   5  a column named `sample` is not a label, and the search knows more spellings
-//   6  the search for anomalies reads `_level` and `_duration_ms` (query/events/log_columns.h)
+//   6  the search for anomalies reads `_level` and `_duration_ms` (query/events/log_columns.h);
+//      a row of errors has a sample, which is empty unless the alert has `types`
 inline constexpr std::uint64_t kAlertVersion = 6;
 
 // The events in which anomalies are sought. All but `bucket` are SQL expressions.

@@ -288,10 +288,12 @@ StatusOr<AlertEvaluation> Evaluate(const Alert& alert, const AlertState& state, 
   });
   AlertEvaluation evaluation = EvaluationOfAnomalies(report, known);
   if (alert.version >= 6 && std::ranges::any_of(evaluation.rows, IsRowOfErrors)) {
-    // An alarm without a sample is better than none.
-    AddErrorSamples(
-        ReadErrorSamples(*alert.anomalies, report, run, caller).value_or(ErrorSamples()),
-        &evaluation);
+    // An alert that 0.6 has stored sends no log lines. Its receiver may have come to expect the
+    // key. An alarm without a sample is better than none.
+    ErrorSamples samples;
+    if (alert.types)
+      samples = ReadErrorSamples(*alert.anomalies, report, run, caller).value_or(ErrorSamples());
+    AddErrorSamples(samples, &evaluation);
   }
   return evaluation;
 }

@@ -63,6 +63,7 @@ StatusOr<Alert> AlertOfRequest(const Request& request, std::uint64_t now) {
                                     .errors = source.errors(),
                                     .duration = source.duration()};
     alert.resolve_after_seconds = kResolveAnomalyAfter;
+    alert.types.emplace();
   } else if (request.has_delay_seconds()) {  // the search for anomalies has its own delay
     alert.delay_seconds = request.delay_seconds();
   } else if (!ReadsOnlyFuture(alert.sql, now)) {
@@ -351,6 +352,7 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
     alert.muted_until = old ? old->muted_until : 0;
     const bool is_same = old && old->sql == alert.sql && old->anomalies == alert.anomalies;
     alert.version = is_same ? old->version : new_version;
+    if (alert.anomalies) alert.types = is_same ? old->types : std::vector<std::string>();
     if (!is_same) RETURN_IF_ERROR(CheckAllNodesRun(call, alert));
     RETURN_IF_ERROR(Validate(alert));  // it has grown
     RETURN_IF_ERROR(PrepareAlertBuckets(call.host));

@@ -30,7 +30,12 @@ class WorseningTest : public testing::Test {
 
   StatusOr<QueryRows> Tally(const std::string& sql, const QueryParameters& /*parameters*/,
                             const QueryCaller& /*caller*/) {
-    if (!sql.starts_with("SELECT epoch")) return QueryRows();  // no late events, and no samples
+    if (sql.find("last(_message)") != std::string::npos) {
+      QueryRows samples;
+      samples.result.rows.push_back({sql::Value::Text("1"), sql::Value::Text("card declined")});
+      return samples;
+    }
+    if (!sql.starts_with("SELECT epoch")) return QueryRows();  // no late events
     last_sql_ = sql;
     std::uint64_t from = 0;
     std::uint64_t to = 0;
@@ -140,6 +145,15 @@ TEST_F(WorseningTest, AlertmanagerGetsAWorseDurationAsANewRow) {
   alert_.format = AlertFormat::kAlertmanager;
   EXPECT_THAT(NotificationOf(alert_, state_).value_or(""),
               HasSubstr(R"("measure":"duration","worse":"16x"})"));
+}
+
+TEST_F(WorseningTest, AnAlertThatRelease6HasStoredSendsNoLogLines) {
+  Play({.error_share = 0.5}, 3);
+  ASSERT_FALSE(state_.instances.empty());
+  for (const AlertInstance& one : state_.instances) EXPECT_EQ(one.row.values.at("sample"), "");
+  alert_.types.emplace();
+  Play({.error_share = 0.5}, 1);
+  EXPECT_EQ(state_.instances.front().row.values.at("sample"), "card declined");
 }
 
 TEST_F(WorseningTest, AStoredAlertKeepsItsDefinitionOfAnError) {
