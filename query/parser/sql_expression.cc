@@ -506,7 +506,7 @@ StatusOr<Expression> ExpressionReader::MakeIn(Expression value, std::vector<Expr
   WarnOfDivision(value);
   for (Expression& item : items) {
     WarnOfDivision(item);
-    RETURN_IF_ERROR(Align(&value, &item, true));
+    RETURN_IF_ERROR(Align(&value, &item, true, items));
   }
   constexpr std::size_t kMany = 8;
   const bool has_set =

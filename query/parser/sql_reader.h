@@ -293,7 +293,9 @@ class ExpressionReader {
                           const std::function<bool(std::string_view)>& matches);
   // If `other` is a constant, converts the operands so that they can be compared, usually `other`
   // to the type of `side`. For example, a string that is compared with a time becomes a time.
-  Status Align(Expression* side, Expression* other, bool for_equality);
+  // `list` has the items of IN: beside 'error', a synonym such as 'fatal' gets no warning.
+  Status Align(Expression* side, Expression* other, bool for_equality,
+               std::span<const Expression> list = {});
   Status CoerceArguments(const Function& function, std::vector<Expression>* arguments);
   Status CoerceOperand(std::string_view sign, Expression* text, Kind other) const;
   void WarnOfArrayOrder(const Expression& ordered);

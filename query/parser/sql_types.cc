@@ -304,11 +304,21 @@ Status ExpressionReader::Coerce(Expression* text, Kind kind, TimeType time_type)
   return OkStatus();
 }
 
-Status ExpressionReader::Align(Expression* side, Expression* other, bool for_equality) {
+Status ExpressionReader::Align(Expression* side, Expression* other, bool for_equality,
+                               std::span<const Expression> list) {
   if (!other->is_constant() || other->constant.is_null()) return OkStatus();
   if (for_equality && IsLiteral(*other)) {
     const std::string_view written = other->constant.text;
-    WarnOfUnknownLevel(*side, written, [&](std::string_view level) { return level == written; });
+    constexpr std::size_t kMaxSearched = 100;  // for each item, so a long list stays linear
+    list = list.first(std::min(list.size(), kMaxSearched));
+    WarnOfUnknownLevel(*side, written, [&](std::string_view level) {
+      const auto is_level = [&](const Expression& item) {
+        return IsLiteral(item) && item.constant.text == level;
+      };
+      const std::optional<EventLevel> meant = LevelOfName(written);
+      return level == written ||
+             (meant && NameOfLevel(*meant) == level && std::ranges::any_of(list, is_level));
+    });
   }
   if (side->element) return CoerceToArray(other, *side->element);
   if (IsEvent(*side) && !other->constant.text.starts_with('{')) *side = FieldNamedEvent(*side);
