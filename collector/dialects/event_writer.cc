@@ -31,7 +31,7 @@ Status CheckBeforeEscaping(std::string_view bytes) {
     size += byte < ' ' && byte != '\n' ? kControlBytes : kOtherBytes;
   }
   if (size <= kLimit) return OkStatus();
-  return OutOfRange("the event has more than {} bytes", kMaxEventBytes);
+  return OutOfRange("the event, escaped as JSON, can have more than {} bytes", kMaxEventBytes);
 }
 
 Status EventWriter::Keep(EventFields event) {
