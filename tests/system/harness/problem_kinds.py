@@ -1,0 +1,28 @@
+"""The rows of base/model/problem_table.h."""
+
+import collections
+import pathlib
+import re
+
+from harness import programs
+
+# `summary` is the line that `ring status` prints, or None. `advice_since` is a minor version.
+Kind = collections.namedtuple("Kind", "name severity is_advice summary advice_since")
+SUMMARIES = {"AllWell": "all is well", "NodesWell": "the nodes are well"}
+
+
+def read():
+    source = pathlib.Path(programs.REPOSITORY, "base/model/problem_table.h").read_text("utf-8")
+    kinds = []
+    for name, rest in re.findall(r'\{(?:\.name = )?"(\w+)"([^}]*)\}', source):
+        row = {"Severity": "Warning", "HealthVerdict": "Unhealthy", "AdviceSince": "Release8",
+               **dict(re.findall(r"(\w+)::k(\w+)", rest))}
+        verdict = row["HealthVerdict"]
+        kinds.append(Kind(name, row["Severity"].lower(), verdict != "Unhealthy",
+                          SUMMARIES.get(verdict), int(row["AdviceSince"].removeprefix("Release"))))
+    return kinds
+
+
+def summary_in(output):
+    """The summary line in the output of `ring status`, or None."""
+    return next((line for line in output.decode().splitlines() if line in SUMMARIES.values()), None)
