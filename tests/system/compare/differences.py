@@ -1,13 +1,25 @@
-"""Sorts the differences between a release and this build by the list in accepted.toml."""
+"""Runs a release beside this build, and sorts their differences by the list in accepted.toml."""
 
 import collections
+import json
 import pathlib
 import re
+import sys
 import tomllib
 
-from harness import releases
+from harness import releases, support
 
 LIST = pathlib.Path(__file__).with_name("accepted.toml")
+
+
+def run_tour(test, script, tour):
+    """Returns the JSON that a tour writes with the release's programs, and with this build's."""
+    outputs = [pathlib.Path(test.root, name) for name in ("old.json", "new.json")]
+    versions = (releases.programs(releases.UPGRADE_FROM), support.BINARIES)
+    runs = [test.spawn(sys.executable, script, tour, output, environment={"CARILLON_BIN": programs})
+            for programs, output in zip(versions, outputs)]
+    test.assertEqual([run.wait() for run in runs], [0, 0], "the old and the new tour")
+    return [json.loads(output.read_bytes()) for output in outputs]
 
 
 def reason_for(section, text):

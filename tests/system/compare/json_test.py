@@ -5,13 +5,11 @@ that the release always sends must always be there. New members are only printed
 """
 
 import collections
-import json
 import pathlib
-import sys
 import unittest
 
 from compare import differences
-from harness import releases, support
+from harness import support
 
 TOURS = pathlib.Path(__file__).with_name("json_tours.py")
 TYPES = {dict: "an object", list: "an array", str: "a string", bool: "a boolean", int: "a number",
@@ -67,14 +65,8 @@ class FactsTest(unittest.TestCase):
 class JsonTest(support.NodeTest):
     def facts(self, tour):
         """Those of the release and those of this build, whose tours run side by side."""
-        outputs = [pathlib.Path(self.root, name) for name in ("old.json", "new.json")]
-        versions = (releases.programs(releases.UPGRADE_FROM), support.BINARIES)
-        runs = [self.spawn(sys.executable, TOURS, tour, output,
-                           environment={"CARILLON_BIN": programs})
-                for programs, output in zip(versions, outputs)]
-        self.assertEqual([run.wait() for run in runs], [0, 0], "the old and the new tour")
-        return [{fact for label, values in json.loads(output.read_bytes()).items()
-                 for fact in facts_of(f"{label} ", values)} for output in outputs]
+        return [{fact for label, values in seen.items() for fact in facts_of(f"{label} ", values)}
+                for seen in differences.run_tour(self, TOURS, tour)]
 
     def compare(self, tour):
         had, has = self.facts(tour)

@@ -7,6 +7,7 @@ import subprocess
 import time
 
 from harness import process, support
+from harness.copying_consumer import CopyingConsumer
 
 
 class BadBatchTest(support.NodeTest):
@@ -41,6 +42,12 @@ class BadBatchTest(support.NodeTest):
         consume(f"cat >>{aside}")
         self.wait_until(lambda: not problems(), "the end of the problem")
         self.assertEqual(json.loads(aside.read_text())["order"], "unfit")
+
+    def test_an_outage_of_the_database_is_not_taken_for_bad_batches(self):
+        consumer = CopyingConsumer(self, self.start())
+        consumer.start()
+        consumer.play_outage(5)
+        self.assertEqual(consumer.await_order(), [1, 2, 3, 4, 5, 6])
 
     def test_200_bad_batches_hold_up_no_good_one_and_an_admin_skips_them(self):
         node = self.start()

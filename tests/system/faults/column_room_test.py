@@ -2,11 +2,10 @@
 
 import json
 import os
-import subprocess
 import time
 import unittest
 
-from harness import support
+from harness import small_disk, support
 
 HOUR = 3600
 CONFIG = "ballast_mib = 0\nallocate_mib = 1\npartitions = 8\n"
@@ -16,12 +15,7 @@ DISK_BYTES = 96 << 20
 @unittest.skipUnless(os.geteuid() == 0, "mounting a small disk needs root")
 class ColumnRoomTest(support.NodeTest):
     def start_on_small_disk(self, name, config):
-        directory = os.path.join(self.root, name)
-        os.mkdir(directory)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", directory],
-                       check=True)
-        self.addCleanup(subprocess.run, ["umount", "--lazy", directory], check=False)
-        return self.start(directory, config)
+        return self.start(small_disk.mount(self, f"{self.root}/{name}", DISK_BYTES), config)
 
     def takes(self, node, number):
         """Posts a batch of about 0.5 % of the disk."""
@@ -46,6 +40,16 @@ class ColumnRoomTest(support.NodeTest):
             self.wait_until(lambda: self.takes(node, number), "columns give way")
         self.wait_until(lambda: b"no room for the column files" in node.cli("status").stdout,
                         "the advice")
+
+    def test_columns_at_their_limit_leave_the_cluster_well(self):
+        node = self.start_on_small_disk("columns", CONFIG + "columns_percent = 1\n")
+        for number in range(0, 54, 9):
+            self.assertTrue(self.takes(node, number))
+        self.wait_until(lambda: b"no room for the column files" in node.cli("status").stdout,
+                        "the advice", 200)
+        self.assertIn(b"\nall is well\n", node.output("ring", "status"))
+        with node.client() as client:
+            self.assertFalse(client.request("GET", "/v1/ring").json()["degraded"])
 
 
 if __name__ == "__main__":

@@ -4,12 +4,11 @@ import contextlib
 import os
 import resource
 import socket
-import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import cluster, shim, support
+from harness import cluster, shim, small_disk, support
 
 FAULT_SECONDS = 5
 QUIET_SECONDS = 2
@@ -159,14 +158,8 @@ class FullDiskTest(cluster.ClusterTest):
     def make_member(self, name):
         member = super().make_member(name)
         if name == "node2":
-            self.mount(member.directory)
+            small_disk.mount(self, member.directory, DISK_MB << 20)
         return member
-
-    def mount(self, directory):
-        os.mkdir(directory)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs", directory],
-                       check=True, timeout=10)
-        self.addCleanup(subprocess.run, ["umount", "--lazy", directory], check=False, timeout=10)
 
     def fill(self, member):
         """All but a little less than the node wants to be free (5 %); it writes meanwhile."""
