@@ -99,7 +99,7 @@ const Key kKeys[] = {
      Number{&ServerConfig::max_future_seconds, 0, 86'400}},
     {"partitions", "Partitions of the ring (Q), a power of two; read when a cluster is created.",
      Number{&ServerConfig::partitions, 8, 4096}},
-    {"segment_mib", "A segment closes at this size (MiB).",
+    {"segment_mib", "A segment closes at this size (MiB), or at a 64th of a small disk.",
      Number{&ServerConfig::segment_mib, 1, 16'384}},
     {"allocate_mib", "Disk space of a segment is reserved ahead in steps of this size (MiB).",
      Number{&ServerConfig::allocate_mib, 1, 1024}},

@@ -22,6 +22,7 @@
 #include "storage/segment_scanner.h"
 #include "storage/segment_table.h"
 #include "storage/space_guard.h"
+#include "storage/space_survey.h"
 #include "storage/store.h"
 
 namespace carillon {
@@ -144,11 +145,11 @@ class Disk {
   bool IsServed(const ChunkWrite& write, const ChunkEntry& entry) const;
   Status PlanRemovals(const CommitWrite& write, const IndexUpdate& overlay,
                       std::uint64_t* expire_at) const;
-  bool PlanCommit(const CommitWrite& write, IndexUpdate* overlay, WriteOutcome* outcome,
+  bool PlanCommit(const CommitWrite& write, bool moves, IndexUpdate* overlay, WriteOutcome* outcome,
                   PlannedItem* item) const;
   void AppendPlanned(PlannedWrite* plan, std::vector<WriteOutcome>* outcomes);
   Status IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest> requests);
-  IndexUpdate NewUpdate(IndexUpdate::Purpose purpose, const PlannedWrite& plan) const;
+  IndexUpdate NewUpdate(IndexUpdate::Purpose purpose) const;
   Status FetchEntries(std::span<const WriteRequest> requests, IndexUpdate* overlay) const;
   void PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* overlay,
                PlannedWrite* plan, WriteOutcome* outcome) const;
@@ -157,8 +158,8 @@ class Disk {
   void RegisterSegments(IndexUpdate* update);
 
   // Claims (disk_claims.cc).
-  void PlanClaims(const ClaimsWrite& write, IndexUpdate* overlay, WriteOutcome* outcome,
-                  std::vector<PlannedItem>* items) const;
+  void PlanClaims(const ClaimsWrite& write, std::optional<SegmentId> leaving, IndexUpdate* overlay,
+                  WriteOutcome* outcome, std::vector<PlannedItem>* items) const;
   static Bytes ClaimsValueOf(const ClaimsWrite& write, const PlannedItem& item);
   static RecordToAppend ClaimsRecord(const ClaimsWrite& write, const PlannedItem& item,
                                      const Rope* value);
@@ -176,7 +177,9 @@ class Disk {
   void PersistScrubPosition(IndexUpdate* update);
   std::uint64_t ScrubBudget(std::uint64_t bytes, const ScrubPosition& at);
   Status ScrubFrom(ScrubPosition* at, std::uint64_t bytes);
+  std::optional<Bytes> IndexKeyOf(const ScanItem& item) const;
   bool IsDead(const ScanItem& item, SegmentId segment) const;
+  void EraseIfRemoved(const ScanItem& item, SegmentId segment);
   void NoteDamage(QuarantineEntry entry) const;
   void NoteWhole(const RecordLocation& location) const;
   bool IsQuarantined(const RecordLocation& location) const;
@@ -185,6 +188,7 @@ class Disk {
   struct Doomed {
     SegmentEntry entry;
     DropReason reason = DropReason::kExpired;
+    bool forgets_progress = false;  // as in MergePlan
     bool has_file = true;
     std::shared_ptr<SegmentReader> reader = {};
     std::optional<SegmentKeyScanner> heads = {};  // while they are being read
@@ -197,6 +201,7 @@ class Disk {
   using IndexVersion = std::pair<std::uint64_t, std::uint32_t>;
   struct ExpiryRound {
     IndexVersion version;
+    std::uint64_t planned_at = 0;  // seconds since 1970
     std::deque<Doomed> waiting;
     std::vector<Doomed> emptied;
   };
@@ -206,6 +211,7 @@ class Disk {
   Status ChangeIndex(const IndexVersion& version, const std::function<Status()>& change);
   bool PlanExpiry(bool knows_time);  // false: the disk takes no changes now
   Status BeginToFindKeys(Doomed* doomed);
+  std::size_t KeysPerStep(const Doomed& doomed) const;
   Status SaveStep(Doomed* doomed);
   StatusOr<bool> EmptyStep(Doomed* doomed);
   StatusOr<bool> FindKeys(Doomed* doomed);
@@ -216,22 +222,33 @@ class Disk {
   bool RemoveFileOf(Doomed* doomed);
   void AbandonExpiry(const Status& status);
 
-  // Longer ttls (disk_extend.cc).
+  // Records that outlive their segment (disk_extend.cc).
   std::shared_ptr<const TtlChanges> ttl_changes() const;
   bool HasChunkExpired(const ChunkRef& ref, const ChunkEntry& entry) const;
   Status SaveRecords(const SegmentKeys& keys, const Doomed& doomed);
-  Status WriteAgain(std::span<const WriteRequest> requests, SegmentId from);
+  Status WriteAgain(std::vector<WriteRequest> requests, SegmentId from);
+  // Whether an entry that a reader has just found is whole. Its segment may have been removed
+  // since.
+  bool IsHereOrJustRemoved(SegmentId segment) const;
 
   // Merging (disk_merge.cc).
   struct Merging {
-    IndexVersion version = {};  // of the index that old_progress is taken from
+    IndexVersion version = {};  // of the index that the rules are taken from
     std::uint32_t unmeasured_partitions = 0;
-    std::map<SegmentId, std::uint64_t> old_progress = {};
-    SegmentId tried = {};  // the last merge that was planned
-    Instant tried_at = {};
+    MergeRules rules = {};
+    SurveySchedule schedule = {};
+    std::optional<SpaceSurvey> survey = {};  // under way
+    Instant plan_at = {};                    // until then, nothing calls for a look at all segments
+    Instant retry_at = {};                   // of rules.postponed
     std::uint64_t seals_checked_at = 0;
   };
   bool MergesProgress() const;
+  bool MergesDeadBytes() const;
+  std::uint64_t StoredBytesOfAll() const;
+  std::uint64_t DiedBytesToSurvey() const;
+  bool SurveyStep();
+  void PublishWaste();
+  MergePlan ChooseMerge();
   std::uint64_t MergeTime() const;
   std::uint32_t ClassWithoutTtl(const WriteRequest& request, const PlannedItem& item) const;
   // Whether a listing for other nodes leaves an entry out, because it is about to be forgotten.
@@ -268,7 +285,7 @@ class Disk {
   enum class Health : std::uint8_t {
     kWhole,
     kDamaged,  // quarantined, or its segment is missing
-    kGone,     // its segment has just been removed
+    kGone,     // its expired segment was removed before its entries
   };
   Health HealthOf(const ChunkEntry& entry) const;
   Health HealthOf(const ManifestEntry& entry) const;
@@ -341,23 +358,31 @@ class Disk {
   std::vector<SegmentEntry> fileless_;
   std::uint32_t tally_at_ = 0;  // the partition that was tallied last
 
-  Merging merging_;                         // of the caller of Expire
-  std::atomic<bool> seals_class_0_{false};  // asks Maintain to seal the open segment
+  Merging merging_;                                // of the caller of Expire
+  std::atomic<std::uint64_t> segment_to_seal_{0};  // asks Maintain to seal it, if it is open
+  std::atomic<std::uint64_t> died_bytes_{0};       // since the last survey began; an estimate
+  std::atomic<std::uint64_t> dead_bytes_{0}, hole_bytes_{0};  // the sums of MergeRules::waste
+  std::atomic<bool> merge_pending_{true};
+  mutable std::mutex just_removed_mutex_;
+  std::deque<SegmentId> just_removed_;  // the last segments that were emptied, newest first
   mutable std::mutex merge_clock_mutex_;
   MergeClock merge_clock_;
 
-  std::mutex unpunched_mutex_;
-  std::deque<RecordLocation> unpunched_;  // chunks of dropped partitions
+  mutable std::mutex unpunched_mutex_;
+  std::deque<RecordLocation> unpunched_;       // dropped and removed chunks
+  std::atomic<bool> punch_has_failed_{false};  // the last time; the scrub then asks for none
 
   std::mutex scrub_mutex_;
   ScrubPosition scrub_at_;
-  ScrubPosition scrub_saved_;         // in the index
-  std::uint64_t scrub_appended_ = 0;  // appended_bytes_ at the last Scrub
+  std::set<SegmentId> with_dead_chunks_;  // by the last survey
+  ScrubPosition scrub_saved_;             // in the index
+  std::uint64_t scrub_appended_ = 0;      // appended_bytes_ at the last Scrub
 
   std::atomic<bool> failed_{false};  // until a restart
   std::atomic<bool> open_{false};    // index and log; for those that must not wait for index_mutex_
   std::atomic<std::uint64_t> recovered_{0}, torn_{0}, rebuilds_{0}, expired_{0}, for_space_{0},
-      repaired_{0}, batches_{0}, syncs_{0}, appended_bytes_{0}, punched_bytes_{0};
+      repaired_{0}, batches_{0}, syncs_{0}, appended_bytes_{0}, punched_bytes_{0}, merged_{0},
+      merged_bytes_{0};
 };
 
 template <typename Read>

@@ -10,12 +10,14 @@
 namespace carillon {
 
 // One record for all that end up alike: as a rule, one.
-void Disk::PlanClaims(const ClaimsWrite& write, IndexUpdate* overlay, WriteOutcome* outcome,
+void Disk::PlanClaims(const ClaimsWrite& write, std::optional<SegmentId> leaving,
+                      IndexUpdate* overlay, WriteOutcome* outcome,
                       std::vector<PlannedItem>* items) const {
   using Alike = std::tuple<ClaimOwner, std::uint64_t, std::uint64_t, bool>;
   items->clear();
   const ClaimSet& set = write.set;
-  const ClaimRules rules{.mode = write.mode, .now_seconds = NowSeconds()};
+  // A merge has decided already which claims have expired.
+  const ClaimRules rules{.mode = write.mode, .now_seconds = leaving ? 0 : NowSeconds()};
   if (write.mode == ClaimMode::kVote && IsExpired(set.expire_at, rules.now_seconds)) {
     outcome->status = OutOfRange(
         "the claim of event ids has expired: claimed at {} until {}, and this node's clock shows "
@@ -32,8 +34,8 @@ void Disk::PlanClaims(const ClaimsWrite& write, IndexUpdate* overlay, WriteOutco
       outcome->status = before.status();
       return;
     }
-    const bool lost =
-        *before && (*before)->segment != SegmentId(0) && !segments_.IsHere((*before)->segment);
+    const bool lost = *before && (*before)->segment != SegmentId(0) &&
+                      ((*before)->segment == leaving || !segments_.IsHere((*before)->segment));
     const std::optional<ClaimEntry> next = NextClaim(*before, lost, set, rules);
     const std::optional<ClaimEntry>& now = next ? next : *before;
     outcome->already_stored = outcome->already_stored || before->has_value();

@@ -9,12 +9,25 @@ namespace {
 
 constexpr std::uint64_t kPunchBlock = 4096;
 constexpr std::size_t kMaxUnpunched = 1'000'000;  // before a drop
+constexpr auto kMaxPunchTime = std::chrono::milliseconds(50);
+constexpr std::uint64_t kBytesPerDroppedEntry = 200;  // beside the records of chunks, at most
 
 // The whole blocks inside [first, limit).
 std::uint64_t BytesOfBlocks(std::uint64_t first, std::uint64_t limit) {
   const std::uint64_t from = (first + kPunchBlock - 1) / kPunchBlock * kPunchBlock;
   const std::uint64_t to = limit / kPunchBlock * kPunchBlock;
   return from < to ? to - from : 0;
+}
+
+// Where the value of a chunk's record begins; behind the longest head, if its own cannot be read.
+std::uint64_t ValueOffset(const SegmentReader& reader, const RecordLocation& chunk) {
+  Bytes head(kRecordHeaderBytes + kMaxRecordKeyBytes, '\0');
+  const std::size_t got = reader.file().ReadAt(chunk.offset, head.size(), head.data()).value_or(0);
+  const auto header =
+      DecodeRecordHead(ByteSpan(head).substr(0, got), reader.header().salt, chunk.offset);
+  if (!header.ok()) return chunk.offset + head.size();
+  return chunk.offset +
+         (header->value_bytes == 0 ? chunk.record_bytes : kRecordHeaderBytes + header->key_bytes);
 }
 
 }  // namespace
@@ -57,6 +70,10 @@ Status Disk::DropIndexed(PartitionId partition, const std::string& bucket) {
   RETURN_IF_ERROR(Writable());
   ASSIGN_OR_RETURN(const bool held, index_->HasPartition(partition, bucket));
   if (!held) return OkStatus();
+  ASSIGN_OR_RETURN(const auto sums, index_->BucketDigests(partition));
+  for (const auto& [name, sum] : sums) {
+    if (bucket.empty() || name == bucket) died_bytes_ += sum.count * kBytesPerDroppedEntry;
+  }
   const std::uint32_t shift = 16 - partition_bits_;
   const std::uint32_t first = std::uint32_t{partition.value()} << shift;
   const PartitionDrop drop{.first = static_cast<std::uint16_t>(first),
@@ -65,7 +82,10 @@ Status Disk::DropIndexed(PartitionId partition, const std::string& bucket) {
                            .bucket = bucket};
   std::vector<std::uint32_t> logged;
   Status dropped = OkStatus();
-  for (const std::uint32_t ttl_class : segments_.TtlClasses()) {
+  const std::set<std::uint32_t> all = segments_.TtlClasses();
+  std::vector<std::uint32_t> classes(all.begin(), all.end());
+  std::ranges::sort(classes, IsEarlierClass);
+  for (const std::uint32_t ttl_class : classes) {
     dropped = LogDrop(drop, ttl_class);
     if (!dropped.ok()) break;
     logged.push_back(ttl_class);
@@ -79,6 +99,7 @@ Status Disk::DropIndexed(PartitionId partition, const std::string& bucket) {
                          "the removal of a partition is in the log and cannot be indexed"));
   }
   ASSIGN_OR_RETURN(std::vector<RecordLocation> chunks, std::move(indexed));
+  for (const RecordLocation& chunk : chunks) died_bytes_ += chunk.record_bytes;
   std::sort(chunks.begin(), chunks.end());
   {
     const std::scoped_lock lock(unpunched_mutex_);
@@ -164,17 +185,27 @@ bool Disk::PunchSome() {
 }
 
 // Values go, heads stay: a scan still steps from record to record. What cannot be punched comes
-// back with its segment.
+// back with its segment. Writes may be waiting, so a slow disk leaves the rest to PunchSome.
 void Disk::PunchOut(std::vector<RecordLocation> chunks) {
   std::sort(chunks.begin(), chunks.end());
   std::unique_ptr<WritableFile> file;
   SegmentId open{0};
-  constexpr std::uint64_t kKeep = kRecordHeaderBytes + kMaxRecordKeyBytes;
-  for (const RecordLocation& chunk : chunks) {
-    const std::uint64_t from = chunk.offset + kKeep;
+  const Instant deadline = options_.clock->Now() + kMaxPunchTime;
+  for (auto next = chunks.begin(); next != chunks.end(); ++next) {
+    if (next != chunks.begin() && options_.clock->Now() > deadline) {
+      const std::scoped_lock lock(unpunched_mutex_);
+      unpunched_.insert(unpunched_.begin(), next, chunks.end());
+      return;
+    }
+    const RecordLocation& chunk = *next;
+    // Progress holds no events, and is replaced all the time.
+    if (chunk.record_bytes < kPunchBlock && segments_.TtlClassOf(chunk.segment) == kProgressClass)
+      continue;
+    const auto reader = segments_.Open(chunk.segment);
+    if (!reader.ok()) continue;
+    const std::uint64_t from = ValueOffset(**reader, chunk);
     const std::uint64_t limit = chunk.offset + chunk.record_bytes;
-    const std::uint64_t bytes = BytesOfBlocks(from, limit);
-    if (bytes == 0 || !segments_.IsHere(chunk.segment)) continue;
+    if (from >= limit) continue;
     if (chunk.segment != open || file == nullptr) {
       auto opened = options_.files->OpenWritable(directory_.SegmentPath(chunk.segment));
       if (!opened.ok()) {
@@ -185,12 +216,14 @@ void Disk::PunchOut(std::vector<RecordLocation> chunks) {
       file = std::move(*opened);
       open = chunk.segment;
     }
-    if (const Status status = file->PunchHole(from, limit - from); !status.ok()) {
+    const Status status = file->PunchHole(from, limit - from);
+    punch_has_failed_ = !status.ok();
+    if (!status.ok()) {
       LogWarning("segment {}: cannot free the disk space of removed chunks (hole punching): {}",
                  chunk.segment, ToString(status));
       return;
     }
-    punched_bytes_ += bytes;
+    punched_bytes_ += BytesOfBlocks(from, limit);
   }
 }
 

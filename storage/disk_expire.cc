@@ -22,6 +22,8 @@ namespace {
 
 // So many segments share one flush: each flush makes files that the index must compact.
 constexpr std::size_t kSegmentsPerFlush = 16;
+constexpr std::size_t kMaxJustRemoved = 1024;
+constexpr std::uint64_t kBytesPerMergeStep = std::uint64_t{2} << 20;
 
 }  // namespace
 
@@ -48,17 +50,19 @@ Status Disk::ChangeIndex(const IndexVersion& version, const std::function<Status
 }
 
 // A round ends with false even if more is due: a file system may count freed space late, and a plan
-// that is made at once would remove too much.
+// that is made at once would remove too much for the watermark. Without one, merges go on at once.
 bool Disk::Expire() {
   if (expiry_.waiting.empty() && expiry_.emptied.empty()) {
-    if (const std::shared_lock lock = LockIndex();
-        CheckVersion(index_version()).ok() && PunchSome()) {
-      return true;
-    }
+    std::shared_lock lock = LockIndex();
+    const bool has_punched = CheckVersion(index_version()).ok() && PunchSome();
+    lock.unlock();
+    if (has_punched && options_.watermark_free > 0) return true;
     const bool knows_time = !options_.knows_time || options_.knows_time();
-    return PlanExpiry(knows_time) && (PlanMerging(knows_time) || !expiry_.waiting.empty());
+    return PlanExpiry(knows_time) &&
+           (has_punched || PlanMerging(knows_time) || !expiry_.waiting.empty());
   }
   Status status;
+  const std::uint64_t merged_before = merged_;
   // Saving takes space, so the files before it go first.
   if (expiry_.waiting.empty() || expiry_.emptied.size() >= kSegmentsPerFlush ||
       (!expiry_.emptied.empty() && !expiry_.waiting.front().is_saved)) {
@@ -84,7 +88,8 @@ bool Disk::Expire() {
     }
   }
   if (!status.ok()) AbandonExpiry(status);
-  return !expiry_.waiting.empty() || !expiry_.emptied.empty();
+  return !expiry_.waiting.empty() || !expiry_.emptied.empty() ||
+         (merged_ != merged_before && options_.watermark_free == 0);
 }
 
 bool Disk::PlanExpiry(bool knows_time) {
@@ -98,6 +103,7 @@ bool Disk::PlanExpiry(bool knows_time) {
   const auto space = options_.files->Space(directory_.path);
   if (!space.ok()) return false;
   const std::uint64_t now = NowSeconds();
+  expiry_.planned_at = now;
   if (fileless_.empty() && !IsRetentionDue(segments_.FirstToExpire(), now, *space, rules)) {
     return true;
   }
@@ -120,8 +126,17 @@ Status Disk::BeginToFindKeys(Doomed* doomed) {
     return OkStatus();
   }
   ASSIGN_OR_RETURN(doomed->reader, segments_.Open(doomed->entry.id));
-  doomed->heads.emplace(doomed->reader.get(), expiry_.version.second);
+  doomed->heads.emplace(doomed->reader.get(), expiry_.version.second,
+                        /*with_seals=*/doomed->reason == DropReason::kMerge && !doomed->is_saved);
   return OkStatus();
+}
+
+// A merge rests between its steps, so each one copies little.
+std::size_t Disk::KeysPerStep(const Doomed& doomed) const {
+  if (doomed.reason != DropReason::kMerge || doomed.is_saved) return options_.expiry_step_entries;
+  const SegmentSummary& summary = doomed.entry.summary;
+  return std::clamp<std::size_t>(summary.records * kBytesPerMergeStep / (summary.value_bytes + 1),
+                                 1, options_.expiry_step_entries);
 }
 
 Status Disk::SaveStep(Doomed* doomed) {
@@ -161,7 +176,7 @@ StatusOr<bool> Disk::EmptyStep(Doomed* doomed) {
 // False: all keys were found before.
 StatusOr<bool> Disk::FindKeys(Doomed* doomed) {
   if (doomed->heads) {
-    doomed->keys = doomed->heads->Next(options_.expiry_step_entries);
+    doomed->keys = doomed->heads->Next(KeysPerStep(*doomed));
     if (!doomed->keys.empty()) return true;
     if (!doomed->heads->HasRead(doomed->entry.summary.records)) {
       doomed->partitions_left = 1U << expiry_.version.second;
@@ -233,10 +248,19 @@ Status Disk::RemoveEmptied() {
     KeepIndex(flushed);
     RETURN_IF_ERROR(flushed);
     for (Doomed& doomed : expiry_.emptied) {
+      // The older files must be gone permanently before the drops of their records are.
+      if (doomed.entry.has_drops)
+        RETURN_IF_ERROR(options_.files->SyncDirectory(directory_.segments()));
+      {
+        const std::scoped_lock noting(just_removed_mutex_);
+        just_removed_.push_front(doomed.entry.id);
+        if (just_removed_.size() > kMaxJustRemoved) just_removed_.pop_back();
+      }
       if (!doomed.has_file || RemoveFileOf(&doomed)) removed.push_back(doomed.entry.id);
     }
   }
   expiry_.emptied.clear();
+  merging_.plan_at = {};
   // A file that came back after a crash, and that the index did not know, would cost a rebuild.
   RETURN_IF_ERROR(options_.files->SyncDirectory(directory_.segments()));
   return ChangeIndex(expiry_.version, [&] {
@@ -266,6 +290,7 @@ bool Disk::RemoveFileOf(Doomed* doomed) {
     ++expired_;
     LogInfo("segment {}: expired and removed", id);
   } else if (doomed->reason == DropReason::kMerge) {
+    ++merged_;
     LogInfo("segment {}: merged and removed", id);
   } else {
     ++for_space_;

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "base/model/expiry.h"
 #include "base/model/progress_key.h"
 #include "storage/disk.h"
+#include "storage/index_codec.h"
 
 namespace carillon {
 namespace {
@@ -20,117 +22,171 @@ namespace {
 // Writes of clients wait while so many bytes are written.
 constexpr std::size_t kBytesPerWrite = std::size_t{4} << 20;
 
-// The records that outlive one segment, as writes.
+struct SurvivalRules {
+  SegmentId segment;
+  const TtlChanges* changes = nullptr;
+  std::uint64_t dropped_to = 0;   // records whose extended expiry is at or before it go
+  bool merges = false;            // false: only extended records survive
+  bool forgets_progress = false;  // as in MergePlan
+};
+
+// Collects the records that outlive one segment, as writes. Chunks get no value yet. Consecutive
+// lines of a second become one commit.
 class SurvivingRecords {
  public:
-  // Leaves out the records whose extended expiry is at or before `dropped_to`. Null `changes`: the
-  // segment is merged, so that all records survive but replaced progress.
-  SurvivingRecords(const TtlChanges* changes, SegmentId segment, std::uint64_t dropped_to)
-      : changes_(changes), segment_(segment), dropped_to_(dropped_to) {}
+  SurvivingRecords(const Index* index, const SurvivalRules& rules)
+      : index_(index), lookup_(index, nullptr, IndexUpdate::Purpose::kLookAhead), rules_(rules) {}
 
-  // Chunks get no value yet. Consecutive lines of a second become one commit.
-  StatusOr<std::vector<WriteRequest>> Find(const Index& index, const SegmentKeys& keys) const {
-    const IndexUpdate lookup(&index, nullptr, IndexUpdate::Purpose::kLookAhead);
-    std::vector<WriteRequest> writes;
+  StatusOr<std::vector<WriteRequest>> Find(const SegmentKeys& keys) && {
     for (const SegmentKey& key : keys) {
-      if (changes_ == nullptr) {
-        RETURN_IF_ERROR(AddIfLive(lookup, key, &writes));
-        continue;
-      }
-      if (!changes_->contains(key.bucket)) continue;
-      if (const auto* chunk = std::get_if<SegmentKey::Chunk>(&key.name)) {
-        ASSIGN_OR_RETURN(const auto entry, lookup.FindChunk(key.partition, key.bucket, chunk->key));
-        if (entry && entry->location.segment == segment_)
-          AddChunk(key, chunk->key, *entry, &writes);
-      } else if (const auto* line = std::get_if<SegmentKey::Line>(&key.name)) {
-        ASSIGN_OR_RETURN(const auto entry, lookup.FindLine(key.partition, key.bucket, line->key));
-        if (!entry || entry->segment != segment_) continue;
-        const std::optional<std::uint64_t> ttl = NewTtl(key, line->key.epoch, entry->expire_at);
-        if (!ttl) continue;
-        // A removal in a later segment goes with its line, or a shorter ttl could end it first.
-        if (!IsRemoval(line->key)) {
-          ASSIGN_OR_RETURN(const auto removal,
-                           lookup.FindLine(key.partition, key.bucket, RemovalOf(line->key)));
-          const std::uint64_t expire_at = ExpireAt(line->key.epoch, *ttl);
-          if (removal && removal->segment != segment_ &&
-              LaterExpiry(removal->expire_at, expire_at) == expire_at) {
-            AddLine(key, removal->info, *ttl, &writes);
-          }
-        }
-        AddLine(key, entry->info, *ttl, &writes);
-      }
+      if (!rules_.merges && !rules_.changes->contains(key.bucket)) continue;
+      RETURN_IF_ERROR(std::visit([&](const auto& name) { return Add(key, name); }, key.name));
     }
-    return writes;
+    return std::move(writes_);
   }
 
  private:
-  Status AddIfLive(const IndexUpdate& lookup, const SegmentKey& key,
-                   std::vector<WriteRequest>* writes) const {
-    if (const auto* chunk = std::get_if<SegmentKey::Chunk>(&key.name)) {
-      ASSIGN_OR_RETURN(const auto entry, lookup.FindChunk(key.partition, key.bucket, chunk->key));
-      if (!entry || entry->location.segment != segment_) return OkStatus();
-      if (entry->IsRemoval() && IsProgressKey(key.bucket, chunk->key)) return OkStatus();
-      AddChunk(key, chunk->key, *entry, writes);
-      return OkStatus();
-    }
-    const auto* line = std::get_if<SegmentKey::Line>(&key.name);
-    if (line == nullptr) return FailedPrecondition("it holds event ids that never expire");
-    ASSIGN_OR_RETURN(const auto entry, lookup.FindLine(key.partition, key.bucket, line->key));
-    if (!entry || entry->segment != segment_) return OkStatus();
-    if (IsProgressKey(key.bucket, line->key)) {
-      if (IsRemoval(line->key)) return OkStatus();
-      ASSIGN_OR_RETURN(const auto removal,
-                       lookup.FindLine(key.partition, key.bucket, RemovalOf(line->key)));
-      if (removal) return OkStatus();
-    }
-    AddLine(key, entry->info, /*ttl=*/0, writes);
-    return OkStatus();
-  }
-
   // nullopt: the record goes with its segment.
   std::optional<std::uint64_t> NewTtl(const SegmentKey& key, Epoch epoch,
                                       std::uint64_t expire_at) const {
-    if (changes_ == nullptr) return 0;
-    const std::uint64_t extended = ExtendedExpiry(*changes_, key.bucket, epoch, expire_at);
-    if (extended == expire_at || IsExpired(extended, dropped_to_)) return std::nullopt;
+    const std::uint64_t extended = ExtendedExpiry(*rules_.changes, key.bucket, epoch, expire_at);
+    if (extended == expire_at && !rules_.merges) return std::nullopt;
+    if (IsExpired(extended, rules_.dropped_to)) return std::nullopt;
     return extended == 0 ? 0 : extended - epoch.value();
   }
 
-  void AddChunk(const SegmentKey& key, const ChunkKey& chunk, const ChunkEntry& entry,
-                std::vector<WriteRequest>* writes) const {
-    const std::optional<std::uint64_t> ttl = NewTtl(key, chunk.epoch, entry.expire_at);
-    if (!ttl) return;
-    ChunkWrite& write = writes->emplace_back().chunk.emplace();
-    write.place = {.partition = key.partition, .ring_position = ChunkPosition(key.bucket, chunk)};
-    write.bucket = key.bucket;
-    write.key = chunk;
-    write.ttl_seconds = *ttl;
+  bool ForgetsIfRemoved(const SegmentKey& key, const ChunkKey& chunk) const {
+    return rules_.forgets_progress && IsProgressKey(key.bucket, chunk);
   }
 
-  static void AddLine(const SegmentKey& key, const ChunkInfo& line, std::uint64_t ttl,
-                      std::vector<WriteRequest>* writes) {
-    const ChunkKey& chunk = line.key;
-    if (!writes->empty()) {
-      std::optional<CommitWrite>& last = writes->back().commit;
-      if (last && last->ttl_seconds == ttl && last->commit.bucket == key.bucket &&
-          last->commit.epoch == chunk.epoch && last->commit.dc == chunk.dc &&
-          last->commit.chunks.size() < kMaxChunksPerCommit) {
-        last->commit.chunks.push_back(line);
-        return;
+  Status Add(const SegmentKey& key, const SegmentKey::Chunk& chunk) {
+    ASSIGN_OR_RETURN(const auto entry, lookup_.FindChunk(key.partition, key.bucket, chunk.key));
+    if (!entry || entry->location.segment != rules_.segment) return OkStatus();
+    const std::optional<std::uint64_t> ttl = NewTtl(key, chunk.key.epoch, entry->expire_at);
+    if (!ttl || (entry->IsRemoval() && ForgetsIfRemoved(key, chunk.key))) return OkStatus();
+    ChunkWrite& write = writes_.emplace_back().chunk.emplace();
+    write.place = {.partition = key.partition,
+                   .ring_position = ChunkPosition(key.bucket, chunk.key)};
+    write.bucket = key.bucket;
+    write.key = chunk.key;
+    write.ttl_seconds = *ttl;
+    return OkStatus();
+  }
+
+  Status Add(const SegmentKey& key, const SegmentKey::Line& line) {
+    ASSIGN_OR_RETURN(const auto entry, lookup_.FindLine(key.partition, key.bucket, line.key));
+    if (!entry || entry->segment != rules_.segment) return OkStatus();
+    const std::optional<std::uint64_t> ttl = NewTtl(key, line.key.epoch, entry->expire_at);
+    if (!ttl) return OkStatus();
+    const std::uint64_t expire_at = ExpireAt(line.key.epoch, *ttl);
+    const bool forgets = ForgetsIfRemoved(key, line.key);
+    if (forgets && IsRemoval(line.key)) return OkStatus();
+    if (!IsRemoval(line.key) && (forgets || expire_at != entry->expire_at)) {
+      ASSIGN_OR_RETURN(const auto removal,
+                       lookup_.FindLine(key.partition, key.bucket, RemovalOf(line.key)));
+      if (removal && forgets) return OkStatus();
+      // A removal in a later segment goes with its line, or a shorter ttl could end it first.
+      if (removal && removal->segment != rules_.segment &&
+          LaterExpiry(removal->expire_at, expire_at) == expire_at) {
+        AddLine(key, removal->info, *ttl);
       }
     }
-    writes->emplace_back().commit = CommitWrite{
-        .place = {.partition = key.partition,
-                  .ring_position = ManifestPosition(key.bucket, chunk.epoch, chunk.dc)},
-        .commit = {.bucket = key.bucket, .epoch = chunk.epoch, .dc = chunk.dc, .chunks = {line}},
-        .ttl_seconds = ttl,
-        .merges = true};
+    AddLine(key, entry->info, *ttl);
+    return OkStatus();
   }
 
-  const TtlChanges* changes_;
-  SegmentId segment_;
-  std::uint64_t dropped_to_;
+  Status Add(const SegmentKey& key, const ClaimId& id) {
+    if (!rules_.merges) return OkStatus();
+    ASSIGN_OR_RETURN(const auto entry, lookup_.FindClaim(key.partition, key.bucket, id));
+    if (!entry || entry->segment != rules_.segment) return OkStatus();
+    if (IsExpired(entry->expire_at, rules_.dropped_to)) return OkStatus();
+    std::optional<ClaimsWrite>* write = writes_.empty() ? nullptr : &writes_.back().claims;
+    if (write == nullptr || !*write || claims_sequence_ != entry->sequence) {
+      claims_sequence_ = entry->sequence;
+      write = &writes_.emplace_back().claims;
+      *write = ClaimsWrite{.bucket = key.bucket,
+                           .mode = ClaimMode::kCopy,
+                           .set = {.owner = entry->owner,
+                                   .claimed_at = entry->claimed_at,
+                                   .expire_at = entry->expire_at,
+                                   .decided = entry->decided,
+                                   .claims = {}}};
+    }
+    (*write)->set.claims.push_back({.id = id, .ring_position = ClaimPosition(key.bucket, id)});
+    return OkStatus();
+  }
+
+  // The log must keep the last seal of a writer, for an index that is rebuilt.
+  Status Add(const SegmentKey& key, const SegmentKey::WriterMark& mark) {
+    ASSIGN_OR_RETURN(const std::uint64_t last,
+                     index_->SealOf(SealMetaKey(key.bucket, mark.dc, mark.seal.writer)));
+    const std::optional<std::uint64_t> ttl = NewTtl(key, mark.second, mark.expire_at);
+    if (ttl && last == mark.seal.epoch.value())
+      CommitOf(key, mark.second, mark.dc, *ttl).seal = mark.seal;
+    return OkStatus();
+  }
+
+  void AddLine(const SegmentKey& key, const ChunkInfo& line, std::uint64_t ttl) {
+    // Several commits may name a chunk.
+    if (!lines_.insert(ChunkIndexKey(key.partition, key.bucket, line.key)).second) return;
+    CommitOf(key, line.key.epoch, line.key.dc, ttl).chunks.push_back(line);
+  }
+
+  // The last write, if it is a commit that can take more, or else a new one.
+  Commit& CommitOf(const SegmentKey& key, Epoch epoch, const std::string& dc, std::uint64_t ttl) {
+    if (!writes_.empty()) {
+      std::optional<CommitWrite>& last = writes_.back().commit;
+      if (last && last->ttl_seconds == ttl && last->commit.bucket == key.bucket &&
+          last->commit.epoch == epoch && last->commit.dc == dc && !last->commit.seal &&
+          last->commit.chunks.size() < kMaxChunksPerCommit) {
+        return last->commit;
+      }
+    }
+    CommitWrite& write = writes_.emplace_back().commit.emplace();
+    write.place = {.partition = key.partition,
+                   .ring_position = ManifestPosition(key.bucket, epoch, dc)};
+    write.commit = {.bucket = key.bucket, .epoch = epoch, .dc = dc, .chunks = {}};
+    write.ttl_seconds = ttl;
+    write.merges = true;
+    return write.commit;
+  }
+
+  const Index* index_;
+  IndexUpdate lookup_;
+  SurvivalRules rules_;
+  std::vector<WriteRequest> writes_;
+  std::set<Bytes> lines_;              // in writes_
+  std::uint64_t claims_sequence_ = 0;  // of the record that the last claim came from
 };
+
+// Takes out of `request` what was dropped or replaced since it was found in the segment `from`.
+// False: nothing is left.
+StatusOr<bool> KeepUnchanged(const IndexUpdate& lookup, SegmentId from,
+                             std::uint32_t partition_bits, WriteRequest* request) {
+  if (const std::optional<ChunkWrite>& write = request->chunk) {
+    ASSIGN_OR_RETURN(const auto entry,
+                     lookup.FindChunk(write->place.partition, write->bucket, write->key));
+    return entry && entry->location.segment == from;
+  }
+  if (std::optional<CommitWrite>& write = request->commit) {
+    Commit& commit = write->commit;
+    for (ChunkInfo& line : std::exchange(commit.chunks, {})) {
+      ASSIGN_OR_RETURN(const auto entry,
+                       lookup.FindLine(write->place.partition, commit.bucket, line.key));
+      if (entry && (entry->segment == from || IsRemoval(line.key)))
+        commit.chunks.push_back(std::move(line));
+    }
+    return !commit.chunks.empty() || commit.seal;
+  }
+  std::optional<ClaimsWrite>& write = request->claims;
+  if (!write) return false;
+  for (const PlacedClaim& claim : std::exchange(write->set.claims, {})) {
+    const PartitionId partition = PartitionAt(claim.ring_position, partition_bits);
+    ASSIGN_OR_RETURN(const auto entry, lookup.FindClaim(partition, write->bucket, claim.id));
+    if (entry && entry->segment == from) write->set.claims.push_back(claim);
+  }
+  return !write->set.claims.empty();
+}
 
 }  // namespace
 
@@ -155,11 +211,16 @@ Status Disk::SaveRecords(const SegmentKeys& keys, const Doomed& doomed) {
   const bool merges = doomed.reason == DropReason::kMerge;
   const std::shared_ptr<const TtlChanges> changes = ttl_changes();
   // An extended record gets the same grace as any other: a further raise may be on its way here.
-  const std::uint64_t now = NowSeconds();
-  const SurvivingRecords records(merges ? nullptr : changes.get(), segment,
-                                 now - std::min(now, options_.expiry_grace_seconds));
-  ASSIGN_OR_RETURN(std::vector<WriteRequest> found,
-                   WithIndex([&](const Index& index) { return records.Find(index, keys); }));
+  // The time is that of the plan, when the clock was known to be right.
+  const std::uint64_t now = std::min(NowSeconds(), expiry_.planned_at);
+  const SurvivalRules rules{.segment = segment,
+                            .changes = changes.get(),
+                            .dropped_to = now - std::min(now, options_.expiry_grace_seconds),
+                            .merges = merges,
+                            .forgets_progress = doomed.forgets_progress};
+  ASSIGN_OR_RETURN(std::vector<WriteRequest> found, WithIndex([&](const Index& index) {
+                     return SurvivingRecords(&index, rules).Find(keys);
+                   }));
   std::vector<WriteRequest> batch;
   std::size_t bytes = 0;
   Status new_damage;
@@ -185,20 +246,31 @@ Status Disk::SaveRecords(const SegmentKeys& keys, const Doomed& doomed) {
     RETURN_IF_ERROR(WriteAgain(std::exchange(batch, {}), segment));
     bytes = 0;
   }
-  RETURN_IF_ERROR(WriteAgain(batch, segment));
+  RETURN_IF_ERROR(WriteAgain(std::move(batch), segment));
   return new_damage;
 }
 
-Status Disk::WriteAgain(std::span<const WriteRequest> requests, SegmentId from) {
+Status Disk::WriteAgain(std::vector<WriteRequest> requests, SegmentId from) {
   if (requests.empty()) return OkStatus();
   const std::unique_lock writing = LockWrites();
   const std::shared_lock lock(index_mutex_);
   RETURN_IF_ERROR(CheckVersion(expiry_.version));
-  for (const WriteOutcome& outcome : WriteBatch(requests, from)) {
-    // ALREADY_EXISTS: a removal, or the committed bytes, have replaced the chunk meanwhile.
-    if (outcome.status.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(outcome.status);
+  const IndexUpdate lookup(index_.get(), nullptr, IndexUpdate::Purpose::kLookAhead);
+  for (WriteRequest& request : std::exchange(requests, {})) {
+    ASSIGN_OR_RETURN(const bool is_left, KeepUnchanged(lookup, from, partition_bits_, &request));
+    if (is_left) requests.push_back(std::move(request));
   }
+  const std::uint64_t before = appended_bytes_;
+  for (const WriteOutcome& outcome : WriteBatch(requests, from)) RETURN_IF_ERROR(outcome.status);
+  merged_bytes_ += appended_bytes_ - before;
   return OkStatus();
+}
+
+bool Disk::IsHereOrJustRemoved(SegmentId segment) const {
+  if (segments_.IsHere(segment)) return true;
+  if (segments_.IsMissing(segment)) return false;
+  const std::scoped_lock lock(just_removed_mutex_);
+  return std::ranges::find(just_removed_, segment) != just_removed_.end();
 }
 
 }  // namespace carillon

@@ -11,6 +11,8 @@ namespace {
 // A scrub that cannot follow the writes still returns, so that the node can stop.
 constexpr std::uint64_t kMaxScrubCatchUpBytes = std::uint64_t{4} << 30;
 constexpr std::size_t kSegmentsCheckedAtOnce = 16;
+constexpr std::uint64_t kMinSegmentsPerDisk = 64;
+constexpr std::uint64_t kSmallestSegmentBytes = std::uint64_t{1} << 20;
 
 }  // namespace
 
@@ -57,6 +59,11 @@ void Disk::KeepIndex(const Status& status) {
 void Disk::CheckSpace() {
   if (const auto space = space_.Check(); !space.ok()) {
     LogWarning("{}: {}", directory_.path, ToString(space.status()));
+  } else if (MergesDeadBytes()) {
+    // The copy of a segment must fit into what min_free keeps free, also on a small disk.
+    log_.segment_bytes =
+        std::min(options_.segment_bytes,
+                 std::max(space->total_bytes / kMinSegmentsPerDisk, kSmallestSegmentBytes));
   }
 }
 
@@ -73,7 +80,9 @@ void Disk::MaintainStreams(std::uint64_t now) {
     // Data that never expires gains nothing from more, smaller segments. Begun in the future: the
     // clock was ahead.
     const bool is_old = since != 0 && (since + window <= now || since > now + window);
-    if (status.ok() && (ttl_class == 0 ? seals_class_0_.exchange(false) : is_old)) {
+    const auto active = stream->position();
+    const bool is_to_merge = active && active->segment.value() == segment_to_seal_;
+    if (status.ok() && (is_to_merge || (ttl_class != 0 && is_old))) {
       status = stream->Seal().status();
     } else if (status.ok() && at_rest) {
       status = stream->Mark();
@@ -159,6 +168,9 @@ Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
     if (!opened.ok()) continue;  // it has been told
     const auto& reader = *opened;
     const std::uint64_t from = std::max(kSegmentHeaderBytes, *id == at->segment ? at->offset : 0);
+    std::unique_lock lock(scrub_mutex_);
+    const bool has_dead_chunks = with_dead_chunks_.contains(*id);
+    lock.unlock();
     SegmentScanner scanner(&reader->file(), reader->header(), from, /*read_values=*/true);
     while (true) {
       const auto next = scanner.Next();
@@ -181,6 +193,7 @@ Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
                     .reason = torn ? item.reason : std::string(Message(item.value_status))});
       }
       if (!bad) NoteWhole({.segment = *id, .offset = item.offset});
+      if (has_dead_chunks) EraseIfRemoved(item, *id);
       *at = {*id, item.limit};
       if (read >= bytes) return OkStatus();
     }
@@ -190,16 +203,40 @@ Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
   return OkStatus();
 }
 
+// nullopt: the item is no chunk. Requires: index_mutex_.
+std::optional<Bytes> Disk::IndexKeyOf(const ScanItem& item) const {
+  if (item.kind != ScanItem::Kind::kRecord || item.header.type != RecordType::kChunk) return {};
+  const auto record_key = SplitRecordKey(item.key);
+  if (!record_key.ok()) return {};
+  const auto key = ParseChunkKey(record_key->key);
+  if (!key.ok()) return {};
+  return KeyAt(item.header.ring_position, record_key->bucket, *key);
+}
+
+// Finds the bytes that a removal has missed: in an older record of the chunk, after a power cut, or
+// because an earlier release erased only whole blocks.
+void Disk::EraseIfRemoved(const ScanItem& item, SegmentId segment) {
+  if (item.is_erased || item.header.value_bytes == 0 || punch_has_failed_) return;
+  const std::shared_lock lock = LockIndex();
+  const std::optional<Bytes> key = IndexKeyOf(item);
+  if (!key || !closed_.ok()) return;
+  const auto entry = index_->FindChunk(*key).value_or(std::nullopt);
+  if (!entry || !entry->IsRemoval() || entry->sequence < item.header.sequence) return;
+  // A value that was stored as zeros would be found in every round.
+  if (item.value_status.ok() && item.value.find_first_not_of('\0') == Bytes::npos) return;
+  const std::scoped_lock queueing(unpunched_mutex_);
+  unpunched_.push_back({.segment = segment,
+                        .offset = item.offset,
+                        .record_bytes = static_cast<std::uint32_t>(item.header.RecordBytes())});
+}
+
 // Whether the index no longer refers to a record: punched out, or written anew elsewhere.
 bool Disk::IsDead(const ScanItem& item, SegmentId segment) const {
-  if (item.kind != ScanItem::Kind::kRecord || item.header.type != RecordType::kChunk) return false;
-  const auto record_key = SplitRecordKey(item.key);
-  if (!record_key.ok()) return false;
-  const auto key = ParseChunkKey(record_key->key);
-  if (!key.ok()) return false;
   const std::shared_lock lock = LockIndex();
+  const std::optional<Bytes> key = IndexKeyOf(item);
+  if (!key) return false;
   if (!closed_.ok()) return true;  // unknown: the next round sees it
-  const auto entry = index_->FindChunk(KeyAt(item.header.ring_position, record_key->bucket, *key));
+  const auto entry = index_->FindChunk(*key);
   return entry.ok() && (!*entry || (*entry)->location.segment != segment ||
                         (*entry)->location.offset != item.offset);
 }
@@ -230,6 +267,12 @@ StoreStats Disk::stats() const {
   stats.syncs = syncs_;
   stats.appended_bytes = appended_bytes_;
   stats.punched_bytes = punched_bytes_;
+  const std::uint64_t stored = StoredBytesOfAll();
+  stats.dead_bytes = std::min(stored, dead_bytes_.load());
+  stats.live_bytes = stored - stats.dead_bytes;
+  stats.merge_pending = MergesDeadBytes() && (DiedBytesToSurvey() > 0 || merge_pending_);
+  stats.segments_merged = merged_;
+  stats.merged_bytes = merged_bytes_;
   {
     const std::lock_guard lock(removed_mutex_);
     stats.removed_chunks = removed_chunks_;

@@ -1,5 +1,5 @@
-// Frees the records that never expire but have been replaced (merge_plan.h). A merge takes the
-// steps of disk_expire.cc, and disk_extend.cc saves its live records.
+// Frees dead records and replaced progress (merge_plan.h). A merge takes the steps of
+// disk_expire.cc, and disk_extend.cc saves its live records.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -14,6 +14,7 @@ namespace carillon {
 namespace {
 
 constexpr auto kRetryMergeAfter = std::chrono::minutes(10);
+constexpr auto kPlanMergeEvery = std::chrono::seconds(30);
 constexpr std::uint64_t kForgetSealsEverySeconds = 86'400;
 
 using BytesBySegment = std::map<SegmentId, std::uint64_t>;
@@ -45,8 +46,14 @@ bool Disk::MergesProgress() const {
   return options_.merges_progress && options_.merges_progress();
 }
 
+bool Disk::MergesDeadBytes() const {
+  return options_.merges_dead_bytes && options_.merges_dead_bytes();
+}
+
 bool Disk::IsMerging() const {
-  return !expiry_.waiting.empty() && expiry_.waiting.front().reason == DropReason::kMerge;
+  if (!expiry_.waiting.empty()) return expiry_.waiting.front().reason == DropReason::kMerge;
+  const std::scoped_lock lock(unpunched_mutex_);
+  return expiry_.emptied.empty() && (merging_.survey || !unpunched_.empty());
 }
 
 std::uint64_t Disk::MergeTime() const {
@@ -96,11 +103,6 @@ StatusOr<bool> Disk::IsWithheld(const Index& index, const ParsedIndexKey& key,
 
 // One step of the sum for MergeRules::old_progress. False: the sum is complete, or has failed.
 bool Disk::MeasureOldProgress() {
-  if (merging_.version != expiry_.version) {
-    merging_.version = expiry_.version;
-    merging_.unmeasured_partitions = 1U << expiry_.version.second;
-    merging_.old_progress.clear();
-  }
   if (merging_.unmeasured_partitions == 0) return false;
   const PartitionId partition(static_cast<std::uint16_t>(--merging_.unmeasured_partitions));
   const StatusOr<BytesBySegment> measured =
@@ -111,41 +113,134 @@ bool Disk::MeasureOldProgress() {
     return false;
   }
   for (const auto& [segment, bytes] : *measured) {
-    if (segments_.TtlClassOf(segment) == 0U) merging_.old_progress[segment] += bytes;
+    if (segments_.TtlClassOf(segment) == 0U) merging_.rules.old_progress[segment] += bytes;
   }
   return true;
+}
+
+std::uint64_t Disk::StoredBytesOfAll() const {
+  const SegmentTable::Totals totals = segments_.totals();
+  std::uint64_t bytes = totals.sealed_bytes;
+  for (const auto& [id, written] : totals.unsealed) bytes += written;
+  return bytes - std::min(bytes, (totals.segments * kSegmentHeaderBytes) + hole_bytes_);
+}
+
+// 0 while they are less than a fiftieth of the disk's bytes: a survey reads the whole index.
+std::uint64_t Disk::DiedBytesToSurvey() const {
+  const std::uint64_t died = died_bytes_;
+  return died > options_.min_merge_bytes / 4 && died > StoredBytesOfAll() / 50 ? died : 0;
+}
+
+// False: no survey is due, or it has failed.
+bool Disk::SurveyStep() {
+  std::optional<SpaceSurvey>& survey = merging_.survey;
+  const Instant steady = options_.clock->Now();
+  const std::uint64_t now = NowSeconds();
+  if (!survey) {
+    if (!MergesDeadBytes() || !merging_.schedule.IsDue(steady, now, DiedBytesToSurvey()))
+      return false;
+    merging_.schedule.Begin(steady, now);
+    merge_pending_ = true;
+    died_bytes_ = 0;
+  } else if (survey->is_done()) {
+    merging_.rules.waste = survey->Finish(&segments_);
+    survey.reset();
+    merging_.schedule.End(steady);
+    merging_.plan_at = {};
+    return true;
+  }
+  const StatusOr<bool> stepped = WithIndex([&](const Index& index) -> StatusOr<bool> {
+    if (survey) {
+      RETURN_IF_ERROR(survey->Step(index, *ttl_changes()));
+    } else {
+      ASSIGN_OR_RETURN(
+          survey, SpaceSurvey::Begin(index, now - std::min(now, options_.expiry_grace_seconds)));
+    }
+    return true;
+  });
+  if (stepped.ok()) return true;
+  LogWarning("{}: cannot measure the dead bytes of the segments: {}", directory_.path,
+             ToString(stepped.status()));
+  survey.reset();
+  merging_.schedule = {};
+  return false;
+}
+
+// Forgets the segments that are gone, and gives the rest to stats and to the scrub.
+void Disk::PublishWaste() {
+  const auto is_gone = [this](const auto& one) { return !segments_.IsHere(one.first); };
+  std::erase_if(merging_.rules.old_progress, is_gone);
+  std::erase_if(merging_.rules.waste, is_gone);
+  SegmentWaste sum;
+  std::set<SegmentId> with_dead_chunks;
+  for (const auto& [id, waste] : merging_.rules.waste) {
+    sum.dead_bytes += waste.dead_bytes;
+    sum.hole_bytes += waste.hole_bytes;
+    if (waste.has_dead_chunks && segments_.TtlClassOf(id) != kProgressClass)
+      with_dead_chunks.insert(id);
+  }
+  dead_bytes_ = sum.dead_bytes;
+  hole_bytes_ = sum.hole_bytes;
+  const std::scoped_lock lock(scrub_mutex_);
+  with_dead_chunks_ = std::move(with_dead_chunks);
+}
+
+MergePlan Disk::ChooseMerge() {
+  MergeRules& rules = merging_.rules;
+  const Instant steady = options_.clock->Now();
+  const bool is_due = steady >= merging_.plan_at;
+  if (is_due) {
+    merging_.plan_at = steady + kPlanMergeEvery;
+    PublishWaste();
+  }
+  const StatusOr<DiskSpace> space = options_.files->Space(directory_.path);
+  // The removal of a segment would also remove the record of a loss in it.
+  if (!space.ok() || !Losses().empty()) return {};
+  if (steady >= merging_.retry_at) rules.postponed.clear();
+  rules.now_seconds = NowSeconds();
+  rules.merge_time = MergeTime();
+  rules.min_dead_bytes = options_.min_merge_bytes;
+  rules.free_bytes = space->free_bytes;
+  if (rules.old_progress.empty() && (rules.waste.empty() || !is_due)) {
+    return PlanMerge(segments_.EntriesOf(kProgressClass), rules);
+  }
+  std::vector<SegmentEntry> segments = segments_.Entries();
+  SegmentTable::Totals totals = segments_.totals();
+  for (SegmentEntry& segment : segments) {
+    if (!segment.sealed) segment.bytes = totals.unsealed[segment.id];
+  }
+  return PlanMerge(segments, rules);
 }
 
 bool Disk::PlanMerging(bool knows_time) {
   const std::uint64_t now = NowSeconds();
   if (knows_time) ForgetSealsIfDue(now);
-  if (!MergesProgress()) return false;
+  if (!MergesProgress() && !MergesDeadBytes()) return false;
   {
     const bool is_node_down = options_.is_node_down && options_.is_node_down();
     const std::scoped_lock lock(merge_clock_mutex_);
     merge_clock_.Advance(now, is_node_down);
   }
   if (!knows_time || !expiry_.waiting.empty()) return false;
-  if (MeasureOldProgress()) return true;
-  std::erase_if(merging_.old_progress, [&](const auto& one) { return !segments_.Find(one.first); });
-  const MergePlan plan = PlanMerge(
-      merging_.old_progress.empty() ? segments_.EntriesOf(kProgressClass) : segments_.Entries(),
-      {.now_seconds = now, .merge_time = MergeTime(), .old_progress = merging_.old_progress});
-  seals_class_0_ = plan.seals_class_0;
-  // The removal of a segment would also remove the record of a loss in it.
-  if (!plan.merge || !Losses().empty()) return false;
-  const Instant steady = options_.clock->Now();
-  if (plan.merge->id == merging_.tried && steady < merging_.tried_at + kRetryMergeAfter) {
-    return false;
+  if (merging_.version != expiry_.version) {
+    merging_ = {.version = expiry_.version,
+                .unmeasured_partitions = MergesProgress() ? 1U << expiry_.version.second : 0,
+                .seals_checked_at = merging_.seals_checked_at};
   }
-  merging_.tried = plan.merge->id;
-  merging_.tried_at = steady;
-  // The copy of a segment of events must not take the last free bytes.
-  const StatusOr<DiskSpace> space = options_.files->Space(directory_.path);
-  if (plan.merge->ttl_class == 0 && (!space.ok() || space->free_bytes / 2 < plan.merge->bytes)) {
-    return false;
-  }
-  expiry_.waiting.push_back({.entry = *plan.merge, .reason = DropReason::kMerge});
+  if (MeasureOldProgress() || SurveyStep()) return true;
+  const MergePlan plan = ChooseMerge();
+  segment_to_seal_ = plan.seal.value_or(SegmentId(0)).value();
+  // Below level 8 the first survey is still to come.
+  merge_pending_ = plan.merge || !MergesDeadBytes() || plan.seal || merging_.schedule.is_wanted();
+  if (plan.merge || plan.seal) merging_.plan_at = {};
+  if (!plan.merge) return false;
+  // If the segment is still there at the next plan, its merge has failed.
+  if (merging_.rules.postponed.empty())
+    merging_.retry_at = options_.clock->Now() + kRetryMergeAfter;
+  merging_.rules.postponed.insert(plan.merge->id);
+  expiry_.waiting.push_back({.entry = *plan.merge,
+                             .reason = DropReason::kMerge,
+                             .forgets_progress = plan.forgets_progress && MergesProgress()});
   return true;
 }
 

@@ -75,6 +75,8 @@ StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref, IfExpired if_expired)
   }
   const auto opened = segments_.Open(entry->location.segment);
   if (opened.status().code() == StatusCode::kNotFound) {
+    ASSIGN_OR_RETURN(const std::optional<ChunkEntry> moved, find());  // by a merge
+    if (moved && moved->location != entry->location) return ReadChunk(ref, if_expired);
     return NotFound("no chunk {} in bucket {}", name, ref.bucket);
   }
   if (!opened.ok()) return Annotate(opened.status(), fmt::format("chunk {}", name));
@@ -141,7 +143,8 @@ StatusOr<std::vector<std::optional<ChunkStat>>> Disk::StatChunks(
   std::vector<std::optional<ChunkStat>> stats(refs.size());
   for (std::size_t i = 0; i < refs.size(); ++i) {
     if (!entries[i] || IsQuarantined(entries[i]->location) ||
-        !segments_.IsHere(entries[i]->location.segment) || has_missed_raise(refs[i], *entries[i])) {
+        !IsHereOrJustRemoved(entries[i]->location.segment) ||
+        has_missed_raise(refs[i], *entries[i])) {
       continue;
     }
     stats[i] = ChunkStat{.value_bytes = entries[i]->value_bytes,
@@ -221,7 +224,7 @@ void AddEntry(ChunkInfo&& info, std::vector<Second>* seconds) {
 
 StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& scan,
                                       std::uint64_t now, const TtlChanges& changes,
-                                      const SegmentTable& segments) {
+                                      const std::function<bool(SegmentId)>& is_here) {
   const std::unique_ptr<KeyValueCursor> cursor = index.entries().NewCursor(Family::kManifests);
   const std::size_t ahead =
       std::clamp(scan.max_chunks / (scan.partitions.size() + 1) / 4, kLeastAhead, kMostAhead);
@@ -256,7 +259,7 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
     const bool live =
         !IsExpired(entry->expire_at, now) ||
         !IsExpired(ExtendedExpiry(changes, scan.bucket, key.epoch, entry->expire_at), now);
-    if ((scan.dc.empty() || key.dc == scan.dc) && live && segments.IsHere(entry->segment)) {
+    if ((scan.dc.empty() || key.dc == scan.dc) && live && is_here(entry->segment)) {
       AddEntry(std::move(entry->info), &page.seconds);
       ++chunks;
     }
@@ -280,7 +283,8 @@ StatusOr<ManifestPage> Disk::ScanManifests(const ManifestScan& scan) const {
           PartitionAt(ManifestPosition(scan.bucket, scan.range.first, scan.dc), partition_bits_);
       std::erase_if(complete.partitions, [&](PartitionId one) { return one != its; });
     }
-    return MergeManifests(index, complete, NowSeconds(), *ttl_changes(), segments_);
+    return MergeManifests(index, complete, NowSeconds(), *ttl_changes(),
+                          [this](SegmentId id) { return IsHereOrJustRemoved(id); });
   });
 }
 

@@ -110,6 +110,10 @@ Status Disk::OpenParts(bool rebuild) {
     segments_.Clear();
     index_.reset();
     fileless_.clear();
+    {
+      const std::lock_guard lock(unpunched_mutex_);
+      unpunched_.clear();  // a tail may be cut off, and its offsets used again
+    }
     MakeRoomForIndex();
     closed_ = anew ? options_.indexes->Destroy(directory_.index()) : OkStatus();
     if (closed_.ok()) closed_ = OpenIndexAsIs();

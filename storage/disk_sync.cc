@@ -54,7 +54,7 @@ Disk::Health Disk::HealthOf(const ManifestEntry& entry) const {
 }
 
 Disk::Health Disk::HealthIn(SegmentId segment) const {
-  if (segments_.IsHere(segment)) return Health::kWhole;
+  if (IsHereOrJustRemoved(segment)) return Health::kWhole;
   return segments_.IsMissing(segment) ? Health::kDamaged : Health::kGone;
 }
 

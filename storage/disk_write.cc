@@ -111,12 +111,12 @@ void FailDuplicates(const Status& status, std::vector<WriteOutcome>* outcomes) {
 
 }  // namespace
 
-IndexUpdate Disk::NewUpdate(IndexUpdate::Purpose purpose, const PlannedWrite& plan) const {
+IndexUpdate Disk::NewUpdate(IndexUpdate::Purpose purpose) const {
   return IndexUpdate(
       index_.get(),
-      [this, writes_again = plan.leaving.has_value()](SegmentId id) {
-        // 0: of this very batch. WriteAgain replaces each of its lines, wherever it is.
-        return id == SegmentId(0) || (!writes_again && segments_.IsHere(id));
+      [this](SegmentId id) {
+        // 0: of this very batch.
+        return id == SegmentId(0) || segments_.IsHere(id);
       },
       purpose);
 }
@@ -233,13 +233,18 @@ Status Disk::PlanRemovals(const CommitWrite& write, const IndexUpdate& overlay,
   return write.merges ? OkStatus() : CheckRemainders(write.commit, partition, overlay);
 }
 
-bool Disk::PlanCommit(const CommitWrite& write, IndexUpdate* overlay, WriteOutcome* outcome,
-                      PlannedItem* item) const {
+bool Disk::PlanCommit(const CommitWrite& write, bool moves, IndexUpdate* overlay,
+                      WriteOutcome* outcome, PlannedItem* item) const {
   item->expire_at = ExpireAt(write.commit.epoch, write.ttl_seconds);
   outcome->status = PlanRemovals(write, *overlay, &item->expire_at);
   if (!outcome->status.ok()) return false;
-  const auto news = overlay->AddCommit(PartitionAt(write.place.ring_position, partition_bits_),
-                                       write.commit, SegmentId(0), item->expire_at, NowSeconds());
+  const PartitionId partition = PartitionAt(write.place.ring_position, partition_bits_);
+  if (moves) {
+    overlay->MoveLines(partition, write.commit, SegmentId(0), item->expire_at);
+    return true;
+  }
+  const auto news =
+      overlay->AddCommit(partition, write.commit, SegmentId(0), item->expire_at, NowSeconds());
   outcome->status = news.status();
   outcome->already_stored = news.ok() && *news == 0;
   return news.ok() && *news > 0;
@@ -252,8 +257,7 @@ Disk::PlannedWrite Disk::Plan(std::span<const WriteRequest> requests,
                               std::vector<WriteOutcome>* outcomes) const {
   PlannedWrite plan;
   plan.leaving = leaving;
-  IndexUpdate overlay =
-      NewUpdate(IndexUpdate::Purpose::kLookAhead, plan);  // what the index will be
+  IndexUpdate overlay = NewUpdate(IndexUpdate::Purpose::kLookAhead);  // what the index will be
   if (const Status fetched = FetchEntries(requests, &overlay); !fetched.ok()) {
     for (WriteOutcome& outcome : *outcomes) outcome.status = fetched;
     return plan;
@@ -279,17 +283,18 @@ void Disk::PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* 
   CHECK(chunk.has_value() + commit.has_value() + claims.has_value() == 1);
   // What will be refused for want of space must not look stored to those after it.
   const bool full = space_.full() && !OnlyRemoves(request) && !plan->leaving;
-  IndexUpdate alone = NewUpdate(IndexUpdate::Purpose::kLookAhead, *plan);
+  IndexUpdate alone = NewUpdate(IndexUpdate::Purpose::kLookAhead);
   IndexUpdate* seen = full ? &alone : overlay;
   std::vector<PlannedItem> items(1);
   std::uint64_t ttl_seconds = 0;
   if (claims) {
-    PlanClaims(*claims, seen, outcome, &items);
+    PlanClaims(*claims, plan->leaving, seen, outcome, &items);
     ttl_seconds = TtlOf(claims->set);
   } else if (chunk) {
     if (!PlanChunk(*chunk, plan->leaving, seen, outcome, &items.front())) items.clear();
   } else {
-    if (!PlanCommit(*commit, seen, outcome, &items.front())) items.clear();
+    if (!PlanCommit(*commit, plan->leaving.has_value(), seen, outcome, &items.front()))
+      items.clear();
   }
   if (items.empty()) return;
   INVARIANT(outcome->status.ok());  // a refused request leaves no record
@@ -302,8 +307,14 @@ void Disk::PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* 
         ResourceExhausted("the disk is full: less than {} % is free", options_.min_free * 100);
     return;
   }
-  auto& of_class = plan->classes[ttl_seconds == 0 ? ClassWithoutTtl(request, items.front())
-                                                  : TtlClass(ttl_seconds)];
+  const PlannedItem& first = items.front();
+  std::uint32_t ttl_class =
+      ttl_seconds == 0 ? ClassWithoutTtl(request, first) : TtlClass(ttl_seconds);
+  if (first.repairs && ttl_seconds != 0 && segments_.IsHere(first.repaired.segment)) {
+    const std::uint32_t before = segments_.TtlClassOf(first.repaired.segment).value_or(ttl_class);
+    ttl_class = std::max(ttl_class, before, IsEarlierClass);
+  }
+  auto& of_class = plan->classes[ttl_class];
   // What is removed is punched out: its removal must be on the disk by then.
   const bool removes =
       (chunk && chunk->value.size() == 0) || (commit && HasRemovals(commit->commit));
@@ -387,7 +398,7 @@ void Disk::RegisterSegments(IndexUpdate* update) {
 Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest> requests) {
   std::vector<RecordLocation> removed;
   std::map<std::string, std::uint64_t> removed_chunks;  // by bucket
-  IndexUpdate update = NewUpdate(IndexUpdate::Purpose::kApply, plan);
+  IndexUpdate update = NewUpdate(IndexUpdate::Purpose::kApply);
   const std::uint64_t now = NowSeconds();
   for (const auto& [ttl_class, of_class] : plan.classes) {
     if (!of_class.appended) continue;
@@ -408,6 +419,7 @@ Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest
                          .sequence = item.sequence},
                         before);
         if (!item.repairs || plan.leaving) continue;
+        if (ttl_class != kProgressClass) died_bytes_ += item.repaired.record_bytes;
         if (before && chunk->value.size() == 0) {
           INVARIANT(of_class.sync);  // the removal is on the disk before the bytes go
           removed.push_back(before->location);
@@ -421,10 +433,14 @@ Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest
         RETURN_IF_ERROR(IndexClaims(*claims, item, plan.failed, &update));
       } else {
         const CommitWrite& write = *requests[item.request].commit;
-        RETURN_IF_ERROR(update
-                            .AddCommit(PartitionAt(write.place.ring_position, partition_bits_),
-                                       write.commit, item.location.segment, item.expire_at, now)
-                            .status());
+        const PartitionId partition = PartitionAt(write.place.ring_position, partition_bits_);
+        if (plan.leaving) {
+          update.MoveLines(partition, write.commit, item.location.segment, item.expire_at);
+          continue;
+        }
+        RETURN_IF_ERROR(
+            update.AddCommit(partition, write.commit, item.location.segment, item.expire_at, now)
+                .status());
       }
     }
     const auto position = streams_.at(ttl_class)->position();

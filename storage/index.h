@@ -155,6 +155,9 @@ class IndexUpdate {
   StatusOr<std::size_t> AddCommit(PartitionId partition, const Commit& commit, SegmentId segment,
                                   std::uint64_t expire_at, std::uint64_t heard_at,
                                   std::uint64_t replayed_at = 0);
+  // Points the lines of `commit` to the record that repeats them. Requires: they are all there.
+  void MoveLines(PartitionId partition, const Commit& commit, SegmentId segment,
+                 std::uint64_t expire_at);
   // Looks many claims up at once, for the calls of FindClaim that follow; ids of one bucket.
   Status FetchClaims(std::string_view bucket, const std::vector<PlacedClaim>& claims,
                      std::uint32_t partition_bits);

@@ -125,6 +125,16 @@ StatusOr<std::size_t> IndexUpdate::AddCommit(PartitionId partition, const Commit
   return news;
 }
 
+void IndexUpdate::MoveLines(PartitionId partition, const Commit& commit, SegmentId segment,
+                            std::uint64_t expire_at) {
+  for (const ChunkInfo& line : commit.chunks) {
+    Bytes index_key = ChunkIndexKey(partition, commit.bucket, line.key);
+    const ManifestEntry entry{.info = line, .segment = segment, .expire_at = expire_at};
+    manifests_[index_key] = entry;
+    batch_.Put(Family::kManifests, std::move(index_key), EncodeManifestEntry(entry));
+  }
+}
+
 Status IndexUpdate::FetchClaims(std::string_view bucket, const std::vector<PlacedClaim>& claims,
                                 std::uint32_t partition_bits) {
   std::vector<Bytes> keys;

@@ -8,6 +8,40 @@
 namespace carillon {
 namespace {
 
+// With the deaths that cause no survey yet, a disk holds at most 1.5 times its live bytes.
+constexpr std::uint64_t kMaxDeadPercent = 30;
+constexpr std::uint64_t kDaySeconds = 86'400;
+
+struct SpaceUse {
+  std::uint64_t stored = 0;
+  std::uint64_t dead = 0;
+
+  bool IsWasteful() const { return dead * 100 > stored * kMaxDeadPercent; }
+};
+
+SpaceUse UseOf(const SegmentEntry& segment, const MergeRules& rules) {
+  const auto found = rules.waste.find(segment.id);
+  const SegmentWaste waste = found == rules.waste.end() ? SegmentWaste() : found->second;
+  const std::uint64_t stored = StoredBytes(segment, waste);
+  return {.stored = stored, .dead = std::min(stored, waste.dead_bytes)};
+}
+
+bool WantsMerge(const SegmentEntry& segment, const MergeRules& rules) {
+  if (segment.ttl_class == kProgressClass || !UseOf(segment, rules).IsWasteful()) return false;
+  const SegmentSummary& summary =
+      segment.sealed ? segment.summary : rules.waste.at(segment.id).summary;
+  return summary.records == 0 || summary.forever ||
+         summary.max_expire_at > rules.now_seconds + kDaySeconds;
+}
+
+// The copy of a segment of events must not take the last free bytes.
+bool CanMerge(const SegmentEntry& segment, const MergeRules& rules) {
+  const SpaceUse use = UseOf(segment, rules);
+  const std::uint64_t live = use.stored - use.dead;
+  return segment.sealed && !rules.postponed.contains(segment.id) &&
+         (segment.ttl_class == kProgressClass || live + (live / 4) <= rules.free_bytes);
+}
+
 // A segment from the future was begun while the clock was ahead. It must not block its stream.
 bool IsDueForMerge(const SegmentEntry& segment, const MergeRules& rules) {
   return segment.created + kMergeAfterSeconds <= rules.merge_time ||
@@ -21,7 +55,7 @@ std::optional<SegmentEntry> DueProgressSegment(const std::vector<SegmentEntry>& 
   const bool has_dead = std::ranges::any_of(segments, [](const SegmentEntry& one) {
     return one.ttl_class == kProgressClass && one.has_drops;
   });
-  if (!has_dead || !oldest->sealed || !IsDueForMerge(*oldest, rules)) return std::nullopt;
+  if (!has_dead || !CanMerge(*oldest, rules) || !IsDueForMerge(*oldest, rules)) return std::nullopt;
   return *oldest;
 }
 
@@ -41,10 +75,42 @@ MergePlan PlanMergeOfClass0(const std::vector<SegmentEntry>& segments, const Mer
     progress += found->second;
     if (progress * kMaxBytesPerFreedByte < bytes) continue;
     // The open segment is sealed first, or it would take the saved records and be copied twice.
-    if (!segment.sealed) return {.merge = std::nullopt, .seals_class_0 = true};
-    plan.merge = *oldest;
+    if (!segment.sealed) return {.seal = segment.id};
+    if (CanMerge(*oldest, rules)) plan = {.merge = *oldest, .forgets_progress = true};
   }
   return plan;
+}
+
+// Drops and removals must outlive the older records that they cancel, so their segment goes only as
+// the oldest of its class. The segments up to it are merged in order if they are wasteful together.
+MergePlan PlanMergeOfDeadBytes(const std::vector<SegmentEntry>& segments, const MergeRules& rules) {
+  struct Stream {
+    const SegmentEntry* oldest = nullptr;
+    SpaceUse so_far;
+  };
+  std::map<std::uint32_t, Stream> streams;
+  MergePlan plan;
+  std::uint64_t dead = 0;
+  for (const SegmentEntry& segment : segments) {
+    const SpaceUse use = UseOf(segment, rules);
+    Stream& stream = streams[segment.ttl_class];
+    if (stream.oldest == nullptr) stream.oldest = &segment;
+    stream.so_far.stored += use.stored;
+    stream.so_far.dead += use.dead;
+    if (!WantsMerge(segment, rules)) continue;
+    if (!segment.sealed) {
+      if (use.dead >= rules.min_dead_bytes) return {.seal = segment.id};
+      continue;
+    }
+    dead += use.dead;
+    if (segment.has_drops && !stream.so_far.IsWasteful()) continue;
+    const SegmentEntry& next = segment.has_drops ? *stream.oldest : segment;
+    if (plan.merge || !CanMerge(next, rules)) continue;
+    plan.merge = next;
+    plan.forgets_progress =
+        next.ttl_class == 0 && &next == stream.oldest && IsDueForMerge(next, rules);
+  }
+  return dead >= rules.min_dead_bytes ? plan : MergePlan();
 }
 
 }  // namespace
@@ -60,9 +126,42 @@ std::uint64_t MergeClock::TimeAt(std::uint64_t now_seconds) const {
   return std::min(time_ + (has_run ? 2 * (now_seconds - read_at_) : 0), now_seconds);
 }
 
+std::uint64_t StoredBytes(const SegmentEntry& segment, const SegmentWaste& waste) {
+  return segment.bytes - std::min(segment.bytes, kSegmentHeaderBytes + waste.hole_bytes);
+}
+
+bool SurveySchedule::IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t died_bytes) {
+  constexpr auto kQuiet = std::chrono::seconds(5);
+  constexpr auto kMaxWait = std::chrono::seconds(60);
+  const bool is_recent = began_seconds_ != 0 && now_seconds < began_seconds_ + kDaySeconds &&
+                         began_seconds_ < now_seconds + kDaySeconds;
+  if (!wanted_since_) {
+    if (is_recent && died_bytes == 0) return false;
+    wanted_since_ = changed_at_ = now;
+  }
+  if (std::exchange(died_bytes_, died_bytes) != died_bytes) changed_at_ = now;
+  return now >= rests_until_ && (now >= changed_at_ + kQuiet || now >= *wanted_since_ + kMaxWait);
+}
+
+void SurveySchedule::Begin(Instant now, std::uint64_t now_seconds) {
+  wanted_since_.reset();
+  began_at_ = now;
+  began_seconds_ = now_seconds;
+}
+
+void SurveySchedule::End(Instant now) {
+  constexpr int kRestPerSurvey = 10;
+  constexpr Duration kMaxRest = std::chrono::hours(1);
+  rests_until_ = now + std::min<Duration>(kRestPerSurvey * (now - began_at_), kMaxRest);
+}
+
 MergePlan PlanMerge(const std::vector<SegmentEntry>& segments, const MergeRules& rules) {
-  if (std::optional<SegmentEntry> due = DueProgressSegment(segments, rules)) return {.merge = due};
-  return rules.old_progress.empty() ? MergePlan() : PlanMergeOfClass0(segments, rules);
+  if (const std::optional<SegmentEntry> due = DueProgressSegment(segments, rules)) {
+    return {.merge = due, .forgets_progress = true};
+  }
+  const MergePlan plan =
+      rules.old_progress.empty() ? MergePlan() : PlanMergeOfClass0(segments, rules);
+  return plan.merge || plan.seal ? plan : PlanMergeOfDeadBytes(segments, rules);
 }
 
 std::vector<WriterSeal> ObsoleteSeals(const std::vector<WriterSeal>& seals,

@@ -3,18 +3,26 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "storage/index.h"
 #include "storage/store.h"
 
-// Decides when a disk frees records that never expire but have been replaced: old versions of
-// followers' progress, and the seals of writers that have gone. Times are seconds since 1970. Pure.
-// Design: docs/design/0029-merging-progress.md.
+// Decides which segments a disk merges: those with many dead bytes, and those with old versions of
+// followers' progress. Also finds the seals of writers that have gone. Times are seconds since
+// 1970. Pure. Design: docs/design/0002-storage.md and 0029-merging-progress.md.
 namespace carillon {
 
 // The stream of segments that holds progress (IsProgressKey). TtlClass never returns it.
 inline constexpr std::uint32_t kProgressClass = 32;
+
+// Orders classes by lifetime. A record never lies in an earlier class than the one that it
+// replaces, and a drop reaches the classes in this order. So half a drop brings no replaced record
+// back.
+constexpr bool IsEarlierClass(std::uint32_t a, std::uint32_t b) {
+  return (a == 0 ? kProgressClass - 1 : a) < (b == 0 ? kProgressClass - 1 : b);
+}
 
 // Other nodes can pull a removal of progress until its segment is this old.
 inline constexpr std::uint64_t kOfferRemovalsSeconds = std::uint64_t{12} * 3600;
@@ -38,19 +46,57 @@ class MergeClock {
   bool stands_still_ = false;
 };
 
+// What a survey has found in a segment.
+struct SegmentWaste {
+  SegmentSummary summary = {};   // at that time
+  std::uint64_t dead_bytes = 0;  // that take disk space
+  std::uint64_t hole_bytes = 0;
+  bool has_dead_chunks = false;
+};
+
+// The disk space of a segment without its header.
+std::uint64_t StoredBytes(const SegmentEntry& segment, const SegmentWaste& waste);
+
+// Decides when a disk surveys its dead bytes: after a start, once a day, and when enough records
+// have died. It waits a little for further deaths, so that a merge does not copy records that are
+// about to be dropped. One caller at a time.
+class SurveySchedule {
+ public:
+  // `died_bytes` counts since the last survey began; 0: too few to matter.
+  bool IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t died_bytes);
+  // Whether IsDue is only waiting for its time.
+  bool is_wanted() const { return wanted_since_.has_value(); }
+  void Begin(Instant now, std::uint64_t now_seconds);
+  void End(Instant now);
+
+ private:
+  std::optional<Instant> wanted_since_;
+  std::uint64_t died_bytes_ = 0;
+  Instant changed_at_;  // of died_bytes_
+  Instant began_at_;
+  std::uint64_t began_seconds_ = 0;
+  Instant rests_until_;
+};
+
 struct MergeRules {
   std::uint64_t now_seconds = 0;
   std::uint64_t merge_time = 0;  // of the MergeClock
   // The estimated bytes of progress in each segment of ttl class 0, where earlier releases put it.
   std::map<SegmentId, std::uint64_t> old_progress = {};
+  std::map<SegmentId, SegmentWaste> waste = {};
+  std::uint64_t min_dead_bytes = 0;    // fewer are not worth a merge
+  std::uint64_t free_bytes = 0;        // of the disk
+  std::set<SegmentId> postponed = {};  // their merge has failed recently
 };
 
 struct MergePlan {
-  std::optional<SegmentEntry> merge;  // sealed, and the oldest of its class
-  bool seals_class_0 = false;         // the open segment of class 0 is to be merged
+  std::optional<SegmentEntry> merge = {};  // sealed; with has_drops, the oldest of its class
+  bool forgets_progress = false;       // that merge leaves out replaced progress and its removals
+  std::optional<SegmentId> seal = {};  // an open segment that is to be merged
 };
 
-// Chooses the next segment to merge. `segments` are ordered by id.
+// Chooses the next segment to merge. `segments` are ordered by id. When it finds none, at most 30 %
+// of the stored bytes are dead, beside progress and the segments that expire within a day.
 MergePlan PlanMerge(const std::vector<SegmentEntry>& segments, const MergeRules& rules);
 
 // Returns the seals of the writers that have been silent for a week, except those of a writer that

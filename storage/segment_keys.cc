@@ -22,9 +22,11 @@ Status RemoveReplacedLine(const SegmentKey& key, const ChunkKey& removal, Segmen
 
 }  // namespace
 
-SegmentKeyScanner::SegmentKeyScanner(const SegmentReader* reader, std::uint32_t partition_bits)
+SegmentKeyScanner::SegmentKeyScanner(const SegmentReader* reader, std::uint32_t partition_bits,
+                                     bool with_seals)
     : scanner_(&reader->file(), reader->header(), kSegmentHeaderBytes, /*read_values=*/false),
-      partition_bits_(partition_bits) {}
+      partition_bits_(partition_bits),
+      with_seals_(with_seals) {}
 
 SegmentKeys SegmentKeyScanner::Next(std::size_t least) {
   SegmentKeys keys;
@@ -76,6 +78,14 @@ Status SegmentKeyScanner::AddKeys(const ScanItem& item, SegmentKeys* keys) const
     keys->push_back(
         {.partition = partition, .bucket = bucket, .name = SegmentKey::Line{std::move(chunk.key)}});
   }
+  if (with_seals_ && commit.seal) {
+    keys->push_back({.partition = partition,
+                     .bucket = bucket,
+                     .name = SegmentKey::WriterMark{.second = commit.epoch,
+                                                    .dc = commit.dc,
+                                                    .seal = *commit.seal,
+                                                    .expire_at = item.header.expire_at}});
+  }
   return OkStatus();
 }
 
@@ -120,9 +130,8 @@ Status RemoveFromIndex(const SegmentKeys& keys, SegmentId segment, IndexUpdate* 
     } else if (const auto* line = std::get_if<SegmentKey::Line>(&key.name)) {
       RETURN_IF_ERROR(RemoveReplacedLine(key, line->key, segment, update));
       RETURN_IF_ERROR(update->RemoveManifestEntry(key.partition, key.bucket, line->key, segment));
-    } else {
-      RETURN_IF_ERROR(
-          update->RemoveClaim(key.partition, key.bucket, std::get<ClaimId>(key.name), segment));
+    } else if (const auto* id = std::get_if<ClaimId>(&key.name)) {
+      RETURN_IF_ERROR(update->RemoveClaim(key.partition, key.bucket, *id, segment));
     }
   }
   return OkStatus();

@@ -19,9 +19,15 @@ struct SegmentKey {
   struct Line {  // of a manifest
     ChunkKey key;
   };
+  struct WriterMark {  // the seal that a commit carries; its index entry points to no segment
+    Epoch second;
+    std::string dc;
+    Seal seal;
+    std::uint64_t expire_at = 0;
+  };
   PartitionId partition;
   std::string bucket;
-  std::variant<Chunk, Line, ClaimId> name;
+  std::variant<Chunk, Line, ClaimId, WriterMark> name;
   bool begins_record = true;  // false: it belongs to the same record as the previous key
 };
 using SegmentKeys = std::vector<SegmentKey>;
@@ -31,8 +37,9 @@ using SegmentKeys = std::vector<SegmentKey>;
 // Threads: one caller at a time.
 class SegmentKeyScanner {
  public:
-  // `reader` must outlive this object.
-  SegmentKeyScanner(const SegmentReader* reader, std::uint32_t partition_bits);
+  // `reader` must outlive this object. `with_seals`: it also returns each WriterMark.
+  SegmentKeyScanner(const SegmentReader* reader, std::uint32_t partition_bits,
+                    bool with_seals = false);
 
   // Reads further records of the segment until it has at least `least` index keys or reaches the
   // end, and returns those keys. Empty: the segment has no more.
@@ -46,6 +53,7 @@ class SegmentKeyScanner {
 
   SegmentScanner scanner_;
   std::uint32_t partition_bits_;
+  bool with_seals_;
   std::uint64_t records_ = 0;
   bool damaged_ = false;
   bool ended_ = false;

@@ -60,6 +60,16 @@ constexpr StoreNumber kStoreNumbers[] = {
      [](const StoreStats& s) { return static_cast<double>(s.segments_expired); }},
     {"segments_dropped_for_space_total", "Segments removed before their ttl, for space.", true,
      [](const StoreStats& s) { return static_cast<double>(s.segments_dropped_for_space); }},
+    {"segment_live_bytes", "Disk space of the records in segments that are not known to be dead.",
+     false, [](const StoreStats& s) { return static_cast<double>(s.live_bytes); }},
+    {"segment_dead_bytes", "Disk space of dead records, by the last survey of the index.", false,
+     [](const StoreStats& s) { return static_cast<double>(s.dead_bytes); }},
+    {"merge_pending", "1 while a survey of dead bytes or a merge is due or running.", false,
+     [](const StoreStats& s) { return s.merge_pending ? 1.0 : 0.0; }},
+    {"segments_merged_total", "Segments removed by a merge.", true,
+     [](const StoreStats& s) { return static_cast<double>(s.segments_merged); }},
+    {"merged_bytes_total", "Bytes of records written again by merges and for longer ttls.", true,
+     [](const StoreStats& s) { return static_cast<double>(s.merged_bytes); }},
     {"commit_batches_total", "Group commits.", true,
      [](const StoreStats& s) { return static_cast<double>(s.batches); }},
     {"log_syncs_total", "fdatasync calls on the log for writes.", true,
@@ -235,6 +245,7 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   store.clock = &core->clock_;
   store.knows_time = [clock = &core->clock_] { return clock->SettledNow().has_value(); };
   store.merges_progress = [it = core.get()] { return it->level_ >= kLevel6; };
+  store.merges_dead_bytes = [it = core.get()] { return it->level_ >= kLevel8; };
   store.is_node_down = [it = core.get()] { return it->IsAnyNodeDown(); };
   store.directories = options.directories;
   store.identity = IdentityOf(open);
@@ -252,9 +263,8 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   options.node.random_seed = RandomSeed();
   options.node.address = options.address;
   const Member* member = ring.state->FindMember(core->self_);
-  ASSIGN_OR_RETURN(
-      options.node.boot,
-      core->ring_files_->BeginLife(RandomSeed(), member == nullptr ? BootId{} : member->life));
+  const auto last_life = member == nullptr ? BootId{} : member->life;
+  ASSIGN_OR_RETURN(options.node.boot, core->ring_files_->BeginLife(RandomSeed(), last_life));
   ring.lives.push_back(options.node.boot.id);
   PeerTransport* peers = nullptr;
   if (options.open_peers) {

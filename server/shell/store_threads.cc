@@ -2,11 +2,35 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
+#include <memory>
 
 #include "base/process/log.h"
 #include "base/time/clock.h"
 
 namespace carillon {
+namespace {
+
+struct ExpiryStep {
+  bool has_more = false;
+  Duration rest = {};
+};
+
+// Runs on a bulk thread. With its rest, a merge takes at most a third of the disk's time.
+ExpiryStep RunMergeStep(StoreThreads* threads, Store* store, std::size_t disk) {
+  const auto task = std::make_shared<std::packaged_task<ExpiryStep()>>([store, disk] {
+    constexpr Duration kMaxRest = std::chrono::seconds(5);  // the process may have been suspended
+    const Instant began = SystemClock().Now();
+    const bool has_more = store->Expire(disk);
+    return ExpiryStep{.has_more = has_more,
+                      .rest = std::min<Duration>(2 * (SystemClock().Now() - began), kMaxRest)};
+  });
+  std::future<ExpiryStep> step = task->get_future();
+  threads->Read([task] { (*task)(); }, WorkKind::kRepair);
+  return step.get();
+}
+
+}  // namespace
 
 StoreThreads::StoreThreads(Store* store, const Options& options)
     : store_(store), options_(options), commit_(store) {
@@ -78,8 +102,11 @@ void StoreThreads::ExpiryLoop(std::size_t disk) {
   constexpr int kStepsOfTally = 64;
   constexpr Duration kLeastRest = std::chrono::seconds(10);
   const auto expire = [&] {
-    while (store_->Expire(disk) && Rest(Duration::zero())) {
-    }
+    ExpiryStep step;
+    do {
+      step = store_->IsMerging(disk) ? RunMergeStep(this, store_, disk)
+                                     : ExpiryStep{.has_more = store_->Expire(disk)};
+    } while (step.has_more && Rest(step.rest));
     return Rest(Duration::zero());
   };
   Instant tally_at;

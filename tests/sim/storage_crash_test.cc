@@ -21,6 +21,7 @@ namespace {
 
 constexpr std::uint64_t kDefaultSeeds = 6;
 constexpr std::uint64_t kFirstExpirySeed = 1'000'008;
+constexpr std::uint64_t kFirstMergeSeed = 2'000'000;
 constexpr std::uint64_t kMaxOperations = 2000;  // of one workload
 
 struct CrashCase {
@@ -70,19 +71,22 @@ class StorageCrashTest : public testing::Test {
   }
 
   // Odd seeds also use weak sync; every third drops partitions, which may come back; half of them
-  // split the partitions. From kFirstExpirySeed on, segments expire all the time.
+  // split the partitions. From kFirstExpirySeed on, segments expire all the time. From
+  // kFirstMergeSeed on, they are merged instead.
   static WorkloadOptions OptionsFor(std::uint64_t seed) {
     return {.steps = seed >= kFirstExpirySeed ? 16u : 30u,
             .drops = seed % 3 == 0,
             .weak_sync = seed % 2 == 1,
             .restarts = true,
             .splits = seed % 4 >= 2,
-            .expiry = seed >= kFirstExpirySeed};
+            .expiry = seed >= kFirstExpirySeed && seed < kFirstMergeSeed,
+            .merges = seed >= kFirstMergeSeed};
   }
 
   // How many operations the workload of `seed` makes when nothing stops it.
   static std::uint64_t CountOperations(std::uint64_t seed) {
     StoreMachine machine(seed);
+    machine.merges = OptionsFor(seed).merges;
     StoreModel model(2);
     Random random(seed);
     std::vector<std::string> violations;
@@ -90,6 +94,9 @@ class StorageCrashTest : public testing::Test {
     RunWorkload(OptionsFor(seed), /*faults=*/false, &random, &machine, &model, &violations);
     const std::uint64_t operations = machine.files.operations();
     if (OptionsFor(seed).expiry) FinishExpiry(&machine);
+    if (machine.merges) {
+      EXPECT_EQ(CheckSpaceAtRest(&machine), std::vector<std::string>()) << "seed " << seed;
+    }
     for (const std::string& violation : model.Check(*machine.store)) {
       violations.push_back(violation);
     }
@@ -105,10 +112,10 @@ class StorageCrashTest : public testing::Test {
     const bool expiry = OptionsFor(machine->seed).expiry;
     if (expiry) FinishExpiry(machine);
     std::vector<std::string> violations = model->Check(*machine->store);
-    if (expiry && machine->store->stats().segments_missing > 0) {
+    if ((expiry || machine->merges) && machine->store->stats().segments_missing > 0) {
       violations.emplace_back("a removed segment counts as missing");
     }
-    if (expiry && machine->store->stats().index_rebuilds > 0) {
+    if ((expiry || machine->merges) && machine->store->stats().index_rebuilds > 0) {
       violations.emplace_back("the index was rebuilt");
     }
     for (std::string& violation : violations) violation = fmt::format("{}: {}", when, violation);
@@ -117,6 +124,7 @@ class StorageCrashTest : public testing::Test {
 
   static std::vector<std::string> RunCase(const CrashCase& crash) {
     StoreMachine machine(crash.seed);
+    machine.merges = OptionsFor(crash.seed).merges;
     StoreModel model(2);
     Random random(crash.seed);
     std::vector<std::string> violations;
@@ -143,6 +151,12 @@ class StorageCrashTest : public testing::Test {
     add(CheckAfter(&machine, &model, "after the second crash"));
     if (violations.empty()) RetryAll(&machine, &model);
     add(CheckAfter(&machine, &model, "after all was sent again"));
+    if (!machine.merges || !violations.empty()) return violations;
+    add(CheckSpaceAtRest(&machine));
+    machine.store.reset();
+    machine.files.Crash(CrashManner::kKeepSome, &chance);
+    machine.indexes.Lose("/srv/data/index");
+    add(CheckAfter(&machine, &model, "after all merges, with a new index"));
     return violations;
   }
 
@@ -221,6 +235,30 @@ TEST_F(StorageCrashTest, LosesNothingThatWasAcknowledgedHoweverItCrashes) {
 
 TEST_F(StorageCrashTest, ExpiryLeavesNoEntryAndNoLossHoweverItCrashes) {
   if (!AskedCase()) CrashEverywhere(kFirstExpirySeed, Scaled(kDefaultSeeds * 2 / 3));
+}
+
+TEST_F(StorageCrashTest, MergesFreeTheSpaceAndChangeNoAnswerHoweverTheyCrash) {
+  if (!AskedCase()) CrashEverywhere(kFirstMergeSeed, Scaled(kDefaultSeeds * 2 / 3));
+}
+
+TEST_F(StorageCrashTest, LongRunsKeepTheSpaceBoundOnlyWithMerges) {
+  for (std::uint64_t seed = 0; seed <= Scaled(20); ++seed) {
+    StoreMachine machine(seed);
+    machine.merges = seed != 0;
+    StoreModel model(2);
+    Random random(seed);
+    std::vector<std::string> violations;
+    ASSERT_TRUE(machine.Open().ok());
+    RunWorkload({.steps = 120, .weak_sync = false, .merges = true}, /*faults=*/false, &random,
+                &machine, &model, &violations);
+    EXPECT_EQ(violations, std::vector<std::string>()) << "seed " << seed;
+    EXPECT_EQ(CheckSpaceAtRest(&machine).empty(), machine.merges) << "seed " << seed;
+    machine.store.reset();
+    machine.files.Crash(CrashManner::kKeepSome, &random);
+    if (seed % 2 == 1) machine.indexes.Lose("/srv/data/index");
+    EXPECT_EQ(CheckAfter(&machine, &model, "in the end"), std::vector<std::string>())
+        << "seed " << seed;
+  }
 }
 
 TEST_F(StorageCrashTest, ANewDirectoryWithNewParentsSurvivesACrash) {

@@ -24,6 +24,8 @@ std::string Describe(const FaultCase& fault) {
                      fault.nth, CodeName(fault.code), fault.count);
 }
 
+constexpr std::uint64_t kFirstFaultyMergeSeed = 1000;
+
 using Violations = std::vector<std::string>;
 
 Status PutOne(StoreMachine* machine, StoreModel* model, std::uint64_t number) {
@@ -47,7 +49,11 @@ class StorageFaultTest : public testing::Test {
   static void SetUpTestSuite() { QuietLog(); }
 
   static WorkloadOptions OptionsFor(std::uint64_t seed) {
-    return {.steps = 25, .drops = seed % 2 == 0, .weak_sync = false, .restarts = false};
+    return {.steps = 25,
+            .drops = seed % 2 == 0,
+            .weak_sync = false,
+            .restarts = false,
+            .merges = seed >= kFirstFaultyMergeSeed};
   }
 
   static void Add(std::string_view when, const Violations& more, Violations* all) {
@@ -86,6 +92,7 @@ class StorageFaultTest : public testing::Test {
   // `reached`: whether the fault came.
   static Violations RunFault(const FaultCase& fault, bool* reached) {
     StoreMachine machine(fault.seed);
+    machine.merges = OptionsFor(fault.seed).merges;
     StoreModel model(2);
     Random random(fault.seed);
     Violations violations;
@@ -166,6 +173,21 @@ TEST_F(StorageFaultTest, FailuresOfNamesAreSurvived) {
        {DiskCall::kCreate, DiskCall::kRename, DiskCall::kRemove, DiskCall::kSyncDirectory,
         DiskCall::kTruncate, DiskCall::kPunchHole, DiskCall::kOpenReadable}) {
     ForEveryCall(call, StatusCode::kUnavailable, RunFault);
+  }
+}
+
+TEST_F(StorageFaultTest, AMergeThatMeetsAFaultLosesNothing) {
+  for (const DiskCall call : {DiskCall::kWrite, DiskCall::kAllocate, DiskCall::kSync,
+                              DiskCall::kRemove, DiskCall::kSyncDirectory}) {
+    bool reached = true;
+    for (std::uint64_t nth = 1; reached; nth += SweepStride()) {
+      const FaultCase fault{
+          .seed = kFirstFaultyMergeSeed,
+          .call = call,
+          .nth = nth,
+          .code = nth % 2 == 0 ? StatusCode::kResourceExhausted : StatusCode::kUnavailable};
+      ASSERT_EQ(RunFault(fault, &reached), Violations()) << Describe(fault);
+    }
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
+#include "storage/segment_format.h"
 
 namespace carillon {
 namespace {
@@ -37,6 +38,7 @@ class Workload {
 
   void Step() {
     if (options_.expiry) AdvanceExpiry();
+    if (options_.merges) AdvanceMerges();
     switch (random_->Below(12)) {
       case 0:
       case 1:
@@ -210,6 +212,15 @@ class Workload {
     for (std::uint64_t steps = random_->Below(8); steps > 0; --steps) machine_->store->Expire(0);
   }
 
+  void AdvanceMerges() {
+    if (random_->OneIn(2)) CommitSeconds();
+    if (random_->OneIn(3)) PutOtherBytes();
+    if (random_->OneIn(4)) DropAny();
+    machine_->clock.Advance(10);
+    machine_->store->Maintain(0);
+    for (std::uint64_t steps = random_->Below(50); steps > 0; --steps) machine_->store->Expire(0);
+  }
+
   // They share the digests of the chunks that stay.
   void PutShortLived() {
     std::vector<WriteRequest> requests(1 + random_->Below(3));
@@ -249,10 +260,14 @@ class Workload {
       if (!faults_ && !closed.ok()) Complain("close", closed);
       if (!faults_ && !opened.ok()) Complain("open", opened);
     } else if (options_.drops) {
-      Drop(PartitionId(static_cast<std::uint16_t>(
-          random_->Below(std::uint64_t{1} << machine_->partition_bits))));
-      if (random_->OneIn(2)) ComeBack();
+      DropAny();
     }
+  }
+
+  void DropAny() {
+    Drop(PartitionId(
+        static_cast<std::uint16_t>(random_->Below(std::uint64_t{1} << machine_->partition_bits))));
+    if (random_->OneIn(2)) ComeBack();
   }
 
   // Whoever asks for a split has written down before that it is to be made.
@@ -320,6 +335,45 @@ class Workload {
   std::vector<std::string>* violations_;
 };
 
+// Of the entries that live for more than a day, each as a record of its own. A chunk that
+// has replaced such an entry lies among them in `files`, and counts too.
+std::uint64_t LastingBytes(const Store& store, const Bytes& files, std::uint64_t now) {
+  constexpr std::uint64_t kHeadBytes = 160;  // with the key and a sync mark
+  std::uint64_t bytes = store.Seals().value().size() * kHeadBytes;
+  const HourTotals hours = store.SumHours().value();
+  for (const auto& [hour, total] : hours) {
+    for (const PartitionId partition : total.partitions) {
+      const EntryPage page =
+          store.ListEntries(partition, hour.first, hour.second, {}, 10'000).value();
+      for (const SyncEntry& entry : page.entries) {
+        if (entry.expire_at != 0 && entry.expire_at <= now + 86400) {
+          const auto chunk = store.ReadChunk({partition, entry.bucket, entry.info.key});
+          if (!chunk.ok() || files.find(chunk->value.view()) == Bytes::npos) continue;
+        }
+        bytes += kHeadBytes + (entry.kind == SyncEntry::Kind::kChunk ? entry.info.value_bytes : 0);
+      }
+    }
+  }
+  return bytes;
+}
+
+// Of the segments with such entries, without headers, holes, and reserved space.
+std::uint64_t LastingFileBytes(const SimulatedFileSystem& files, Bytes* contents) {
+  std::uint64_t bytes = 0;
+  for (const std::string& path : files.Files()) {
+    if (!path.ends_with(".seg")) continue;
+    const Bytes content = files.Content(path);
+    const std::uint32_t ttl_class = DecodeSegmentHeader(content).value().ttl_class;
+    if (ttl_class != 0 && ttl_class <= TtlClass(86400)) continue;
+    *contents += content;
+    const std::uint64_t holes =
+        content.size() - std::min(content.size(), files.AllocatedBytes(path));
+    const std::uint64_t written = content.find_last_not_of('\0') + 1;
+    bytes += written - std::min(written, kSegmentHeaderBytes + holes);
+  }
+  return bytes;
+}
+
 }  // namespace
 
 StoreMachine::StoreMachine(std::uint64_t seed) : seed(seed) {
@@ -345,6 +399,8 @@ StoreOptions StoreMachine::options() {
   options.flush_log_bytes = 8 << 10;
   options.expiry_step_entries = 2;
   options.ballast_bytes = 8 << 10;
+  options.merges_dead_bytes = [this] { return merges; };
+  options.min_merge_bytes = 256;
   options.on_sync_failure = [this](const Status&) { ++sync_failures; };
   return options;
 }
@@ -364,6 +420,23 @@ void FinishExpiry(StoreMachine* machine) {
     while (machine->store->Expire(0)) {
     }
   }
+}
+
+std::vector<std::string> CheckSpaceAtRest(StoreMachine* machine) {
+  Store& store = *machine->store;
+  for (int round = 0; round == 0 || store.stats().merge_pending; ++round) {
+    if (round == 200) return {"the merges do not come to rest"};
+    machine->clock.Advance(10);
+    store.Maintain(0);
+    while (store.Expire(0)) {
+    }
+  }
+  Bytes contents;
+  const std::uint64_t held = LastingFileBytes(machine->files, &contents);
+  const std::uint64_t live = LastingBytes(store, contents, machine->clock.wall_seconds());
+  // That many may stay in each of the two open segments, and in the sealed ones together.
+  if (held <= (live * 3 / 2) + (3 * machine->options().min_merge_bytes)) return {};
+  return {fmt::format("the segments hold {} bytes for {} live bytes", held, live)};
 }
 
 void RunWorkload(const WorkloadOptions& options, bool faults, Random* random, StoreMachine* machine,

@@ -28,6 +28,7 @@ struct StoreMachine {
   SimulatedClock clock{1'700'000'000};
   std::vector<std::string> directories = {"/srv/data"};
   std::uint32_t partition_bits = 2;
+  bool merges = false;              // of dead bytes
   std::uint64_t sync_failures = 0;  // how often on_sync_failure was called
   std::unique_ptr<Store> store;     // null: not open
 };
@@ -42,6 +43,9 @@ struct WorkloadOptions {
   // Short-lived chunks and commits, which the model does not know, are written and removed between
   // the other steps. Call FinishExpiry before the model checks the store.
   bool expiry = false;
+  // Much is dropped and replaced, and merges advance between the other steps. Requires:
+  // StoreMachine::merges.
+  bool merges = false;
 };
 
 // A seeded sequence of what nodes ask of a store: batches of chunks in several ttl classes,
@@ -54,5 +58,9 @@ void RunWorkload(const WorkloadOptions& options, bool faults, Random* random, St
 
 // Lets all short-lived data expire, and removes it.
 void FinishExpiry(StoreMachine* machine);
+
+// Lets the merges come to rest, and then checks that the segments take at most 1.5 times the space
+// of the live records. Segments that expire within a day do not count. Returns the violations.
+std::vector<std::string> CheckSpaceAtRest(StoreMachine* machine);
 
 }  // namespace carillon

@@ -40,7 +40,7 @@ const VerbText kDeleteText = {
     .description = "Permanently delete the events of a time range",
     .examples =
         "Shows the matching events by type and asks for confirmation; scripts need --yes.\n"
-        "Deletion is permanent, and frees the disk space within a minute. You can load the same\n"
+        "Deletion is permanent, and erases the bytes from the disks. You can load the same\n"
         "events again. Events that are written to the range later are not deleted. The cluster\n"
         "finishes a deletion even if the command is interrupted: see carillon job list.\n\n"
         "  carillon delete --from 2015-05-17T10:05:00Z --to 2015-05-17T10:06:00Z\n"

@@ -1,0 +1,308 @@
+// Dead bytes are erased and merged away, and live records stay as they are.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <thread>
+
+#include "storage/check.h"
+#include "storage/index_key.h"
+#include "storage/segment_format.h"
+#include "tests/sim/support/quiet_log.h"
+#include "tests/unit/storage/store_fixture.h"
+
+namespace carillon {
+namespace {
+
+class DeadBytesTest : public StoreFixture {
+ protected:
+  static constexpr std::uint64_t kDay = 86'400;
+  static constexpr std::uint16_t kPartitions = 1U << kTestPartitionBits;
+
+  static void SetUpTestSuite() { QuietLog(); }
+
+  DeadBytesTest() {
+    options_.min_merge_bytes = 4096;
+    options_.merges_dead_bytes = [this] { return is_upgraded_; };
+  }
+
+  // One committed chunk for each second, in one batch.
+  void Load(std::uint64_t count, std::size_t bytes = 3000, std::uint64_t ttl_seconds = 0) {
+    std::vector<WriteRequest> requests;
+    for (std::uint64_t i = 0; i < count; ++i) {
+      const std::uint64_t n = chunks_.size();
+      chunks_.push_back(TestChunk(n, Bytes(bytes, 'v'), Epoch(kTestNow - n), ttl_seconds));
+      requests.emplace_back().chunk = chunks_.back();
+      requests.emplace_back().commit = TestCommit({chunks_.back()});
+    }
+    for (const WriteOutcome& one : store_->Write(0, requests)) ASSERT_EQ(one.status, OkStatus());
+  }
+  void LoadSegments(int count) {
+    for (int i = 0; i < count; ++i) Load(19);
+  }
+  void DropFirst(std::uint16_t count) {
+    for (std::uint16_t p = 0; p < count; ++p)
+      ASSERT_EQ(store_->DropPartition(PartitionId(p)), OkStatus());
+    std::erase_if(chunks_, [&](const auto& one) { return one.place.partition.value() < count; });
+  }
+  void Remove(const ChunkWrite& chunk) {
+    ASSERT_EQ(Put(TestChunk(chunk.key.number, "", chunk.key.epoch)).status, OkStatus());
+  }
+  void Settle() {
+    for (int second = 0; second < 20; ++second) {
+      clock_.Advance(1);
+      Upkeep();
+    }
+    EXPECT_FALSE(store_->stats().merge_pending);
+  }
+
+  std::vector<Digest> Totals() const {
+    std::vector<Digest> totals(kPartitions);
+    for (std::uint16_t p = 0; p < kPartitions; ++p)
+      totals[p] = *store_->TotalDigest(PartitionId(p));
+    return totals;
+  }
+  // Of all segment files.
+  Bytes Content() const {
+    Bytes all;
+    const std::vector<std::string> names = options_.files->List(SegmentsOf(0)).value();
+    for (const std::string& name : names) {
+      all += ReadWholeFile(options_.files, SegmentsOf(0) + "/" + name, 1U << 30).value();
+    }
+    return all;
+  }
+  void ExpectWithinBound() const {
+    std::uint64_t live = 0;
+    for (const ChunkWrite& chunk : chunks_) {
+      EXPECT_EQ(Crc32c(Read(chunk)), chunk.value_crc);
+      live += chunk.value.size() + 200;
+    }
+    const StoreStats stats = store_->stats();
+    EXPECT_LE(Content().size() - stats.reserved_bytes - (stats.segments * kSegmentHeaderBytes),
+              live * 3 / 2);
+    EXPECT_LE(stats.dead_bytes, stats.live_bytes / 2);
+  }
+  void ExpectNoDamage() {
+    EXPECT_EQ(store_->Scrub(0, 1U << 30), OkStatus());
+    EXPECT_EQ(store_->stats().records_quarantined, 0U);
+    ASSERT_EQ(store_->Close(), OkStatus());
+    store_.reset();
+    const auto report = CheckDirectory(options_.files, options_.indexes, options_.directories[0],
+                                       [](auto, auto) {});
+    EXPECT_EQ(report.value().damaged, 0U);
+    Open();
+  }
+
+  bool is_upgraded_ = true;
+  std::vector<ChunkWrite> chunks_;
+};
+INSTANTIATE_TEST_SUITE_P(, DeadBytesTest, testing::Values(Ground::kSimulated, Ground::kMachine),
+                         GroundName);
+
+class SimulatedDeadBytesTest : public DeadBytesTest {};
+INSTANTIATE_TEST_SUITE_P(, SimulatedDeadBytesTest, testing::Values(Ground::kSimulated), GroundName);
+
+TEST_P(DeadBytesTest, SmallChunksThatWereDroppedBeforeTheUpgradeGoAfterIt) {
+  is_upgraded_ = false;
+  Open();
+  LoadSegments(5);
+  DropFirst(5);
+  const std::vector<Digest> totals = Totals();
+  Reopen();
+  Settle();
+  EXPECT_EQ(store_->stats().segments_merged, 0U);
+  is_upgraded_ = true;
+  EXPECT_TRUE(store_->stats().merge_pending);
+  Settle();
+  ExpectWithinBound();
+  EXPECT_EQ(Totals(), totals);
+  ExpectNoDamage();
+  Rebuild();
+  EXPECT_EQ(Totals(), totals);
+}
+
+TEST_P(SimulatedDeadBytesTest, AnOpenSegmentGoesWithItsDrops) {
+  Open();
+  Settle();
+  Load(10);
+  DropFirst(kPartitions);
+  EXPECT_TRUE(store_->stats().merge_pending);
+  Settle();
+  EXPECT_EQ(store_->stats().segments, 0U);
+}
+
+TEST_P(SimulatedDeadBytesTest, DropsOutliveOlderRecordsAndDoNotPileUp) {
+  Open();
+  LoadSegments(4);
+  const ChunkWrite visitor = TestChunk(1000, Bytes(3000, 'x'), Epoch(kTestNow), 0);
+  const PartitionId partition = visitor.place.partition;
+  std::erase_if(chunks_, [&](const auto& one) { return one.place.partition == partition; });
+  for (int round = 0; round < 60; ++round) {
+    ASSERT_EQ(Put(visitor).status, OkStatus());
+    ASSERT_EQ(store_->DropPartition(partition), OkStatus());
+    Settle();
+    ExpectWithinBound();
+    Rebuild();
+    ASSERT_EQ(store_->TotalDigest(partition).value(), Digest());
+  }
+}
+
+TEST_P(SimulatedDeadBytesTest, PlainWritesAreNeverRewritten) {
+  Open();
+  for (int second = 0; second < 200; ++second) {
+    Load(1, 10, second % 2 == 0 ? 0 : 8 * kDay);
+    for (int i = 0; i < 3; ++i) Upkeep();
+  }
+  for (int day = 0; day < 10; ++day) {
+    Settle();
+    clock_.Advance(kDay);
+  }
+  EXPECT_EQ(store_->stats().merged_bytes, 0U);
+  EXPECT_EQ(store_->stats().dead_bytes, 0U);
+}
+
+TEST_P(DeadBytesTest, HolesAndSegmentsThatExpireSoonNeedNoMerge) {
+  Open();
+  Load(30, 140'000);
+  Load(30, 3000, kDay);
+  DropFirst(4);
+  Settle();
+  EXPECT_EQ(store_->stats().segments_merged, 0U);
+}
+
+TEST_P(SimulatedDeadBytesTest, ExpiredRecordsAreDeadUnlessALongerTtlExtendsThem) {
+  for (const bool is_raised : {false, true}) {
+    options_.directories = {is_raised ? "/srv/raised" : "/srv/data"};
+    clock_.SetWall(kTestNow);
+    chunks_.clear();
+    Open();
+    Load(12, 3000, 6 * kDay);
+    Load(6, 3000, 10 * kDay);
+    if (is_raised) {
+      store_->SetTtlChanges({{"events", {{.at = kTestNow + 1, .ttl_seconds = 30 * kDay}}}});
+      DropFirst(4);
+    } else {
+      chunks_.erase(chunks_.begin(), chunks_.begin() + 12);
+    }
+    clock_.Advance(7 * kDay);
+    Settle();
+    ExpectWithinBound();
+    EXPECT_EQ(store_->StatChunks({RefOf(chunks_[0])}).value()[0].value_or(ChunkStat()).expire_at,
+              chunks_[0].key.epoch.value() + ((is_raised ? 30 : 10) * kDay));
+  }
+}
+
+TEST_P(SimulatedDeadBytesTest, RemovalsClaimsAndSealsSurviveAMerge) {
+  Open();
+  Load(10);
+  std::vector<WriteRequest> requests(2);
+  ClaimsWrite& claims = requests[0].claims.emplace();
+  claims.bucket = "ids";
+  claims.set.owner = ClaimOwner(options_.identity.node);
+  claims.set.claimed_at = kTestNow;
+  for (const ClaimId& id : {ClaimId(options_.identity.node), ClaimId(options_.identity.cluster)}) {
+    claims.set.claims.push_back({.id = id, .ring_position = ClaimPosition("ids", id)});
+  }
+  CommitWrite& commit = requests[1].commit.emplace(TestCommit({chunks_[0]}));
+  commit.commit.chunks = {RemovalLine(chunks_[0].key)};
+  commit.commit.seal = Seal{.writer = 7, .epoch = Epoch(kTestNow)};
+  for (const WriteOutcome& one : store_->Write(0, requests)) ASSERT_EQ(one.status, OkStatus());
+  for (const ChunkWrite& chunk : chunks_) Remove(chunk);
+  ASSERT_TRUE(store_->OpenRemovals(store_->OpenRemovals({}, 9).value(), 9).ok());
+  const std::vector<Digest> totals = Totals();
+  Settle();
+  EXPECT_EQ(store_->stats().segments_merged, 1U);
+  EXPECT_TRUE(store_->OpenRemovals({}, 9).value().empty());
+  EXPECT_EQ(Totals(), totals);
+  Rebuild();
+  EXPECT_EQ(Totals(), totals);
+  EXPECT_EQ(store_->Seals().value().size(), 1U);
+  EXPECT_EQ(Put(chunks_[1]).status.code(), StatusCode::kAlreadyExists);
+}
+
+TEST_P(SimulatedDeadBytesTest, AFullDiskFreesItself) {
+  options_.segment_bytes = StoreOptions().segment_bytes;
+  options_.min_free = StoreOptions().min_free;
+  disk_.SetCapacity("/srv", 24U << 20);
+  Open();
+  while (!store_->stats().disk_full) {
+    Load(40, 4000);
+    store_->Maintain(0);
+  }
+  DropFirst(4);
+  Settle();
+  EXPECT_FALSE(store_->stats().disk_full);
+  ExpectWithinBound();
+}
+
+TEST_P(SimulatedDeadBytesTest, ADamagedChunkKeepsOnlyItsOwnSegment) {
+  Open();
+  LoadSegments(3);
+  Load(10);
+  disk_.FlipBit(SegmentsOf(0) + "/" + SegmentFileName(SegmentId(1)), 5000UL * 8);
+  for (std::size_t i = 1; i < 57; ++i) Remove(chunks_[i]);
+  Settle();
+  EXPECT_EQ(store_->stats().segments_merged, 2U);
+  EXPECT_EQ(ReadCode(chunks_[0]), StatusCode::kDataLoss);
+  ASSERT_EQ(Put(chunks_[0]).status, OkStatus());
+  clock_.Advance(600);
+  Settle();
+  EXPECT_EQ(store_->stats().segments_merged, 3U);
+}
+
+TEST_P(DeadBytesTest, ARemovalErasesEveryByteOfItsChunkAtOnce) {
+  is_upgraded_ = false;
+  Open();
+  for (const std::size_t bytes : {5, 100, 3000, 5900, 8700, 140'000}) {
+    const ChunkWrite secret = TestChunk(1000 + bytes, Bytes(bytes, 'S'), Epoch(kTestNow), 0);
+    ASSERT_EQ(Put(secret).status, OkStatus());
+    Load(1, 50);
+    Remove(secret);
+    EXPECT_EQ(Content().find("SSSS"), Bytes::npos) << bytes;
+    EXPECT_EQ(Read(chunks_.back()), Bytes(50, 'v'));
+  }
+  Rebuild();
+  ExpectNoDamage();
+}
+
+TEST_P(SimulatedDeadBytesTest, TheScrubErasesWhatAPowerCutBroughtBack) {
+  Open();
+  const ChunkWrite secret = TestChunk(1000, Bytes(100, 'S'), Epoch(kTestNow), 0);
+  ASSERT_EQ(Put(secret).status, OkStatus());
+  LoadSegments(2);
+  Remove(secret);
+  ASSERT_EQ(store_->Close(), OkStatus());
+  store_.reset();
+  disk_.Crash(CrashManner::kKeepNothing, nullptr);
+  Open();
+  Settle();
+  ASSERT_NE(Content().find("SSSS"), Bytes::npos);
+  ASSERT_EQ(store_->Scrub(0, 1U << 30), OkStatus());
+  Upkeep();
+  EXPECT_EQ(Content().find("SSSS"), Bytes::npos);
+  ExpectWithinBound();
+}
+
+TEST_P(DeadBytesTest, ReadsAndDropsBesideAMergeHold) {
+  Open();
+  LoadSegments(12);
+  DropFirst(4);
+  std::atomic<bool> is_done = false;
+  const std::jthread merging([&] {
+    for (int second = 0; second < 20; ++second) {
+      clock_.Advance(1);
+      Upkeep();
+    }
+    is_done = true;
+  });
+  while (!is_done && store_->stats().merged_bytes == 0) std::this_thread::yield();
+  DropFirst(6);
+  const std::size_t seconds = ScanAll().seconds.size();
+  while (!is_done) {
+    ASSERT_EQ(ScanAll().seconds.size(), seconds);
+    for (const ChunkWrite& chunk : chunks_) ASSERT_EQ(ReadCode(chunk), StatusCode::kOk);
+  }
+  EXPECT_EQ(store_->HeldPartitions().value().size(), 2U);
+}
+
+}  // namespace
+}  // namespace carillon
