@@ -61,7 +61,7 @@ std::string Line(const ScanItem& item, bool json) {
     return fmt::format("{:>12} {:>10} {:8} seq {} {} expire {} crc {:08x}{}{}\n", item.offset,
                        item.limit - item.offset, type, item.header.sequence, PrintableKey(item.key),
                        item.header.expire_at, item.header.value_crc,
-                       problem.empty() ? "" : " DAMAGED: ", problem);
+                       item.is_erased ? " erased" : (problem.empty() ? "" : " DAMAGED: "), problem);
   }
   JsonWriter out;
   out.BeginObject()
@@ -78,6 +78,7 @@ std::string Line(const ScanItem& item, bool json) {
         .Field("ring_position", item.header.ring_position);
   }
   if (!problem.empty()) out.Field("problem", problem);
+  if (item.is_erased) out.Field("erased", true);
   out.EndObject();
   return out.Take() + "\n";
 }
@@ -94,7 +95,10 @@ Outcome RunDump(Session* session, const std::string& path) {
   SegmentScanner scanner(&reader->file(), header, kSegmentHeaderBytes, /*read_values=*/true);
   bool damaged = false;
   while (true) {
-    ASSIGN_OR_RETURN(const ScanItem item, scanner.Next());
+    ASSIGN_OR_RETURN(ScanItem item, scanner.Next());
+    // Its removal or drop may lie in another segment; `carillon check` looks for it.
+    item.is_erased = item.is_erased && item.header.type == RecordType::kChunk;
+    if (item.is_erased) item.value_status = OkStatus();
     const bool end = item.kind == ScanItem::Kind::kEnd;
     damaged = damaged || item.kind == ScanItem::Kind::kDamage || !item.value_status.ok() ||
               (end && !item.clean);
