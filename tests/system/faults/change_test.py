@@ -9,6 +9,7 @@ LOADED_SECONDS = 6
 # Bytes pulled against the least possible. It is 2 today: pulls of one partition from several homes
 # run at the same time, and each fetches what the others fetch too.
 MAX_MOVED_RATIO = 3.0
+LEAST_FREED = 0.7  # partitions differ in size, and each chunk keeps the block of its head
 PREFILL_GROUPS = 150  # of 1-4 chunks, each writer
 
 
@@ -60,7 +61,7 @@ class ChangeTest(cluster.ClusterTest):
         self.fill()
         old = list(self.members)
         allocated = {member.name: member.allocated_bytes() for member in old}
-        logged = sum(member.metric("carillon_log_appended_bytes_total") for member in old)
+        logged = {member.name: member.metric("carillon_log_appended_bytes_total") for member in old}
         load = self.start_load(pause_seconds=0.05)
         joining = self.add_node("node4")
         self.change_ring(old[0], wait=False)
@@ -83,20 +84,29 @@ class ChangeTest(cluster.ClusterTest):
         pulled_by_old = sum(member.metric("carillon_sync_bytes_total") for member in old)
         homes = self.owners()
         share = sum(joining.name in one for one in homes) / len(homes)
-        least = share * logged / 3  # of what was there before, of which each has a copy
+        least = share * sum(logged.values()) / 3  # each old node has a copy
         self.say(f"{'killed' if kill else 'not killed'}, moving: {moving}; "
                  f"pulled {pulled / 1e6:.1f} MB, least {least / 1e6:.1f} MB, ratio "
                  f"{pulled / least:.2f}; old nodes pulled {pulled_by_old / 1e6:.1f} MB")
         self.assertGreater(share, 0.5)
         self.assertLess(pulled / least, MAX_MOVED_RATIO)
         self.check_set()
-        self.check_shrunk(old, allocated)
+        self.check_shrunk(old, allocated, logged)
         self.say(self.history.summary())
         self.check_disks()
 
-    def check_shrunk(self, old, allocated):
+    def check_shrunk(self, old, allocated, logged):
+        """Each old node frees most of the bytes of the partitions that it gave up."""
+        homes = self.owners()
+
+        def has_shrunk(member):
+            given_up = sum(member.name not in one for one in homes) / len(homes)
+            written = member.metric("carillon_log_appended_bytes_total") - logged[member.name]
+            freed = allocated[member.name] - member.allocated_bytes()
+            return freed > 0 and freed + written >= LEAST_FREED * given_up * logged[member.name]
+
         def shrunk():
-            return all(member.allocated_bytes() < allocated[member.name] for member in old)
+            return all(has_shrunk(member) for member in old)
         try:
             self.wait_until(shrunk, "the old nodes gave space back",
                             support.promised(30))
