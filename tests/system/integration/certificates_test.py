@@ -161,6 +161,14 @@ class CertificatesTest(support.NodeTest):
         self.assertIn(b"user.crt expires in", self.assert_done(
             self.ask(node, "bucket", "list")).stderr)
 
+    def test_certs_warning_days_sets_when_an_expiry_is_announced(self):
+        for lifetime, days, code in ((20, 10, 0), (20, 0, 0), (50, 60, PROBLEMS)):
+            self.issue_node("--days", lifetime)
+            node = self.start_node(config=f"{support.SMALL_SEGMENTS}certs_warning_days = {days}\n")
+            self.await_status(node, code, "node.crt expires in 49 days" if code else "")
+            self.assertEqual("node.crt expires in" in node.log(), bool(code))
+            self.stop(node)
+
     def test_a_certificate_that_expires_in_a_running_node_is_critical(self):
         self.issue_node("--days", 40)
         member = shim.ShimmedMember(self.root, "n1", support.SMALL_SEGMENTS, shim.build(self.root))
