@@ -35,13 +35,18 @@ std::uint64_t BucketEdges::HiddenAt(Epoch epoch) const {
   return ExpireAt(epoch, ttl_seconds);
 }
 
+bool BucketEdges::WasRemovedEarly(const EpochRange& range) const {
+  return std::max(range.first, shown) < std::min(range.limit, removed_before);
+}
+
 BucketEdges EdgesOf(const TtlPast& past, std::uint64_t now_seconds) {
   const std::span<const TtlChange> changes = past.changes;
   const Epoch shown = FirstKept(past.ttl_seconds, now_seconds);
   BucketEdges edges{.shown = shown,
                     .stored = shown,
                     .whole = FirstUnexpiredAt(past.ttl_seconds, now_seconds),
-                    .ttl_seconds = past.ttl_seconds};
+                    .ttl_seconds = past.ttl_seconds,
+                    .removed_before = past.removed_before};
   for (std::size_t i = 0; i + 1 < changes.size(); ++i) {
     const std::uint64_t replaced_at = changes[i + 1].at;
     edges.whole = std::max(edges.whole, FirstUnexpiredAt(changes[i].ttl_seconds, replaced_at));
@@ -51,7 +56,8 @@ BucketEdges EdgesOf(const TtlPast& past, std::uint64_t now_seconds) {
     }
     if (WasRevoked(changes, i, now_seconds)) edges.disputed = Epoch(changes[i].at + 1);
   }
-  edges.disputed = std::min(edges.disputed, edges.whole);
+  edges.disputed = std::max(std::min(edges.disputed, edges.whole), past.removed_before);
+  edges.whole = std::max(edges.whole, past.removed_before);
   // A history that does not begin with the bucket's first ttl says nothing of the time before it.
   const std::uint64_t known_since =
       std::max(past.known_since, changes.empty() ? 0 : changes.front().at);

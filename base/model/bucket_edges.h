@@ -17,13 +17,16 @@ struct BucketEdges {
   Epoch shown = {};
   // Nothing older exists, hidden or not. For code that destroys what events may still need.
   Epoch stored = {};
-  // From here on nothing has expired, and this second never goes back. For code that compares a
-  // copy with its source. Older seconds can have events too, such as those loaded after a raise.
+  // From here on nothing has expired or was removed early, and this second never goes back. For
+  // code that compares a copy with its source. Older seconds can have events too, such as those
+  // loaded after a raise.
   Epoch whole = {};
-  // Before this second, version 0.5 may have let a chunk expire and kept its manifest entry. Only a
-  // node knows it.
+  // Before this second, a manifest entry may have outlived its chunk, through early removal or a
+  // rule of version 0.5. Only a node knows it.
   Epoch disputed = {};
   std::uint64_t ttl_seconds = 0;  // the present one
+  // Before this second, a node has removed events early to free disk space. 0: none has.
+  Epoch removed_before = {};
 
   // The first second that is still shown `seconds` later, unless the ttl changes.
   Epoch ShownFor(std::uint64_t seconds) const;
@@ -31,6 +34,8 @@ struct BucketEdges {
   std::uint64_t HiddenAt(Epoch epoch) const;
   // Whether a raise of the ttl shows seconds that may have lost events to a shorter one.
   bool ShowsExpiredSeconds() const { return whole > ShownFor(1); }
+  // Whether early removal may have taken events of `range` that readers would still see.
+  bool WasRemovedEarly(const EpochRange& range) const;
 };
 
 // What is known of a bucket's ttl. With only `ttl_seconds`, the ttl has never changed.
@@ -41,6 +46,7 @@ struct TtlPast {
   std::span<const TtlChange> changes = {};  // the last one has `ttl_seconds`
   // Changes before this time may be missing. 0: none is. kNotKnown: any may be.
   std::uint64_t known_since = 0;
+  Epoch removed_before = {};  // as in BucketEdges
 };
 
 // If changes may be missing, `stored` is 0, and `whole` is not before the last time of doubt.

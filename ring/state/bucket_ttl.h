@@ -5,6 +5,7 @@
 
 #include "base/model/bucket_edges.h"
 #include "ring/state/cluster_state.h"
+#include "ring/state/early_removal.h"
 
 // What the cluster state knows of a bucket's ttl. A missing bucket has no ttl. Pure.
 namespace carillon {
@@ -16,6 +17,7 @@ inline TtlPast RecordedTtlPast(const ClusterState& state, const std::string& buc
   TtlPast past{.ttl_seconds = properties == nullptr ? 0 : properties->ttl_seconds};
   const auto changes = state.ttl_changes.find(bucket);
   if (changes != state.ttl_changes.end()) past.changes = changes->second;
+  past.removed_before = RemovalEdgeOf(state, bucket);
   return past;
 }
 

@@ -164,6 +164,8 @@ struct ClusterState {
   TtlChanges ttl_changes = {};  // empty before kLevel5
   // When the cluster reached kLevel6, from which on `ttl_changes` has every change. 0: it began so.
   std::uint64_t ttls_known_since = 0;
+  // By bucket and node: the edge of early removal (early_removal.h). Empty before kLevel8.
+  std::map<std::string, std::map<NodeId, Epoch>> removal_edges = {};
   std::vector<StagedChange> staged;
   std::optional<SavedPlan> plan;
   bool paused = false;  // moves go on no further

@@ -219,6 +219,29 @@ TtlChanges TakeTtlChanges(Reader* reader, RingLevel level) {
   return changes;
 }
 
+void PutRemovalEdges(Bytes* out, const ClusterState& state) {
+  PutVarint(out, state.removal_edges.size());
+  for (const auto& [bucket, edges] : state.removal_edges) {
+    PutString(out, bucket);
+    PutVarint(out, edges.size());
+    for (const auto& [node, edge] : edges) {
+      PutUuid(out, node.value());
+      PutVarint(out, edge.value());
+    }
+  }
+}
+
+void TakeRemovalEdges(Reader* reader, ClusterState* state) {
+  const std::uint64_t buckets = reader->Number(kMaxBuckets);
+  for (std::uint64_t i = 0; i < buckets && !reader->failed(); ++i) {
+    std::map<NodeId, Epoch>& edges = state->removal_edges[reader->Text()];
+    for (std::uint64_t left = reader->Number(kMaxMembers + 1); left > 0; --left) {
+      const NodeId node(reader->TakeUuid());
+      edges[node] = Epoch(reader->Number(kMaxEpoch));
+    }
+  }
+}
+
 std::optional<SavedPlan> TakePlan(Reader* reader) {
   if (reader->Number(1) == 0) return std::nullopt;
   SavedPlan plan;
@@ -248,6 +271,7 @@ void PutTail(Bytes* out, const ClusterState& state, std::uint16_t format) {
   if (state.level >= kLevel4) PutRacks(out, state.racks);
   if (state.level >= kLevel5) PutTtlChanges(out, state.ttl_changes, state.level);
   if (state.level >= kLevel6) PutVarint(out, state.ttls_known_since);
+  if (state.level >= kLevel8) PutRemovalEdges(out, state);
   if (format == kWithUsers) PutString(out, EncodeUserSection(state.users));
   if (state.level < kLevel7) return;
   for (const auto& [name, user] : state.users.users) {
@@ -267,6 +291,7 @@ Status TakeTail(Reader* reader, std::uint16_t format, ClusterState* state) {
   if (state->level >= kLevel4) state->racks = TakeRacks(reader);
   if (state->level >= kLevel5) state->ttl_changes = TakeTtlChanges(reader, state->level);
   if (state->level >= kLevel6) state->ttls_known_since = reader->Number(kMaxEpoch);
+  if (state->level >= kLevel8) TakeRemovalEdges(reader, state);
   if (format == kWithUsers) {
     ASSIGN_OR_RETURN(state->users, DecodeUserSection(reader->Text()));
     if (state->users.changed.value() == 0)

@@ -218,6 +218,11 @@ Status Validate(const ClusterState& state) {
           "the ttl history of bucket '{}' does not end with the bucket's current ttl", name);
     }
   }
+  for (const auto& [name, edges] : state.removal_edges) {
+    if (state.level < kLevel8 || state.FindBucket(name) == nullptr) {
+      return InvalidArgument("bucket '{}' cannot have an edge of early removal", name);
+    }
+  }
   if (state.placement.size() != state.partitions()) {
     return InvalidArgument("the cluster state has replicas for {} partitions, want {}",
                            state.placement.size(), state.partitions());

@@ -1,0 +1,85 @@
+#include "ring/state/early_removal.h"
+
+#include <gtest/gtest.h>
+
+#include "base/model/early_removal_warning.h"
+#include "base/model/epoch_set.h"
+#include "ring/changes/bucket_change.h"
+#include "ring/changes/ring_upgrade.h"
+#include "ring/state/bucket_ttl.h"
+#include "tests/unit/ring/ring_builder.h"
+
+namespace carillon {
+namespace {
+
+class RemovalEdgeTest : public testing::Test {
+ protected:
+  static constexpr std::uint64_t kTime = 100 * kDaySeconds;
+  static Epoch Ago(std::uint64_t seconds) { return Epoch(kTime - seconds); }
+
+  NodeId NodeAt(std::size_t index) const { return state_.members[index].node; }
+  StatusCode Step(const StatusOr<ClusterState>& next) {
+    if (!next.ok()) return next.status().code();
+    EXPECT_EQ(ValidateStep(state_, *next), OkStatus());
+    state_ = DecodeClusterState(EncodeClusterState(*next)).value();
+    EXPECT_EQ(state_, *next);
+    return StatusCode::kOk;
+  }
+  StatusCode Raise(std::size_t node, Epoch edge, const std::string& bucket = "events") {
+    return Step(WithRemovalEdges(state_, NodeAt(node), {{bucket, edge}}, kTime));
+  }
+
+  ClusterState state_ = *WithLevel(RingOf(3), kLevel8);
+};
+
+TEST_F(RemovalEdgeTest, EachNodeHasItsEdgeAndReadersGetTheLatest) {
+  Raise(0, Ago(500));
+  Raise(1, Ago(100));
+  EXPECT_EQ(Raise(1, Ago(200)), StatusCode::kAlreadyExists);
+  EXPECT_EQ(RemovalEdgeOf(state_, "events", NodeAt(0)), Ago(500));
+  EXPECT_EQ(RemovalEdgeOf(state_, "events", NodeAt(2)), Epoch());
+  EXPECT_EQ(RemovalEdgeOf(state_, "rollups"), Epoch());
+  const BucketEdges edges = EdgesOf(state_, "events", kTime);
+  EXPECT_EQ(edges.whole, Ago(100));
+  EXPECT_EQ(edges.disputed, Ago(100));
+  EXPECT_LT(edges.shown, Ago(500));
+}
+
+TEST_F(RemovalEdgeTest, ARangeIsWarnedOfUntilTheTtlPassesTheEdge) {
+  Raise(0, Ago(100));
+  const auto warns = [this](Epoch first, std::uint64_t now) {
+    return !EarlyRemovalWarning("events", EdgesOf(state_, "events", now),
+                                {.first = first, .limit = Epoch(now)})
+                .empty();
+  };
+  EXPECT_TRUE(warns(Epoch(), kTime));
+  EXPECT_TRUE(warns(Ago(101), kTime));
+  EXPECT_FALSE(warns(Ago(100), kTime));
+  EXPECT_FALSE(warns(Epoch(), kTime + (8 * kDaySeconds)));
+}
+
+TEST_F(RemovalEdgeTest, OldEventsCostOneVersionForEachHour) {
+  Raise(0, Ago(kDaySeconds + 3000));
+  EXPECT_EQ(Raise(0, Ago(kDaySeconds + 1)), StatusCode::kAlreadyExists);
+  EXPECT_EQ(RemovalEdgeOf(state_, "events"), Ago(kDaySeconds));
+}
+
+TEST_F(RemovalEdgeTest, TheEdgeOutlastsItsNodeButNotItsBucket) {
+  Raise(0, Ago(100));
+  EXPECT_EQ(Step(WithoutRemovalEdges(state_, NodeAt(1))), StatusCode::kAlreadyExists);
+  Step(WithoutRemovalEdges(state_, NodeAt(0)));
+  EXPECT_EQ(RemovalEdgeOf(state_, "events", NodeAt(0)), Epoch());
+  EXPECT_EQ(RemovalEdgeOf(state_, "events"), Ago(100));
+  Step(WithBucketClosed(state_, "events"));
+  Step(WithoutBucket(state_, "events"));
+  EXPECT_EQ(Raise(0, Ago(1)), StatusCode::kAlreadyExists);
+  EXPECT_TRUE(state_.removal_edges.empty());
+}
+
+TEST_F(RemovalEdgeTest, AnUnfinishedUpgradeHasNoEdges) {
+  state_ = *WithLevel(RingOf(3), kLevel7);
+  EXPECT_EQ(Raise(0, Ago(100)), StatusCode::kFailedPrecondition);
+}
+
+}  // namespace
+}  // namespace carillon
