@@ -424,6 +424,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
   checks.Add(SeedSearchOf(config, core_options.address, core.get(), network.peers()));
   checks.Add({.name = "list of collectors", .step = [&collectors] { return collectors.Step(); }});
+  checks.Add(AnnouncementsOf(core.get()));
   checks.Add(ReleaseOfFreeMemory());
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();

@@ -38,6 +38,13 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
   return {.name = "checks of the node", .first_pause = kCheckEvery, .step = step};
 }
 
+TaskGroup::Task AnnouncementsOf(ServerCore* core) {
+  return {.name = "edges of early removal", .step = [core]() -> Duration {
+            if (!core->announcer()->Poll(core->node())) return kTaskDone;
+            return std::chrono::seconds(1);
+          }};
+}
+
 TaskGroup::Task ReleaseOfFreeMemory() {
   static constexpr Duration kKeepFor = std::chrono::minutes(1);
   const auto step = [] {

@@ -14,6 +14,9 @@ namespace carillon {
 TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertificates* certificates,
                          MemberReports* members, ClusterLog* log);
 
+// Keeps the node's edges of early removal in the cluster state.
+TaskGroup::Task AnnouncementsOf(ServerCore* core);
+
 // Returns free memory to the system. The allocator keeps it (TuneProcess), so a node would stay as
 // large as in its busiest moment.
 TaskGroup::Task ReleaseOfFreeMemory();

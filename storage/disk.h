@@ -196,6 +196,10 @@ class Disk {
     SegmentKeys keys = {};                        // found, and still in the index
     bool is_saved = false;                        // its extended or live records are written again
     bool begun = false;                           // its entries are being removed
+    // Of an early removal: a first pass finds the edges, and decides on the segment.
+    enum class Stage : std::uint8_t { kFindsEdges, kGoes, kStays, kPostponed };
+    Stage stage = Stage::kGoes;
+    std::map<std::string, Epoch> edges = {};
   };
   // Which index, and which keys: work that was begun for another is void.
   using IndexVersion = std::pair<std::uint64_t, std::uint32_t>;
@@ -260,6 +264,12 @@ class Disk {
   // Adds a merge to an empty round. True: call Expire again at once.
   bool PlanMerging(bool knows_time);
   void ForgetSealsIfDue(std::uint64_t now);
+
+  // Early removal (disk_watermark.cc).
+  Status FindEdgesStep(Doomed* doomed);
+  // Takes a step's keys, returns those whose records must stay, and adds the others to the edges.
+  StatusOr<SegmentKeys> TakeKeptKeys(Doomed* doomed);
+  Doomed::Stage ConfirmRemoval(const Doomed& doomed);
 
   // Sizes (disk_sizes.cc).
   StatusOr<bool> TallyPartition(PartitionId partition, const IndexVersion& version);
@@ -351,8 +361,9 @@ class Disk {
   mutable std::mutex ttl_changes_mutex_;
   std::shared_ptr<const TtlChanges> ttl_changes_ = std::make_shared<const TtlChanges>();
 
-  ExpiryRound expiry_;           // of the caller of Expire, as is unsaved_
-  std::set<SegmentId> unsaved_;  // for RetentionRules, since the last plan
+  ExpiryRound expiry_;             // of the caller of Expire, as is unsaved_
+  std::set<SegmentId> unsaved_;    // for RetentionRules, since the last plan
+  std::set<SegmentId> eventless_;  // for RetentionRules
   // Of index_mutex_, or of the caller of Expire with it shared: expired segments without a file,
   // whose entries are still in the index.
   std::vector<SegmentEntry> fileless_;

@@ -75,7 +75,7 @@ bool Disk::Expire() {
       expiry_.waiting.pop_front();
     } else if (!emptied.ok() && !doomed.begun) {  // it keeps no other segment from going
       LogError("{}: {} segment {} cannot be removed: {}", directory_.path,
-               doomed.reason == DropReason::kMerge ? "old" : "expired", doomed.entry.id,
+               doomed.reason == DropReason::kExpired ? "expired" : "old", doomed.entry.id,
                ToString(emptied.status()));
       // After new damage, or with another index, the next attempt succeeds.
       const StatusCode code = emptied.status().code();
@@ -83,6 +83,12 @@ bool Disk::Expire() {
         unsaved_.insert(doomed.entry.id);
       }
       expiry_.waiting.pop_front();
+    } else if (doomed.stage == Doomed::Stage::kStays) {
+      expiry_.waiting.pop_front();
+    } else if (doomed.stage == Doomed::Stage::kPostponed) {
+      while (!expiry_.waiting.empty() && expiry_.waiting.front().reason == DropReason::kSpace) {
+        expiry_.waiting.pop_front();
+      }
     } else {
       status = emptied.status();
     }
@@ -96,14 +102,15 @@ bool Disk::PlanExpiry(bool knows_time) {
   const RetentionRules rules{.expiry_grace_seconds = options_.expiry_grace_seconds,
                              .watermark_free = options_.watermark_free,
                              .knows_time = knows_time,
-                             .unsaved = std::exchange(unsaved_, {})};
+                             .unsaved = std::exchange(unsaved_, {}),
+                             .eventless = eventless_};
   const std::shared_lock lock = LockIndex();
   expiry_.version = index_version();
   if (!CheckVersion(expiry_.version).ok()) return false;
   const auto space = options_.files->Space(directory_.path);
   if (!space.ok()) return false;
   const std::uint64_t now = NowSeconds();
-  expiry_.planned_at = now;
+  expiry_.planned_at = knows_time ? now : 0;
   if (fileless_.empty() && !IsRetentionDue(segments_.FirstToExpire(), now, *space, rules)) {
     return true;
   }
@@ -113,6 +120,8 @@ bool Disk::PlanExpiry(bool knows_time) {
     INVARIANT(entry->sealed);
     const bool is_saved = drop.reason == DropReason::kSpace || ttl_changes()->empty();
     expiry_.waiting.push_back({.entry = *entry, .reason = drop.reason, .is_saved = is_saved});
+    if (drop.reason == DropReason::kSpace)
+      expiry_.waiting.back().stage = Doomed::Stage::kFindsEdges;
   }
   for (const SegmentEntry& entry : fileless_) {
     expiry_.waiting.push_back({.entry = entry, .has_file = false, .is_saved = true});
@@ -146,11 +155,19 @@ Status Disk::SaveStep(Doomed* doomed) {
     ASSIGN_OR_RETURN(const bool more, FindKeys(doomed));
     doomed->is_saved = !more;
   }
+  if (doomed->reason == DropReason::kSpace) {
+    ASSIGN_OR_RETURN(const SegmentKeys kept, TakeKeptKeys(doomed));
+    return SaveRecords(kept, *doomed);
+  }
   return SaveRecords(TakeKeys(&doomed->keys, options_.expiry_step_entries), *doomed);
 }
 
 // True: the segment is emptied.
 StatusOr<bool> Disk::EmptyStep(Doomed* doomed) {
+  if (doomed->stage == Doomed::Stage::kFindsEdges) {
+    RETURN_IF_ERROR(FindEdgesStep(doomed));
+    return false;
+  }
   if (!doomed->is_saved) {
     RETURN_IF_ERROR(SaveStep(doomed));
     return false;

@@ -216,7 +216,7 @@ Status Disk::SaveRecords(const SegmentKeys& keys, const Doomed& doomed) {
   const SurvivalRules rules{.segment = segment,
                             .changes = changes.get(),
                             .dropped_to = now - std::min(now, options_.expiry_grace_seconds),
-                            .merges = merges,
+                            .merges = doomed.reason != DropReason::kExpired,
                             .forgets_progress = doomed.forgets_progress};
   ASSIGN_OR_RETURN(std::vector<WriteRequest> found, WithIndex([&](const Index& index) {
                      return SurvivingRecords(&index, rules).Find(keys);

@@ -37,11 +37,13 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
     const auto [of_class, first] = oldest.emplace(segment.ttl_class, segment.id);
     if (!first) of_class->second = std::min(of_class->second, segment.id);
   }
+  // Without its drops an index made anew would bring back what they killed in older segments.
+  const auto waits = [&](const SegmentEntry& segment) {
+    return segment.has_drops && segment.id != oldest.at(segment.ttl_class);
+  };
   for (const SegmentEntry& segment : segments) {
     if (!segment.sealed) continue;
-    // Without its drops an index made anew would bring back what they killed in older segments.
-    if (segment.has_drops && segment.id != oldest.at(segment.ttl_class)) continue;
-    const bool expired = IsPastGrace(segment.summary, now_seconds, rules);
+    const bool expired = !waits(segment) && IsPastGrace(segment.summary, now_seconds, rules);
     if (expired && !rules.unsaved.contains(segment.id)) {
       drops.push_back({segment.id, DropReason::kExpired});
       freed += segment.bytes;
@@ -57,6 +59,18 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
   });
   for (const SegmentEntry* segment : kept) {
     if (space.free_bytes + freed >= wanted) break;
+    if (rules.eventless.contains(segment->id)) continue;
+    if (rules.unsaved.contains(segment->id) && !retried.contains(segment->id)) continue;
+    if (waits(*segment)) {
+      // If its turn is near, newer events must not go in its place.
+      const SegmentId first = oldest.at(segment->ttl_class);
+      if (std::ranges::count(drops, first, &SegmentDrop::id) > 0) break;
+      if (!rules.eventless.contains(first) || rules.unsaved.contains(first) ||
+          segment->summary.value_bytes == 0)
+        continue;
+      drops.push_back({first, DropReason::kSpace});
+      break;
+    }
     drops.push_back({segment->id, DropReason::kSpace});
     freed += segment->bytes;
     retried.erase(segment->id);
@@ -69,6 +83,12 @@ bool IsRetentionDue(const std::optional<SegmentSummary>& first, std::uint64_t no
                     const DiskSpace& space, const RetentionRules& rules) {
   return (first && IsPastGrace(*first, now_seconds, rules)) ||
          space.free_bytes < WatermarkBytes(space, rules);
+}
+
+bool IsNearlyFull(const DiskSpace& space, double min_free) {
+  constexpr double kMargin = 0.02;
+  return static_cast<double>(space.free_bytes) <
+         static_cast<double>(space.total_bytes) * (min_free + kMargin);
 }
 
 }  // namespace carillon

@@ -15,8 +15,10 @@ struct RetentionRules {
   std::uint64_t expiry_grace_seconds = 300;
   double watermark_free = 0;  // 0: none
   bool knows_time = true;     // false: nothing counts as expired
-  // Expired segments whose extended records could not be written again.
+  // Segments whose surviving records could not be written again.
   std::set<SegmentId> unsaved = {};
+  // Segments whose live records would all be written again, so that dropping them frees little.
+  std::set<SegmentId> eventless = {};
 };
 
 // Whether all of a segment's data have expired.
@@ -45,6 +47,7 @@ struct SegmentDrop {
 // drops stays until it is the oldest of its class. An unsaved segment frees space only if it is
 // dropped for the watermark; else it comes last, for another attempt. The progress of followers is
 // never dropped for the watermark.
+// Neither is an eventless segment, unless a segment with chunks and drops waits for it.
 std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments,
                                        std::uint64_t now_seconds, const DiskSpace& space,
                                        const RetentionRules& rules);
@@ -52,5 +55,8 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
 // False if PlanRetention would drop nothing. `first` is of the sealed segment that expires first.
 bool IsRetentionDue(const std::optional<SegmentSummary>& first, std::uint64_t now_seconds,
                     const DiskSpace& space, const RetentionRules& rules);
+
+// Whether the disk is about to refuse new data, which it does below the share `min_free`.
+bool IsNearlyFull(const DiskSpace& space, double min_free);
 
 }  // namespace carillon

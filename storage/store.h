@@ -76,6 +76,12 @@ struct StoreOptions {
   // What an index needs to be opened and written: the ballast is no smaller, within a tenth.
   std::uint64_t index_bytes = 0;
   std::size_t max_open_segments = 256;  // of a disk: others are opened when they are read
+  // Whether the watermark must keep the records of a bucket. It must not wait. Null: no.
+  std::function<bool(const std::string&)> is_system_bucket;
+  // Expire calls it before the watermark removes events, with the second after the newest of them
+  // in each bucket. False postpones the removal until the disk is nearly full. It may wait. Null:
+  // true.
+  std::function<bool(const std::map<std::string, Epoch>&)> announce_removal;
   // Called when an fsync failed: what the kernel holds is then not what the disk holds, and asking
   // again proves nothing. Must not return in a server (abort: the restart verifies from the disk).
   // If it returns, as in tests, the disk is failed for good: writes are UNAVAILABLE.

@@ -241,12 +241,7 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   core->ring_files_ = std::make_unique<RingFiles>(files, options.directories[open.directory]);
   StoreOptions store = options.store;
   store.files = files;
-  store.indexes = core->indexes_.get();
-  store.clock = &core->clock_;
-  store.knows_time = [clock = &core->clock_] { return clock->SettledNow().has_value(); };
-  store.merges_progress = [it = core.get()] { return it->level_ >= kLevel6; };
-  store.merges_dead_bytes = [it = core.get()] { return it->level_ >= kLevel8; };
-  store.is_node_down = [it = core.get()] { return it->IsAnyNodeDown(); };
+  core->ConnectStore(&store);
   store.directories = options.directories;
   store.identity = IdentityOf(open);
   store.random_seed = RandomSeed();
@@ -301,6 +296,18 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
 
 ServerCore::ServerCore(Duration clock_settle) : clock_(&SystemClock(), clock_settle) {}
 
+void ServerCore::ConnectStore(StoreOptions* store) {
+  announcer_ = std::make_unique<RemovalAnnouncer>(self_, &clock_, store->watermark_free > 0);
+  store->indexes = indexes_.get();
+  store->clock = &clock_;
+  store->knows_time = [this] { return clock_.SettledNow().has_value(); };
+  store->merges_progress = [this] { return level_ >= kLevel6; };
+  store->merges_dead_bytes = [this] { return level_ >= kLevel8; };
+  store->is_node_down = [this] { return IsAnyNodeDown(); };
+  store->is_system_bucket = std::bind_front(&RemovalAnnouncer::IsSystem, announcer_.get());
+  store->announce_removal = std::bind_front(&RemovalAnnouncer::Announce, announcer_.get());
+}
+
 void ServerCore::WatchDisks(const std::vector<std::string>& directories) {
   watchdog_ = std::make_unique<DiskWatchdog>(directories);
   watchdog_->Start(std::bind_front(&NodeLoop::HandleDiskStall, node_.get()));
@@ -313,6 +320,7 @@ void ServerCore::WatchDisks(const std::vector<std::string>& directories) {
 
 void ServerCore::ApplyToStore(const ClusterState& state) {
   store_->SetTtlChanges(state.ttl_changes);
+  announcer_->HandleState(state);
   level_ = state.level;
 }
 

@@ -16,6 +16,7 @@
 #include "server/shell/metrics.h"
 #include "server/shell/node_clock.h"
 #include "server/shell/node_loop.h"
+#include "server/shell/removal_announcer.h"
 #include "server/shell/ring_files.h"
 #include "server/shell/store_threads.h"
 #include "storage/rocksdb_key_value.h"
@@ -60,6 +61,7 @@ class ServerCore {
   const Store& store() const { return *store_; }
   Metrics* metrics() { return metrics_.get(); }
   AccessGate* gate() { return gate_.get(); }
+  RemovalAnnouncer* announcer() { return announcer_.get(); }
   const RequestLog* requests() const { return requests_.get(); }  // as in the options
   const NodeBudgets& budgets() const { return *budgets_; }
   DiskLoad disk_load() const { return threads_->disk_load(); }
@@ -91,6 +93,8 @@ class ServerCore {
  private:
   explicit ServerCore(Duration clock_settle);
 
+  // Gives the store its ways to ask this node.
+  void ConnectStore(StoreOptions* store);
   void WatchDisks(const std::vector<std::string>& directories);
   // Gives the store what it needs of a cluster state that has been saved.
   void ApplyToStore(const ClusterState& state);
@@ -103,6 +107,7 @@ class ServerCore {
   std::shared_ptr<RequestLog> requests_;
   std::unique_ptr<const NodeBudgets> budgets_;
   std::unique_ptr<KeyValueFactory> indexes_;
+  std::unique_ptr<RemovalAnnouncer> announcer_;
   std::unique_ptr<Store> store_;
   std::unique_ptr<RingFiles> ring_files_;
   std::unique_ptr<StoreThreads> threads_;

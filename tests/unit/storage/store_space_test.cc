@@ -32,6 +32,11 @@ class StoreSpaceTest : public StoreFixture {
   static ChunkWrite Filling(std::uint64_t n) {
     return TestChunk(n, Bytes(10'000, static_cast<char>(n)), Epoch(kTestNow + n));
   }
+  static ChunkWrite InBucket(const std::string& bucket, ChunkWrite write) {
+    write.bucket = bucket;
+    write.place = PlaceOnRing(bucket, ToString(write.key), kTestPartitionBits);
+    return write;
+  }
   std::uint64_t FreeBytes() { return disk_.Space("/srv")->free_bytes; }
   std::string FirstSegment() const { return SegmentsOf(0) + "/" + SegmentFileName(SegmentId(1)); }
 };
@@ -137,6 +142,57 @@ TEST_P(StoreSpaceTest, AboveTheWatermarkTheOldestSegmentsGoFirst) {
   EXPECT_EQ(ReadCode(Filling(0)), StatusCode::kNotFound);
   Upkeep();  // looks at the disk again
   EXPECT_TRUE(Put(Filling(0)).status.ok());
+}
+
+TEST_P(StoreSpaceTest, TheWatermarkAnnouncesTheEdgeOfEachBucketBeforeItRemoves) {
+  std::map<std::string, Epoch> announced;
+  bool is_heard = false;
+  options_.watermark_free = 0.7;
+  options_.announce_removal = [&](const std::map<std::string, Epoch>& edges) {
+    for (const auto& [bucket, edge] : edges) announced[bucket] = edge;
+    return is_heard;
+  };
+  OpenOn(2 << 20);
+  ASSERT_TRUE(Put(InBucket("other", Filling(1))).status.ok());
+  for (std::uint64_t n = 0; n < 100; ++n) ASSERT_TRUE(Put(Filling(n)).status.ok());
+  Upkeep();
+  EXPECT_EQ(ReadCode(Filling(0)), StatusCode::kOk);
+  is_heard = true;
+  Upkeep();
+  EXPECT_EQ(announced["other"], Epoch(kTestNow + 2));
+  for (std::uint64_t n = 0; n < 100; ++n) {
+    EXPECT_EQ(ReadCode(Filling(n)) == StatusCode::kOk, Epoch(kTestNow + n) >= announced["events"]);
+  }
+}
+
+TEST_P(StoreSpaceTest, AFullDiskDoesNotWaitForTheAnnouncement) {
+  options_.watermark_free = 0.5;
+  options_.announce_removal = [](const std::map<std::string, Epoch>&) { return false; };
+  OpenOn(2 << 20);
+  Fill();
+  Upkeep();
+  EXPECT_EQ(ReadCode(Filling(0)), StatusCode::kNotFound);
+}
+
+TEST_P(StoreSpaceTest, TheWatermarkKeepsSystemBucketsAndRemovalsAndComesToRest) {
+  options_.watermark_free = 1;
+  options_.is_system_bucket = [](const std::string& bucket) { return bucket == "views"; };
+  OpenOn(4 << 20);
+  const ChunkWrite deleted = TestChunk(999, "secret");
+  ASSERT_TRUE(Put(deleted).status.ok());
+  for (std::uint64_t n = 0; n < 60; ++n) {
+    ASSERT_TRUE(Put(n < 20 || n == 40 ? InBucket("views", Filling(n)) : Filling(n)).status.ok());
+    ASSERT_TRUE(n != 30 || Put(TestChunk(999, "")).status.ok());
+  }
+  for (int round = 0; round < 40; ++round) Upkeep();
+  const std::uint64_t dropped = store_->stats().segments_dropped_for_space;
+  for (int round = 0; round < 10; ++round) Upkeep();
+  EXPECT_EQ(store_->stats().segments_dropped_for_space, dropped);
+  for (std::uint64_t n = 0; n < 50; ++n) {
+    EXPECT_EQ(ReadCode(Filling(n)), StatusCode::kNotFound) << n;
+    EXPECT_EQ(ReadCode(InBucket("views", Filling(n))) == StatusCode::kOk, n < 20 || n == 40);
+  }
+  EXPECT_EQ(Put(deleted).status.code(), StatusCode::kAlreadyExists);
 }
 
 TEST_P(StoreSpaceTest, ADroppedPartitionGivesItsBlocksBackAtOnce) {

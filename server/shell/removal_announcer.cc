@@ -1,0 +1,86 @@
+#include "server/shell/removal_announcer.h"
+
+#include <algorithm>
+#include <future>
+#include <memory>
+
+#include "base/model/system_buckets.h"
+#include "ring/consensus/ring_register.h"
+#include "ring/state/early_removal.h"
+#include "server/shell/node_loop.h"
+
+namespace carillon {
+namespace {
+
+constexpr Duration kAnnounceTimeout = std::chrono::seconds(2);
+
+// True: the change is made or needless, or the cluster's level has no edges.
+bool ChangeRemovalEdges(NodeLoop* node, const Clock& clock, const StateMaker& change) {
+  if (!change(*node->state()).ok()) return true;
+  const auto answer = std::make_shared<std::promise<StatusCode>>();
+  std::future<StatusCode> future = answer->get_future();
+  const RequestId request = node->NewRequest();
+  node->Ask(request,
+            RingChangeInput{.request = request,
+                            .expected = {},
+                            .change = change,
+                            .deadline = clock.Now() + kAnnounceTimeout},
+            [answer](const Answer& done) { answer->set_value(done.status.code()); });
+  if (future.wait_for(kAnnounceTimeout) != std::future_status::ready) return false;
+  const StatusCode code = future.get();
+  return code == StatusCode::kOk || code == StatusCode::kAlreadyExists;
+}
+
+}  // namespace
+
+void RemovalAnnouncer::HandleState(const ClusterState& state) {
+  const std::scoped_lock lock(mutex_);
+  std::erase_if(waiting_, [&](const auto& one) {
+    return state.FindBucket(one.first) == nullptr ||
+           one.second <= RemovalEdgeOf(state, one.first, self_);
+  });
+  user_buckets_.clear();
+  for (const auto& [name, properties] : state.buckets) {
+    if (IsSystemBucket(name) && !IsSystemBucket(name, properties)) user_buckets_.insert(name);
+  }
+}
+
+bool RemovalAnnouncer::IsSystem(const std::string& bucket) const {
+  const std::scoped_lock lock(mutex_);
+  return IsSystemBucket(bucket) && !user_buckets_.contains(bucket);
+}
+
+bool RemovalAnnouncer::Announce(const std::map<std::string, Epoch>& edges) {
+  std::unique_lock lock(mutex_);
+  for (const auto& [bucket, edge] : edges) waiting_[bucket] = std::max(waiting_[bucket], edge);
+  NodeLoop* const node = node_;
+  lock.unlock();
+  return node != nullptr && AnnounceWaiting(node);
+}
+
+bool RemovalAnnouncer::Poll(NodeLoop* node) {
+  if (removes_early_) {
+    AnnounceWaiting(node);
+    return true;
+  }
+  return !ChangeRemovalEdges(node, *clock_, [self = self_](const ClusterState& state) {
+    return WithoutRemovalEdges(state, self);
+  });
+}
+
+bool RemovalAnnouncer::AnnounceWaiting(NodeLoop* node) {
+  const std::uint64_t now = WallSeconds(clock_->WallNow());
+  std::unique_lock lock(mutex_);
+  const std::map<std::string, Epoch> edges = waiting_;
+  lock.unlock();
+  const bool is_done =
+      edges.empty() ||
+      ChangeRemovalEdges(node, *clock_, [self = self_, edges, now](const ClusterState& state) {
+        return WithRemovalEdges(state, self, edges, now);
+      });
+  lock.lock();
+  node_ = is_done ? node : nullptr;
+  return is_done;
+}
+
+}  // namespace carillon
