@@ -247,6 +247,7 @@ class Node {
   BucketQuota quota_;
   AdmissionControl puts_;  // that have no answer yet
   SyncSchedule schedule_;
+  UnevenHours uneven_hours_;
   Operations operations_;
   Scene scene_;
   Wakes wakes_;                                                  // made in this step

@@ -419,7 +419,7 @@ void Node::RunPulls() {
                                     .losses = losses_.newest()});
     Begin(request, SyncTarget(pull->key.partition, pull->key.source, pull->bytes_per_second,
                               pull->reason == SyncReason::kAntiEntropy, pull->thorough,
-                              pull->reason == SyncReason::kDeletions));
+                              pull->reason == SyncReason::kDeletions, &uneven_hours_));
   }
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "ring/state/early_removal.h"
 
 namespace carillon {
 namespace {
@@ -60,6 +61,7 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
   const Scene& scene = out->scene();
   started_ = scene.time.now;
   version_ = scene.state->version;
+  asks_all_ = range.first < RemovalEdgeOf(*scene.state, bucket);
   BucketRules rules = scene.RulesOf(bucket);
   if (scene.mutations.reads_by_new_rule) rules.before.reset();
   for (std::size_t p = 0; p < scene.state->partitions(); ++p) {
@@ -130,7 +132,7 @@ std::optional<MemberIndex> ManifestReads::Choose(const OfPartition& partition,
       .has_answered = [&](MemberIndex home) { return IsExpected(partition, home); },
       .gaps = partition.given_away + partition.lost_for_others};
   for (const Quorum& quorum : partition.quorums) {
-    if (expected_.OfQuorum(replies, quorum) == Coverage::kComplete) continue;
+    if (!asks_all_ && expected_.OfQuorum(replies, quorum) == Coverage::kComplete) continue;
     const auto next = std::find_if(
         partition.candidates.begin(), partition.candidates.end(), [&](MemberIndex member) {
           return Has(quorum.homes, member) && (asks_dead_ || scene.IsUp(member));
@@ -379,7 +381,7 @@ void ManifestReads::Handle(ScanDone done, Outbox* out) {
 }
 
 void ManifestReads::Conclude() {
-  if (done_) return;
+  if (done_ || (asks_all_ && !stale_ring_ && !WaitsForNobodyElse())) return;
   const auto is_settled = [&](const OfPartition& one) {
     return one.former.empty() && (asked_.empty() || IsWhole(one));
   };

@@ -34,6 +34,9 @@ namespace carillon {
 // new home may have been too late for a write and have it only after its second pull. They are
 // waited for as long as for a hedge, and missed by nobody.
 //
+// Before the edge of early removal, a single home may have the last copy of a line. All homes that
+// are up are asked then, and waited for as long as for a hedge.
+//
 //   Start --> asking --whole, or nobody is left to wait for--> done (page, or error)
 //
 // A home that lacks a line is mended by anti-entropy. Pure. One owner at a time. Memory: the pages.
@@ -121,7 +124,8 @@ class ManifestReads {
   ListCoverage heard_;     // by the members that have told what they hold for others
   ListCoverage expected_;  // as if all but the doubtful had told it
   std::map<OperationId, Asked> asked_;
-  bool asks_dead_ = false;                             // the others are not enough
+  bool asks_all_ = false;   // the range begins before the edge of early removal
+  bool asks_dead_ = false;  // the others are not enough
   std::map<SecondKey, std::vector<ChunkInfo>> found_;  // the lines of each answer that had some
   std::optional<Epoch> next_from_;
   std::size_t confirmations_ = 1;  // so many answers have a line that every home has

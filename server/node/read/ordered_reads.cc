@@ -192,7 +192,8 @@ void OrderedReads::Repair(const Slot& slot, Outbox* out) const {
     for (const MemberIndex home : members) {
       const bool is_home =
           std::find(sets.members.begin(), sets.members.end(), home) != sets.members.end();
-      if (is_home) out->Write(home, put);
+      const Epoch edge = RemovalEdgeOf(state, slot.bucket, out->scene().NodeOf(home));
+      if (is_home && (put.replaces || put.key.epoch >= edge)) out->Write(home, put);
     }
   };
   send(slot.lacks);

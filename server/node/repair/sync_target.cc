@@ -33,13 +33,14 @@ bool MayHaveRenewedRecords(const DigestLine& line, const ClusterState& state) {
 }  // namespace
 
 SyncTarget::SyncTarget(PartitionId partition, const NodeId& source, std::uint64_t bytes_per_second,
-                       bool settled_only, bool thorough, bool only_removals)
+                       bool settled_only, bool thorough, bool only_removals, UnevenHours* uneven)
     : partition_(partition),
       source_(source),
       bytes_per_second_(bytes_per_second),
       settled_only_(settled_only),
       thorough_(thorough),
-      only_removals_(only_removals) {}
+      only_removals_(only_removals),
+      uneven_(uneven) {}
 
 void SyncTarget::End(Status status) {
   if (done_) return;
@@ -136,6 +137,12 @@ void SyncTarget::Compare(Outbox* out) {
     if (line.count == 0 || (agrees && !damaged && !distrusts) || LeavesOut(line, out->scene()))
       continue;
     if (only_removals_ && (own.count == 0 || IsClaimSlot(line.hour))) continue;
+    UnevenHours::Hashes met;
+    if (settled_only_ && !damaged &&
+        uneven_->IsPulled({partition_, source_}, line, own, out->scene(), &met)) {
+      uneven_met_.merge(met);
+      continue;
+    }
     if (settled_only_ && !damaged && !IsClaimSlot(line.hour) && line.count >= kLargeHour) {
       if (!thorough_ && IsExpiring(line, out->scene())) continue;
       const bool changes = first || line != last->second.theirs || own != last->second.ours;
@@ -144,6 +151,7 @@ void SyncTarget::Compare(Outbox* out) {
         continue;
       }
     }
+    uneven_met_.merge(met);
     hours_.push_back(name);
   }
   if (!undecided_.empty()) {
@@ -161,7 +169,12 @@ void SyncTarget::Compare(Outbox* out) {
 }
 
 void SyncTarget::NextHour(Outbox* out) {
-  if (hours_.empty()) return End(OkStatus());
+  if (hours_.empty()) {
+    if (settled_only_ && shortfall_.ok()) {
+      uneven_->Remember({partition_, source_}, std::move(uneven_met_), *out->scene().state);
+    }
+    return End(OkStatus());
+  }
   their_entries_.clear();
   our_entries_.clear();
   their_claims_.clear();
@@ -222,6 +235,10 @@ void SyncTarget::FindMissing(Outbox* out) {
   for (EntryLine& entry : their_entries_) {
     const bool expired = entry.expire_at != 0 && entry.expire_at <= now;
     if (expired) continue;
+    // Damage is repaired at any age: the node reports it until then.
+    if (IsBeforeEdge(entry, hours_.front().bucket, out->scene()) &&
+        !damaged_.contains(hours_.front()))
+      continue;
     const auto ours = our_entries_.find({entry.manifest, entry.info.key});
     const bool is_removed =
         !entry.manifest && entry.info.value_bytes == 0 && !out->scene().mutations.pulls_no_removals;

@@ -9,6 +9,7 @@
 
 #include "server/node/protocol/input.h"
 #include "server/node/protocol/outbox.h"
+#include "server/node/repair/uneven_hours.h"
 
 namespace carillon {
 
@@ -51,6 +52,8 @@ struct SyncProgress {
 // With `only_removals`, it removes the chunks stored here that the source has removed, and takes
 // nothing else. It lists every hour that differs and has entries here, without a pause.
 //
+// Before this node's edge of early removal, it takes only removals (uneven_hours.h).
+//
 // Throttled, and behind live traffic: after each batch it rests as PauseAfterBatch says.
 // Pure. One owner at a time. Memory: the entries of one hour or slot, one batch of values.
 class SyncTarget {
@@ -66,7 +69,7 @@ class SyncTarget {
   static constexpr Duration kCompareAgainAfter = std::chrono::milliseconds(600);
 
   SyncTarget(PartitionId partition, const NodeId& source, std::uint64_t bytes_per_second,
-             bool settled_only, bool thorough, bool only_removals);
+             bool settled_only, bool thorough, bool only_removals, UnevenHours* uneven);
 
   void Start(Outbox* out);
   void Handle(PeerReplied replied, Outbox* out);
@@ -126,6 +129,8 @@ class SyncTarget {
   const bool settled_only_;
   const bool thorough_;
   const bool only_removals_;
+  UnevenHours* const uneven_;  // outlives the pull
+  UnevenHours::Hashes uneven_met_;
 
   bool compares_totals_ = false;  // no digests have been listed here yet
   std::optional<std::vector<DigestLine>> theirs_;
