@@ -66,6 +66,7 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"collector_clock", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
     {"collector_refused", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
     {"dead_letters", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
+    {"removed_early", Severity::kWarning, HealthVerdict::kNodesWell},
     {"overloaded", Severity::kWarning, HealthVerdict::kImpaired, AdviceSince::kRelease7},
 };
 

@@ -230,7 +230,8 @@ NamedBucket FromMessage(const v1::Bucket& message) {
   const BucketEdges edges{.shown = Epoch(message.edges().first_shown()),
                           .stored = Epoch(message.edges().first_stored()),
                           .whole = Epoch(message.edges().first_whole()),
-                          .ttl_seconds = from.ttl_seconds()};
+                          .ttl_seconds = from.ttl_seconds(),
+                          .removed_before = Epoch(message.removed_before())};
   return {.name = message.name(),
           .properties = {.n_val = from.n_val(),
                          .w = from.w(),

@@ -2,6 +2,7 @@
 
 #include "base/time/clock.h"
 #include "ring/changes/staged_order.h"
+#include "ring/state/early_removal.h"
 #include "server/api/codec.h"
 
 namespace carillon {
@@ -134,7 +135,9 @@ void ToProto(const ClusterState& state, v1::GetClusterStateResponse* message) {
   message->set_partitions(static_cast<std::uint32_t>(state.partitions()));
   for (const Member& member : state.members) ToProto(member, message->add_members());
   for (const auto& [name, properties] : state.buckets) {
-    ToProto(name, properties, message->add_buckets());
+    v1::Bucket* const bucket = message->add_buckets();
+    ToProto(name, properties, bucket);
+    bucket->set_removed_before(RemovalEdgeOf(state, name).value());
   }
   for (const PartitionHomes& partition : state.placement) {
     ToProto(partition, message->add_placement());

@@ -100,7 +100,13 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(CatalogHost* host,
   BucketStore* const store = host->store();
   std::vector<std::string> warnings;
   const auto state = host->state();
-  const Epoch whole = EdgesOf(RecordedTtlPast(*state, request.bucket), store->NowSeconds()).whole;
+  const BucketEdges edges = EdgesOf(RecordedTtlPast(*state, request.bucket), store->NowSeconds());
+  if (edges.WasRemovedEarly(request.range)) {
+    warnings.emplace_back(
+        "chunks whose manifests were removed early (watermark_free_percent) stay on the disks "
+        "until their segments are removed");
+  }
+  const Epoch whole = edges.whole;
   const bool has_expired =
       whole != Epoch() && request.range.first.value() < whole.value() + kHourSeconds;
   for (const auto& [name, view] : views.by_name) {

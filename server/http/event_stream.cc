@@ -137,7 +137,8 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       passes_over_(wishes.passes_over_unreadable),
       is_strict_(wishes.is_strict),
       on_removed_(std::move(wishes.on_removed)),
-      warnings_(std::move(wishes.warnings)) {
+      warnings_(std::move(wishes.warnings)),
+      find_loss_(std::move(wishes.find_loss)) {
   const auto* range = std::get_if<ReadRangeInput>(&input);
   allows_partial_ = range != nullptr && range->allow_partial;
   const ChunkFilter filter = range != nullptr ? range->filter : ChunkFilter();
@@ -192,6 +193,11 @@ BodyStream::Piece EventStream::End() const {
     return {.kind = Piece::Kind::kFailed, .bytes = {}, .status = ListIsPartial()};
   }
   Piece end{.kind = Piece::Kind::kEnd, .bytes = {}, .status = {}};
+  if (const std::string loss = find_loss_ ? find_loss_() : ""; !loss.empty()) {
+    if (is_strict_)
+      return {.kind = Piece::Kind::kFailed, .bytes = {}, .status = DataLoss("{}", loss)};
+    end.trailers.push_back(WarningHeader(loss));
+  }
   if (inbox_->is_partial()) end.trailers.emplace_back("X-Carillon-Partial", "true");
   if (unreadable_ > 0) {
     end.trailers.emplace_back(kUnreadableTrailer,

@@ -53,6 +53,9 @@ class EventStream final : public BodyStream {
     std::function<void(const ChunkKey&)> on_removed = {};
     // If set, the warnings that it holds at the end become trailers.
     std::shared_ptr<const std::vector<std::string>> warnings = {};
+    // If set, it is called at the end, and returns a warning if events may have vanished during the
+    // read. The warning becomes a trailer, or fails a strict body.
+    std::function<std::string()> find_loss = {};
   };
   // `input`, a ReadRangeInput or GetChunksInput, has the id `request`. It holds `permit` to its
   // end.
@@ -95,6 +98,7 @@ class EventStream final : public BodyStream {
   bool is_filtered_ = false;     // chunks are left out for their keys
   const std::function<void(const ChunkKey&)> on_removed_;
   const std::shared_ptr<const std::vector<std::string>> warnings_;
+  const std::function<std::string()> find_loss_;
   std::uint64_t unreadable_ = 0;
   std::string first_unreadable_;
   StreamItem waiting_;  // for fetch_, while there is one

@@ -2,9 +2,11 @@
 
 #include <limits>
 
+#include "base/model/early_removal_warning.h"
 #include "query/events/expired_range.h"
 #include "query/functions/work_budget.h"
 #include "query/parser/log_definitions.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/http/event_stream.h"
 #include "server/http/follow_stream.h"
 #include "server/http/problem_json.h"
@@ -110,6 +112,17 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
         order->range.bucket, *bucket, order->range.range, WallSeconds(context.clock->WallNow()));
     if (!warning.empty()) response.headers.push_back(WarningHeader(warning));
   }
+  std::function<std::string()> find_loss =
+      [node, clock = context.clock, bucket = order->range.bucket, range = order->range.range] {
+        const SharedState current = node->state();
+        if (!current) return std::string();
+        return EarlyRemovalWarning(bucket, EdgesOf(*current, bucket, WallSeconds(clock->WallNow())),
+                                   range);
+      };
+  if (const std::string warning = find_loss(); !warning.empty()) {
+    response.headers.push_back(WarningHeader(warning));
+    find_loss = nullptr;
+  }
   order->range.request = node->NewRequest();
   const RequestId id = order->range.request;
   response.stream =
@@ -119,7 +132,8 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                                         .passes_over_unreadable = true,
                                                         .is_strict = order->is_strict,
                                                         .trace = request.visit.trace,
-                                                        .warnings = std::move(order->warnings)},
+                                                        .warnings = std::move(order->warnings),
+                                                        .find_loss = std::move(find_loss)},
                                     std::move(permit));
   reply(std::move(response));
 }

@@ -13,6 +13,7 @@
 #include "server/members/activity_report.h"
 #include "server/members/problem_reports.h"
 #include "server/node/node.h"
+#include "server/shell/core_problems.h"
 
 namespace carillon {
 namespace {
@@ -248,6 +249,10 @@ void MemberReports::AddCollectors(const ClusterState& state, Reports* reports) {
 ClusterProblems MemberReports::WithOwnProblems(ClusterProblems of_others) {
   // Every node knows all collectors, so this advice is not in the nodes' reports.
   for (ClusterProblem& advice : collectors_.Advice(SystemClock().Now())) {
+    of_others.push_back(std::move(advice));
+  }
+  const std::uint64_t now = WallSeconds(core_->clock().WallNow());
+  for (ClusterProblem& advice : ProblemsOfEarlyRemoval(*core_->node()->state(), now)) {
     of_others.push_back(std::move(advice));
   }
   for (ClusterProblem& own : core_->OwnProblems()) {

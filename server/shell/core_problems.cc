@@ -5,6 +5,8 @@
 #include <tuple>
 
 #include "base/contains.h"
+#include "base/model/early_removal_warning.h"
+#include "base/model/epoch_set.h"
 #include "base/model/problem_table.h"
 #include "base/text/units.h"
 #include "ring/report/cluster_problems.h"
@@ -59,6 +61,20 @@ ClusterProblems ProblemsOfCatchUp(const std::string& node, std::size_t partition
 }
 
 }  // namespace
+
+ClusterProblems ProblemsOfEarlyRemoval(const ClusterState& state, std::uint64_t now_seconds) {
+  ClusterProblems problems;
+  for (const auto& [bucket, edges] : state.removal_edges) {
+    std::string text =
+        EarlyRemovalWarning(bucket, EdgesOf(state, bucket, now_seconds), kEveryEpoch);
+    if (text.empty()) continue;
+    problems.push_back({.kind = KnownKind("removed_early"),
+                        .buckets = {bucket},
+                        .text = std::move(text),
+                        .next = "add disk space, or shorten the ttl"});
+  }
+  return problems;
+}
 
 std::vector<DirectorySpace> SpaceOfDirectories(const std::vector<std::string>& directories) {
   std::vector<DirectorySpace> spaces;

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
+#include "base/model/early_removal_warning.h"
 #include "base/model/event_name.h"
 #include "query/events/division_check.h"
 #include "query/events/expired_range.h"
@@ -153,12 +154,23 @@ void WarnOfExpiredRange(QueryState* state) {
                                    "a backup (carillon sql --backup)");
 }
 
+void WarnOfEarlyRemoval(QueryState* state) {
+  for (const std::string* name : {&state->source->bucket, &state->source->view}) {
+    const std::string warning =
+        EarlyRemovalWarning(*name, state->store->Edges(*name), state->SecondsToRead());
+    if (!warning.empty()) state->answer.warnings.push_back(warning);
+  }
+}
+
 }  // namespace
 
 void AddQueryWarnings(const sql::Query& query, QueryState* state) {
   WarnOfUnknownFields(query, state);
   WithdrawNeedlessWarnings(state);
-  if (state->request->warns_of_expiry) WarnOfExpiredRange(state);
+  if (state->request->warns_of_expiry) {
+    WarnOfExpiredRange(state);
+    WarnOfEarlyRemoval(state);
+  }
   if (state->undecodable > 0) {
     state->answer.warnings.push_back(fmt::format(
         "skipped {} that cannot be decoded as events, such as {}",

@@ -366,7 +366,8 @@ void AddProperties(Command* verb, BucketOptions* options) {
   verb->Value("--sync", &options->sync,
               "always, interval, or os: when acknowledged bytes are synced");
   verb->Size("--max-chunk-bytes", &options->max_chunk_bytes, "largest chunk, up to 8MiB");
-  verb->Size("--quota", &options->quota, "bytes a second that each node accepts: 50MB; 0: no limit");
+  verb->Size("--quota", &options->quota,
+             "bytes a second that each node accepts: 50MB; 0: no limit");
   verb->Value("--rack-quorum", &options->rack_quorum,
               "on or off: a commit needs w racks, and reads survive a lost rack");
   verb->Value("--columns", &options->columns, "on or off: build column files for faster queries");
