@@ -136,8 +136,8 @@ Watermarks::Marks Watermarks::MarksAfter(const Known& known, const std::string& 
     }
     const std::optional<Epoch> mark = least_live ? least_live : greatest;
     if (is_new || !mark || *mark <= Seal::kNothing) continue;
-    const auto [said, fresh] = marks.emplace(dc, *mark);
-    if (!fresh) said->second = std::max(said->second, *mark);
+    // A writer's clock may be ahead.
+    marks[dc] = std::max(marks[dc], std::min(*mark, Epoch(now_seconds)));
   }
   return marks;
 }

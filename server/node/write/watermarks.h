@@ -24,7 +24,8 @@ struct HeardSeal {
 //
 // A writer is live from its first seal until it says that it leaves, and for kWriterLifeSeconds
 // after its last seal at most. When none is live, the greatest seal stands. What was complete once
-// stays complete: a writer that begins there adds late events.
+// stays complete: a writer that begins there adds late events. No second is complete before it has
+// begun.
 //
 // A seal may only be heard when everything that it promises is durable. So what a list may call
 // complete is what was sealed before its manifests were read: take Known then, and ask MarksAfter

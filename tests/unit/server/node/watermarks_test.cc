@@ -42,7 +42,7 @@ TEST_F(WatermarksTest, ForgetWritersThatHaveLeftButNeitherASilentOneNorTheGreate
     Hear(second | Seal::kLeaves, second, second);
   }
   EXPECT_LT(marks_.KnownOf("e").seals.size(), 3 * Watermarks::kWriterLifeSeconds);
-  EXPECT_EQ(MarkAt(4000), 9000u);
+  EXPECT_EQ(MarkAt(9000), 9000u);
   Hear(1, 10, 4000);
   EXPECT_EQ(MarkAt(4000), 50u);
 }
@@ -62,6 +62,12 @@ TEST_F(WatermarksTest, DoNotWaitForAWriterThatWentAway) {
   Hear(2, 400, 400);
   EXPECT_EQ(MarkAt(400), 400u);
   EXPECT_EQ(MarkAt(100'000), 400u);
+}
+
+TEST_F(WatermarksTest, StopAtThePresent) {
+  Hear(1, 340);
+  EXPECT_EQ(MarkAt(100), 100u);
+  EXPECT_EQ(MarkAt(500), 340u);
 }
 
 TEST_F(WatermarksTest, NeverGoBack) {
@@ -110,7 +116,7 @@ TEST_F(WatermarksTest, OneSealCountsForAllBucketsOfAWriter) {
   EXPECT_EQ(MarkAt(111, "c"), 95u);  // it never wrote there
   Hear(9, 200, 100, "b");
   Hear(7 | Seal::kOfAllBuckets | Seal::kLeaves, 111, 112, "a");
-  EXPECT_EQ(MarkAt(112, "b"), 200u);
+  EXPECT_EQ(MarkAt(200, "b"), 200u);
 }
 
 TEST_F(WatermarksTest, AreKnownToWhomIsToldWhatIsHeard) {
