@@ -100,10 +100,11 @@ void ClaimCoordinator::Ask(Outbox* out) {
   SendVotes(out);
 }
 
-// Of those that are left, the one whose turn it is.
+// Of those that are left, the one whose turn it is. Too few for a majority do not begin a vote:
+// it would split the votes of the next attempt, which an earlier home may lead.
 void ClaimCoordinator::AskLead(std::uint32_t place) {
   Claim& claim = claims_[place];
-  if (claim.later == 0) return;
+  if (CountOf(claim.later) < groups_[claim.group].wanted) return;
   const int lead = std::countr_zero(claim.later);
   claim.later &= static_cast<Mask>(claim.later - 1);
   to_vote_[groups_[claim.group].homes[static_cast<std::size_t>(lead)]].own.push_back(place);

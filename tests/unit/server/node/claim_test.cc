@@ -98,6 +98,15 @@ class ClaimTest : public ThreeNodesFixture {
   std::uint64_t moves_ = 0;
 };
 
+TEST_F(ClaimTest, TheLastHomeDoesNotVoteAlone) {
+  Move({1, 2, 0}, {}, Phase::kStable);
+  Claim({IdOf(1)});
+  ReplyWith(To(TakeAsked<ReplicaClaims>(), 2), Unavailable("down"));
+  ReplyWith(To(TakeAsked<ReplicaClaims>(), 3), Unavailable("down"));
+  EXPECT_THAT(Take<StoreClaims>(), IsEmpty());
+  EXPECT_THAT(TakeVerdicts(), IsEmpty());
+}
+
 TEST_F(ClaimTest, AsksEveryHomeOnceForAllIdsTheFirstOneBeforeTheOthers) {
   Claim({IdOf(1), IdOf(2), IdOf(3), IdOf(1)});
   EXPECT_THAT(TakeAsked<ReplicaClaims>(), IsEmpty());
