@@ -65,6 +65,8 @@ struct PutChunkInput {
   std::uint32_t computed_crc = 0;
   // It replaces a chunk of the same second. From kLevel5 on, that second may be hidden.
   bool is_successor = false;
+  // Another writer may put the same key at once: the replicas are asked in turn (ReplicaWrites).
+  bool in_turn = false;
 };
 struct CommitInput {
   RequestId request;
@@ -112,6 +114,7 @@ struct ReadRangeInput {
   ChunkFilter filter;
   std::uint64_t max_events = 0;  // 0: no limit
   bool allow_partial = false;    // as above
+  bool reports_expiry = false;   // a hole that expiry makes behind the first chunk is an error
 };
 // The consumer of a stream can take `items` more.
 struct CreditInput {

@@ -69,7 +69,8 @@ void PutCoordinator::Write(Outbox* out) {
                            .value_crc = input_.value_crc,
                            .ttl_seconds = ttl,
                            .sync = bucket.sync},
-                input_.bucket, out);
+                input_.bucket, out, input_.in_turn);
+  Conclude(out);
 }
 
 void PutCoordinator::Handle(const WriteDone& done, Outbox* out) {

@@ -23,7 +23,8 @@ const StorePlace& PlaceOf(const ReplicaWrite& message) {
 
 }  // namespace
 
-void ReplicaWrites::Start(ReplicaWrite message, const std::string& bucket, Outbox* out) {
+void ReplicaWrites::Start(ReplicaWrite message, const std::string& bucket, Outbox* out,
+                          bool in_turn) {
   const Scene& scene = out->scene();
   const ClusterState& state = *scene.state;
   *this = ReplicaWrites();
@@ -50,6 +51,15 @@ void ReplicaWrites::Start(ReplicaWrite message, const std::string& bucket, Outbo
   fallback_at_ = scene.time.now + kFallbackAfter;
   give_up_at_ = scene.time.now + kGiveUpAfter;
   for (const MemberIndex home : members) slots_.push_back({.home = home});
+  in_turn_ = in_turn;
+  if (in_turn_) {
+    for (Slot& slot : slots_) {
+      slot.queued = scene.IsUp(slot.home);
+      if (!slot.queued) error_ = Unavailable("node {} is down", state.members[slot.home].name);
+    }
+    Judge();
+    return ContinueTurns(out);
+  }
   for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
     const MemberIndex home = slots_[slot].home;
     if (scene.IsUp(home) || !AskFallback(slot, out)) Ask(slot, home, out);
@@ -80,6 +90,37 @@ bool ReplicaWrites::AskFallback(std::size_t slot, Outbox* out) {
   return true;
 }
 
+void ReplicaWrites::AskNextInTurn(Outbox* out) {
+  const auto next = std::ranges::find(slots_, true, &Slot::queued);
+  if (next == slots_.end()) return;
+  next->queued = false;
+  Ask(static_cast<std::size_t>(next - slots_.begin()), next->home, out);
+  fallback_at_ = out->scene().time.now + kFallbackAfter;
+  out->WakeAt(fallback_at_);
+}
+
+void ReplicaWrites::ContinueTurns(Outbox* out) {
+  if (verdict_ == Verdict::kWaiting) return AskNextInTurn(out);
+  if (verdict_ != Verdict::kMet) return;
+  in_turn_ = false;
+  for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
+    if (slots_[slot].queued) {
+      AskNextInTurn(out);
+    } else if (!slots_[slot].acked) {
+      AskFallback(slot, out);
+    }
+  }
+}
+
+// Passing a slow home that the write needs anyway gains nothing, and risks a tie.
+bool ReplicaWrites::CanSkipSilentHomes() const {
+  return std::ranges::all_of(quorums_, [&](const Quorum& quorum) {
+    return std::ranges::count_if(slots_, [&](const Slot& slot) {
+             return (slot.acked || slot.queued) && Contains(quorum.homes, slot.home);
+           }) >= quorum.wanted;
+  });
+}
+
 void ReplicaWrites::Handle(const WriteDone& done, Outbox* out) {
   const auto found = std::find_if(asked_.begin(), asked_.end(), [&](const Asked& asked) {
     return asked.operation == done.operation;
@@ -102,17 +143,19 @@ void ReplicaWrites::Handle(const WriteDone& done, Outbox* out) {
   } else if (done.status.code() == StatusCode::kAlreadyExists &&
              std::holds_alternative<ReplicaPut>(message_)) {
     contested_ = true;
+    if (in_turn_ && verdict_ == Verdict::kWaiting) verdict_ = Verdict::kLost;
     // A removal wins over the bytes of other replicas, and the writer must hear of it.
     if (KeyConflictOf(error_) != KeyConflict::kRemoved) error_ = done.status;
   } else {
     if (!contested_) error_ = done.status;
     if (!IsWorthAnother(done.status)) {
       if (verdict_ == Verdict::kWaiting) verdict_ = Verdict::kLost;
-    } else if (!slot.acked && verdict_ != Verdict::kLost) {
+    } else if (!in_turn_ && !slot.acked && verdict_ != Verdict::kLost) {
       AskFallback(index, out);
     }
   }
   Judge();
+  if (in_turn_) ContinueTurns(out);
 }
 
 void ReplicaWrites::HandleTime(Outbox* out) {
@@ -123,7 +166,9 @@ void ReplicaWrites::HandleTime(Outbox* out) {
     return;
   }
   if (now < fallback_at_) return;
-  if ((verdict_ == Verdict::kWaiting && !contested_) || verdict_ == Verdict::kMet) {
+  if (in_turn_) {
+    if (CanSkipSilentHomes()) ContinueTurns(out);
+  } else if ((verdict_ == Verdict::kWaiting && !contested_) || verdict_ == Verdict::kMet) {
     for (std::size_t i = 0; i < slots_.size(); ++i) {
       if (!slots_[i].acked && slots_[i].waiting > 0) AskFallback(i, out);
     }
@@ -148,7 +193,8 @@ bool ReplicaWrites::IsMet(const Quorum& quorum) const {
 bool ReplicaWrites::CanBeMet(const Quorum& quorum) const {
   const std::vector<MemberIndex>& homes = quorum.homes;
   const auto able = std::count_if(slots_.begin(), slots_.end(), [&](const Slot& slot) {
-    return (contested_ ? slot.home_acked || slot.home_waiting : slot.acked || slot.waiting > 0) &&
+    return (contested_ ? slot.home_acked || slot.home_waiting
+                       : slot.acked || slot.waiting > 0 || slot.queued) &&
            std::find(homes.begin(), homes.end(), slot.home) != homes.end();
   });
   return able >= WantedOf(quorum);

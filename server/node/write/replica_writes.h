@@ -20,6 +20,10 @@ namespace carillon {
 // and a majority is wanted even if w is less: of two writers at most one is acknowledged from then
 // on. Who has other bytes keeps them until a commit decides.
 //
+// A write *in turn* asks one live home after the other until it is met, and is lost at the first
+// home with other bytes. So two writers of one key cannot each take half of the homes that are up.
+// Fallbacks get such a write only once it is met.
+//
 //   Start --> waiting --w in each set--> met --the rest answered--> settled
 //                 \--can no longer be met, refused, or the time is up--> lost
 //
@@ -41,7 +45,7 @@ class ReplicaWrites {
   // Asks every home. `message`'s place and bucket decide which they are. Call once, first; again
   // only to begin anew under a newer cluster state.
   // Requires: the bucket exists.
-  void Start(ReplicaWrite message, const std::string& bucket, Outbox* out);
+  void Start(ReplicaWrite message, const std::string& bucket, Outbox* out, bool in_turn = false);
 
   // A replica's word; one of an unknown operation changes nothing.
   void Handle(const WriteDone& done, Outbox* out);
@@ -49,7 +53,10 @@ class ReplicaWrites {
   void HandleTime(Outbox* out);
 
   // Members have other places in a newer cluster state: no more fallbacks are asked.
-  void AskNobodyElse() { fallbacks_.clear(); }
+  void AskNobodyElse() {
+    fallbacks_.clear();
+    in_turn_ = false;
+  }
 
   Verdict verdict() const { return verdict_; }
   // Nothing is under way any more.
@@ -57,9 +64,11 @@ class ReplicaWrites {
   const Status& error() const { return error_; }
   std::uint32_t acks() const { return acks_; }
   bool already_stored() const { return already_stored_; }
-  // It is refused, because some member has other bytes under the key, and others have stored it.
+  // It is refused, because some member has other bytes under the key, and others may have stored
+  // it.
   bool left_other_bytes() const {
-    return contested_ && acks_ > 0 && !already_stored_ && verdict_ == Verdict::kLost;
+    return contested_ && (in_turn_ || (acks_ > 0 && !already_stored_)) &&
+           verdict_ == Verdict::kLost;
   }
   std::uint32_t sent_to_others() const { return sent_to_others_; }
   StateVersion version() const { return version_; }
@@ -70,6 +79,7 @@ class ReplicaWrites {
     bool acked = false;
     bool home_acked = false;      // itself, no fallback
     bool home_waiting = false;    // it was asked and has not answered
+    bool queued = false;          // the home is up, and its turn has not come
     std::uint32_t fallbacks = 0;  // asked in its place so far
     std::uint32_t waiting = 0;    // operations under way
   };
@@ -82,6 +92,9 @@ class ReplicaWrites {
   void Ask(std::size_t slot, MemberIndex member, Outbox* out);
   // False: there is nobody left.
   bool AskFallback(std::size_t slot, Outbox* out);
+  void AskNextInTurn(Outbox* out);
+  void ContinueTurns(Outbox* out);
+  bool CanSkipSilentHomes() const;
   void Judge();
   bool IsMet(const Quorum& quorum) const;
   bool CanBeMet(const Quorum& quorum) const;
@@ -101,6 +114,7 @@ class ReplicaWrites {
   std::uint32_t acks_ = 0;
   std::uint32_t sent_to_others_ = 0;
   bool already_stored_ = false;
+  bool in_turn_ = false;    // until the write is met
   bool contested_ = false;  // somebody has other bytes under the key
 };
 
