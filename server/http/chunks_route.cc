@@ -64,9 +64,10 @@ std::string MembersOfValue(ByteSpan value) {
 }  // namespace
 
 StatusOr<PutChunkInput> ParsePutChunk(HttpRequest request) {
-  // HandlePutBlob takes `commit` and `seal`. The error for a misspelt parameter lists them too.
-  ASSIGN_OR_RETURN(const QueryString query,
-                   QueryString::Parse(request.query, {"bucket", "commit", "seal"}));
+  // HandlePutBlob takes all but `bucket`. The error for a misspelt parameter lists them too.
+  ASSIGN_OR_RETURN(
+      const QueryString query,
+      QueryString::Parse(request.query, {"bucket", "commit", "seal", "seal_epoch", "leaves"}));
   PutChunkInput input;
   ASSIGN_OR_RETURN(input.bucket, BucketOf(query));
   RETURN_IF_ERROR(ParseChunkKey(request.parameter).status());
@@ -116,7 +117,8 @@ void HandleGetChunk(const RouteContext& context, HttpRequest request, Reply repl
 }
 
 void HandlePutChunk(const RouteContext& context, HttpRequest request, Reply reply) {
-  if (FirstValueOf(request.query, "commit") || FirstValueOf(request.query, "seal")) {
+  for (const char* const of_blob : {"commit", "seal", "seal_epoch", "leaves"}) {
+    if (!FirstValueOf(request.query, of_blob)) continue;
     return HandlePutBlob(context, std::move(request), std::move(reply));
   }
   const NodeLoop::TraceRef trace = request.visit.trace;

@@ -1,5 +1,6 @@
 #include "server/http/post_route.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/checksum.h"
@@ -50,9 +51,28 @@ StatusOr<PostRequest> ParsePost(HttpRequest http) {
   return post;
 }
 
+StatusOr<std::optional<Seal>> ParseBlobSeal(const QueryString& query, Epoch second) {
+  const std::optional<std::string> writer = query.Find("seal");
+  const std::optional<std::string> epoch = query.Find("seal_epoch");
+  ASSIGN_OR_RETURN(const bool leaves, query.Flag("leaves"));
+  if (!writer && (epoch || leaves)) return InvalidArgument("seal_epoch and leaves need seal");
+  if (!writer) return std::optional<Seal>();
+  Seal seal{.epoch = second};
+  ASSIGN_OR_RETURN(seal.writer,
+                   ParseDecimal("seal, the writer's number,", *writer, Seal::kMarks - 1));
+  if (leaves) seal.writer |= Seal::kLeaves;
+  if (epoch) {
+    ASSIGN_OR_RETURN(const std::uint64_t sealed,
+                     ParseDecimal("seal_epoch", *epoch, second.value()));
+    seal.epoch = std::max(Epoch(sealed), Seal::kNothing);
+  }
+  return std::optional(seal);
+}
+
 StatusOr<PostRequest> ParseBlob(HttpRequest http) {
-  ASSIGN_OR_RETURN(const QueryString query,
-                   QueryString::Parse(http.query, {"bucket", "commit", "seal"}));
+  ASSIGN_OR_RETURN(
+      const QueryString query,
+      QueryString::Parse(http.query, {"bucket", "commit", "seal", "seal_epoch", "leaves"}));
   ASSIGN_OR_RETURN(const bool commits, query.Flag("commit"));
   if (!commits) return InvalidArgument("give commit=1, or neither commit nor seal");
   if (http.has_content_range) return InvalidArgument("send the whole blob, without Content-Range");
@@ -69,11 +89,7 @@ StatusOr<PostRequest> ParseBlob(HttpRequest http) {
   if (post.coding == ContentCoding::kIdentity || post.body.empty()) {
     post.coding = CodingOfBlob(post.body);
   }
-  if (const std::optional<std::string> writer = query.Find("seal")) {
-    ASSIGN_OR_RETURN(const std::uint64_t number,
-                     ParseDecimal("seal, the writer's number,", *writer, Seal::kMarks - 1));
-    post.seal = Seal{.writer = number, .epoch = key.epoch};
-  }
+  ASSIGN_OR_RETURN(post.seal, ParseBlobSeal(query, key.epoch));
   return post;
 }
 
@@ -85,11 +101,12 @@ HttpResponse PostProblem(const Status& status, bool is_blob = false) {
   return Problem(status);
 }
 
-// The body is a collector's, with `line` and `deleted` added.
+// The body is a collector's, with `line`, `deleted`, and `already_stored` added.
 HttpResponse PostResponse(const PostCounts& counts) {
   JsonWriter json;
   json.Field("accepted", counts.accepted).Field("rejected", counts.rejected);
   if (counts.deleted > 0) json.Field("deleted", counts.deleted);
+  if (counts.already_stored) json.Key("already_stored").Bool(true);
   if (!counts.warnings.empty()) {
     json.Key("warnings").BeginArray();
     for (const std::string& warning : counts.warnings) json.Text(warning);
@@ -132,7 +149,9 @@ void HandlePostEvents(const RouteContext& context, HttpRequest request, Reply re
 }
 
 void HandlePutBlob(const RouteContext& context, HttpRequest request, Reply reply) {
-  StoreEvents(context, ParseBlob(std::move(request)), std::move(reply));
+  StatusOr<PostRequest> blob = ParseBlob(std::move(request));
+  if (!blob.ok()) context.core->metrics()->CountRejectedEvents(1);
+  StoreEvents(context, std::move(blob), std::move(reply));
 }
 
 }  // namespace carillon

@@ -13,7 +13,8 @@ inline constexpr std::size_t kMaxIdempotencyKeyBytes = 255;
 
 void HandlePostEvents(const RouteContext& context, HttpRequest request, Reply reply);
 
-// PUT /v1/chunks/KEY?commit=1&bucket&seal: stores and commits a blob (server/ingest/blob.h).
+// PUT /v1/chunks/KEY?commit=1&bucket&seal&seal_epoch&leaves: stores and commits a blob
+// (server/ingest/blob.h).
 void HandlePutBlob(const RouteContext& context, HttpRequest request, Reply reply);
 
 }  // namespace carillon

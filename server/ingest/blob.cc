@@ -1,5 +1,6 @@
 #include "server/ingest/blob.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -19,11 +20,28 @@ ContentCoding CodingOfBlob(ByteSpan body) {
   return body.starts_with("\x1f\x8b") ? ContentCoding::kGzip : ContentCoding::kIdentity;
 }
 
-StatusOr<CutBody> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, std::uint32_t max_chunk_bytes) {
+std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limits) {
+  const std::size_t size = DecodedBytesOf(body);
+  const std::size_t by_ratio = std::max(kFreeUnpackedBytes, body.size() * limits.max_ratio);
+  if (size == 0 || size > std::min(limits.max_bytes, by_ratio)) return std::nullopt;
+  // RFC 8878, 3.1.1.1: the window is the content of a single segment, or else in the sixth byte.
+  const bool is_single_segment = (static_cast<std::uint8_t>(body[4]) & 0x20) != 0;
+  const bool is_wide = is_single_segment
+                           ? size > std::size_t{1} << kMaxZstdWindowLog
+                           : static_cast<std::uint8_t>(body[5]) > (kMaxZstdWindowLog - 10) << 3;
+  if (is_wide) return std::nullopt;
+  StatusOr<Bytes> ndjson = DecodeChunkValue(body);
+  if (!ndjson.ok()) return std::nullopt;
+  return *std::move(ndjson);
+}
+
+StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
+                                  std::uint32_t max_chunk_bytes) {
+  const ByteSpan body = ndjson;
   if (ndjson.starts_with("\xef\xbb\xbf")) ndjson.remove_prefix(3);
-  CutBody cut;
-  Bytes lines;
-  lines.reserve(ndjson.size() + 1);
+  ChunkInfo info{.key = key};
+  bool is_unchanged = body.ends_with('\n');
+  Bytes lines;  // only once they differ from the body
   JsonDocument document;
   for (std::size_t number = 1; !ndjson.empty(); ++number) {
     const std::string_view line = TrimAny(TakeLine(&ndjson), " \t\r");
@@ -37,24 +55,29 @@ StatusOr<CutBody> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, std::uint32_
       return InvalidArgument("line {} is no JSON object: a blob has one event on each line",
                              number);
     }
-    lines.append(line).push_back('\n');
-    ++cut.counts.accepted;
+    if (is_unchanged && (line.data() != body.data() + info.raw_bytes ||
+                         body[info.raw_bytes + line.size()] != '\n')) {
+      is_unchanged = false;
+      lines = body.substr(0, info.raw_bytes);
+    }
+    if (!is_unchanged) lines.append(line).push_back('\n');
+    info.raw_bytes += line.size() + 1;
+    ++info.events;
   }
-  if (lines.empty()) return cut;
-  Bytes value = EncodeChunkValue(lines);
+  if (info.events == 0) return PostedChunk{.info = std::move(info), .value = {}};
+  const bool keeps_frame = is_unchanged && info.raw_bytes == body.size() && !frame.view().empty() &&
+                           frame.size() <= max_chunk_bytes;
+  const ByteSpan events = is_unchanged ? body.substr(0, info.raw_bytes) : ByteSpan(lines);
+  SharedBytes value = keeps_frame ? std::move(frame) : SharedBytes(EncodeChunkValue(events));
   if (value.size() > max_chunk_bytes) {
     return OutOfRange(
         "the blob compresses to {} bytes, and the bucket's max_chunk_bytes is {}: send its parts "
-        "as chunk0, chunk1, and so on",
+        "under successive numbers, such as chunk0 and chunk1",
         value.size(), max_chunk_bytes);
   }
-  const ChunkInfo info{.key = key,
-                       .events = cut.counts.accepted,
-                       .raw_bytes = lines.size(),
-                       .value_bytes = static_cast<std::uint32_t>(value.size()),
-                       .value_crc = Crc32c(value)};
-  cut.chunks.push_back({.info = info, .value = SharedBytes(std::move(value))});
-  return cut;
+  info.value_bytes = static_cast<std::uint32_t>(value.size());
+  info.value_crc = Crc32c(value.view());
+  return PostedChunk{.info = std::move(info), .value = std::move(value)};
 }
 
 }  // namespace carillon

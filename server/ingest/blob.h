@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/ingest/body_unpacker.h"
 #include "server/ingest/event_cutter.h"
@@ -12,10 +13,18 @@ namespace carillon {
 // The compression that the first bytes of `body` show: zstd, gzip, or none.
 ContentCoding CodingOfBlob(ByteSpan body);
 
-// Checks and counts the events of `ndjson`, and compresses them into one chunk. Blank lines, a byte
-// order mark, and the space around an event are left out. Without events there is no chunk.
+// Decompresses `body` if every reader accepts it as a chunk's value: one zstd frame that states its
+// size, with a small window. nullopt: the body needs a BodyUnpacker, or exceeds `limits`.
+std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limits);
+
+// Checks and counts the events of `ndjson`, and makes one chunk of them. Blank lines, a byte order
+// mark, and the space around an event are left out. If nothing is left out, the chunk's value is
+// `frame`, from which DecodeStorableFrame made `ndjson`; it may be empty. Without events, the
+// chunk has only its key.
+//
 // INVALID_ARGUMENT names the first line that is no JSON object. OUT_OF_RANGE: the chunk is too
 // large.
-StatusOr<CutBody> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, std::uint32_t max_chunk_bytes);
+StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
+                                  std::uint32_t max_chunk_bytes);
 
 }  // namespace carillon

@@ -34,6 +34,7 @@ struct PostCounts {
   std::size_t accepted = 0;
   std::size_t rejected = 0;
   std::size_t deleted = 0;            // of the accepted ones: ChunkWrites::deleted_events
+  bool already_stored = false;        // of a blob: an earlier request has committed these events
   std::vector<PostError> errors;      // the first kMaxPostErrors
   std::vector<std::string> warnings;  // about accepted events
 };

@@ -11,6 +11,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
+#include "base/checksum.h"
+#include "base/chunk/chunk_codec.h"
 #include "base/model/bucket_edges.h"
 #include "base/model/retry_hint.h"
 #include "base/model/system_buckets.h"
@@ -20,8 +22,10 @@
 #include "base/process/resource_limits.h"
 #include "base/process/work.h"
 #include "base/random.h"
+#include "base/time/backoff.h"
 #include "ring/changes/bucket_change.h"
 #include "server/ingest/blob.h"
+#include "server/ingest/blob_write.h"
 #include "server/ingest/chunk_writes.h"
 #include "server/shell/server_core.h"
 
@@ -29,9 +33,6 @@ namespace carillon {
 namespace {
 
 using WriteDoneCallback = std::function<void(ChunkWrites::Result)>;
-
-constexpr std::string_view kUseNextChunk =
-    "send further events of this second under the next chunk number";
 
 // Passes on the one value of a GetChunks.
 class StoredValue final : public StreamReceiver {
@@ -101,8 +102,8 @@ struct IngestService::Workers {
   LogPace warnings{1, std::chrono::minutes(1)};
 };
 
-// One request: Begin, Claim if it has a key, Cut, and rounds of writes. Its steps run on the
-// workers, one at a time.
+// One request: Begin, Claim if it has a key, Cut, and rounds of writes; or the calls of a
+// BlobWrite. Its steps run on the workers, one at a time.
 class IngestService::Job : public std::enable_shared_from_this<Job> {
  public:
   Job(const IngestService& service, PostRequest request, Lease memory, Done done)
@@ -133,14 +134,8 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     const SharedState state = core_->node()->state();
     ASSIGN_OR_RETURN(bucket_, BucketForPost(*state, rules_.target.bucket));
     generation_ = GenerationOfBucket(*state, rules_.target.bucket);
-    if (request_.coding != ContentCoding::kIdentity) {
-      thread_local BodyUnpacker unpacker;
-      const Bytes packed = std::exchange(request_.body, {});
-      RETURN_IF_ERROR(
-          unpacker.Unpack(request_.coding, packed, {.max_bytes = kMaxBodyBytes}, &request_.body));
-      RETURN_IF_ERROR(memory_.Cover(request_.body.size()));
-    }
-    if (request_.blob) return CheckBlob(*request_.blob);
+    if (request_.blob) return BeginBlob(*request_.blob, *state);
+    RETURN_IF_ERROR(Unpack());
     rules_.terms.max_chunk_bytes = bucket_.max_chunk_bytes;
     // Until an upgrade is finished, an older node may get the repeat, and must make the same
     // chunks.
@@ -174,6 +169,15 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   }
 
   bool MayWait() const { return !workers_->stopping && SystemClock().Now() < wait_until_; }
+
+  Status Unpack() {
+    if (request_.coding == ContentCoding::kIdentity) return OkStatus();
+    thread_local BodyUnpacker unpacker;
+    const Bytes packed = std::exchange(request_.body, {});
+    RETURN_IF_ERROR(
+        unpacker.Unpack(request_.coding, packed, {.max_bytes = kMaxBodyBytes}, &request_.body));
+    return memory_.Cover(request_.body.size());
+  }
 
   Status Claim() {
     const SharedState state = core_->node()->state();
@@ -243,7 +247,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     return Store(std::move(cut));
   }
 
-  Status CheckBlob(const ChunkKey& key) {
+  Status CheckBlobEpoch(const ChunkKey& key) const {
     const std::uint64_t now = WallSeconds(core_->clock().WallNow());
     if (key.epoch < EdgesOf({.ttl_seconds = bucket_.ttl_seconds}, now).shown) {
       return InvalidArgument("epoch {} is older than the bucket's ttl of {}; it is now {}",
@@ -253,23 +257,56 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
       return InvalidArgument("epoch {} is more than {} s in the future; it is now {}", key.epoch,
                              rules_.max_future_seconds, now);
     }
-    RETURN_IF_ERROR(memory_.Cover(2 * request_.body.size()));
-    ASSIGN_OR_RETURN(CutBody cut,
-                     ChunkOfBlob(key, std::exchange(request_.body, {}), bucket_.max_chunk_bytes));
-    return Store(std::move(cut));
+    return OkStatus();
   }
 
-  // A commit of its own, as the blob may be empty, or deleted since an earlier attempt.
-  Status SendSeal(const ChunkKey& key) {
-    Send(Commit{.bucket = rules_.target.bucket,
-                .epoch = key.epoch,
-                .dc = key.dc,
-                .seal = std::exchange(request_.seal, {})},
-         [self = shared_from_this()](ChunkWrites::Result result) {
-           self->Then([status = std::move(result.status)](Job* job) {
-             return status.ok() ? job->SendRound() : status;
-           });
-         });
+  Status BeginBlob(const ChunkKey& key, const ClusterState& state) {
+    BlobWrite::Blob blob{.bucket = rules_.target.bucket, .chunk = {}, .seal = request_.seal};
+    std::optional<Bytes> lines;
+    if (request_.coding == ContentCoding::kZstd)
+      lines = DecodeStorableFrame(request_.body, {.max_bytes = kMaxBodyBytes});
+    SharedBytes frame;
+    if (lines) {
+      frame = SharedBytes(std::exchange(request_.body, *std::move(lines)));
+      blob.frame_crc = Crc32c(frame.view());
+    } else {
+      RETURN_IF_ERROR(Unpack());
+    }
+    // If one fallback can acknowledge a repeat alone, or an older node gets the repeat, each
+    // attempt must make the same bytes.
+    if (state.level < kLevel8 || (bucket_.AcksWanted() == 1 && state.members.size() > 1))
+      frame = {};
+    RETURN_IF_ERROR(CheckBlobEpoch(key));
+    RETURN_IF_ERROR(memory_.Cover(2 * request_.body.size()));
+    ASSIGN_OR_RETURN(blob.chunk,
+                     ChunkOfBlob(key, request_.body, std::move(frame), bucket_.max_chunk_bytes));
+    Bytes().swap(request_.body);
+    core_->metrics()->CountValueBytesIn(blob.chunk.value.size());
+    RETURN_IF_ERROR(
+        memory_.Resize(std::min(memory_.size(), blob.chunk.value.size() + sizeof(Job))));
+    blob_ = std::make_unique<BlobWrite>(std::move(blob));
+    return SendBlobCall();
+  }
+
+  Status SendBlobCall() {
+    RETURN_IF_ERROR(CheckGeneration());
+    if (blob_->done()) return Succeed(blob_->counts());
+    const auto done = [self = shared_from_this()](Answer answer, SharedBytes value = {}) {
+      self->Then([answer = std::move(answer), value = std::move(value)](Job* job) {
+        return job->Continue(job->blob_->Handle(answer, value, job->MayWait()), &Job::SendBlobCall);
+      });
+    };
+    const RequestId id = core_->node()->NewRequest();
+    Input call = blob_->NextCall(id);
+    if (!std::holds_alternative<GetChunksInput>(call)) {
+      core_->node()->Ask(id, std::move(call), done, request_.trace);
+      return OkStatus();
+    }
+    const auto got = [id, done](ChunkWrites::Result result) {
+      done({.request = id, .status = std::move(result.status), .value = {}, .version = {}},
+           std::move(result.value));
+    };
+    core_->node()->Open(id, std::move(call), std::make_shared<StoredValue>(got), request_.trace);
     return OkStatus();
   }
 
@@ -285,23 +322,18 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     return SendRound();
   }
 
-  Status SendRound() {
+  Status CheckGeneration() const {
     const SharedState state = core_->node()->state();
-    if (GenerationOfBucket(*state, rules_.target.bucket) != generation_) {
-      return Unavailable("bucket {} was removed during the request", rules_.target.bucket);
-    }
+    if (GenerationOfBucket(*state, rules_.target.bucket) == generation_) return OkStatus();
+    return Unavailable("bucket {} was removed during the request", rules_.target.bucket);
+  }
+
+  Status SendRound() {
+    RETURN_IF_ERROR(CheckGeneration());
     std::vector<ChunkWrites::Call> calls = writes_->NextRound();
-    if (calls.empty() && request_.seal && request_.blob) return SendSeal(*request_.blob);
     if (calls.empty()) {
       counts_.deleted = writes_->deleted_events();
-      // The deleted events are gone, so new events under their key look like a repeat.
-      if (request_.blob && counts_.deleted > 0) {
-        counts_.warnings.push_back(fmt::format("nothing is stored: a deletion has changed {}; {}",
-                                               ToString(*request_.blob), kUseNextChunk));
-      }
-      ReportCounts();
-      Finish(std::move(counts_));
-      return OkStatus();
+      return Succeed(std::move(counts_));
     }
     results_.assign(calls.size(), {});
     unanswered_ = calls.size();
@@ -341,16 +373,32 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
         std::make_shared<StoredValue>(done), request_.trace);
   }
 
-  Status HandleRound() {
-    const StatusOr<Duration> pause = writes_->Handle(results_, MayWait());
-    if (request_.blob && pause.status().code() == StatusCode::kAborted) {
-      return AlreadyExists("chunk {} holds other events; {}", ToString(*request_.blob),
-                           kUseNextChunk);
-    }
+  Status HandleRound() { return Continue(writes_->Handle(results_, MayWait()), &Job::SendRound); }
+
+  Status Continue(const StatusOr<Duration>& pause, Step step) {
     RETURN_IF_ERROR(pause.status());
-    if (*pause == Duration::zero()) return SendRound();
-    After(*pause, &Job::SendRound);
+    if (*pause == Duration::zero()) return step(this);
+    After(*pause, std::move(step));
     return OkStatus();
+  }
+
+  Status Succeed(PostCounts counts) {
+    counts_ = std::move(counts);
+    ReportCounts();
+    Finish(std::move(counts_));
+    return OkStatus();
+  }
+
+  // Counts the events of a blob that a repeat would not store either; at least one.
+  void ReportRefusal(const ChunkKey& key, const Status& status) const {
+    if (IsAway(status) || status.code() == StatusCode::kResourceExhausted) return;
+    const std::size_t events =
+        blob_ ? blob_->counts().accepted
+              : ForEachEvent(request_.body, [](std::string_view) { return true; });
+    core_->metrics()->CountRejectedEvents(std::max<std::size_t>(events, 1));
+    if (!workers_->rejections.Take(SystemClock().Now())) return;
+    LogWarning("refused blob {} for bucket {}: {}", ToString(key), rules_.target.bucket,
+               Message(status));
   }
 
   // Many senders look only at the status, which is 200 if any event is accepted.
@@ -367,6 +415,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   }
 
   void Finish(StatusOr<PostCounts> result) {
+    if (request_.blob && !result.ok()) ReportRefusal(*request_.blob, result.status());
     memory_ = Lease();  // before the client can send its next request
     std::exchange(done_, nullptr)(std::move(result));
     busy_.reset();
@@ -384,6 +433,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   std::uint32_t ballot_ = 0;
   CutRules rules_;
   PostCounts counts_;
+  std::unique_ptr<BlobWrite> blob_;
   std::optional<ChunkWrites> writes_;
   std::vector<ChunkWrites::Result> results_;  // of the round; each call fills its own
   std::atomic<std::size_t> unanswered_ = 0;

@@ -36,6 +36,10 @@ TEST(ClusterSimTest, LosesNothingWhileHomesAreAway) {
   ExpectClean("cluster-hints", 35);
 }
 
+TEST(ClusterSimTest, StoresEachBlobOnceWhateverItsLoggerRepeats) {
+  ExpectClean("loggers", 24);
+}
+
 TEST(ClusterSimTest, LosesAndDoublesNothingOfABatchThatFailsInPart) {
   ExpectClean("cluster-backfill", 15);
 }
@@ -180,7 +184,7 @@ INSTANTIATE_TEST_SUITE_P(
         BrokenRule{"cluster-fence-script", "ack_after_fence"},
         BrokenRule{"cluster-rules", "settles_at_once"},
         BrokenRule{"cluster-rules", "reads_by_new_rule"},
-        BrokenRule{"cluster-rules", "settles_unpulled"},
+        BrokenRule{"cluster-rules", "settles_unpulled"}, BrokenRule{"loggers", "puts_at_once"},
         BrokenRule{"cluster-rivals", "commit_repairs_nothing"},
         BrokenRule{"cluster-rivals", "reads_believe_bytes"},
         BrokenRule{"cluster-removals", "removes_lines_only"},

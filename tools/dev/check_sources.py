@@ -66,7 +66,7 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "tools/postgres/rows/cells", "server/node/",
         "base/time/clock_correction",
         "base/ingest/", "server/ingest/body_events", "server/ingest/chunk_writes",
-        "server/ingest/event_cutter", "server/ingest/post_terms",
+        "server/ingest/event_cutter", "server/ingest/post_terms", "server/ingest/blob",
         "feed/services/copy/", "feed/services/replication/replicator",
         "feed/services/replication/replication_link", "feed/services/replication/deletions_to_repeat",
         "feed/services/exports/parquet_", "feed/services/exports/table_sql",

@@ -3,6 +3,7 @@
 #include "tests/sim/cluster/cluster_scenario.h"
 #include "tests/sim/cluster/first_start_scenario.h"
 #include "tests/sim/cluster/formation_scenario.h"
+#include "tests/sim/cluster/logger_scenario.h"
 #include "tests/sim/feed/backup_scenario.h"
 #include "tests/sim/feed/replication_scenario.h"
 #include "tests/sim/feed/retention_scenario.h"
@@ -13,7 +14,7 @@ namespace carillon {
 const std::vector<Scenario>& AllScenarios() {
   static const std::vector<Scenario> kAll = [] {
     std::vector<Scenario> all = ClusterScenarios();
-    all.insert(all.begin(), {FirstStartScenario(), FormationScenario()});
+    all.insert(all.begin(), {FirstStartScenario(), FormationScenario(), LoggerScenario()});
     all.insert(all.begin(), RegisterScenario());
     all.push_back(ReplicationScenario());
     all.push_back(BackupScenario());
