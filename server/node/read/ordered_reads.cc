@@ -259,7 +259,8 @@ void OrderedReads::EmitReady(Outbox* out) {
     } else if (slot.kind == Kind::kOfRange) {
       passed_.insert(slot.item.key);
       has_removed_ = has_removed_ || slot.removed;
-      if (slot.removed) continue;
+      if (slot.removed && !(is_expiry_an_error() && SaysExpired(slot.item.status))) continue;
+      has_begun_ = true;
     }
     out->Emit(std::move(slot.item));
     --credit_;

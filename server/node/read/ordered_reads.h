@@ -66,6 +66,10 @@ class OrderedReads {
   void PutFirst(std::size_t count);
   void GoPast() { has_removed_ = false; }
 
+  // Once a chunk of a range has been handed out, an expired one is handed out too, with its error.
+  void ReportExpiry() { reports_expiry_ = true; }
+  bool is_expiry_an_error() const { return reports_expiry_ && has_begun_; }
+
   void AddCredit(std::uint32_t items) { credit_ += items; }
   // Emits what is ready, in order, as far as the credit goes.
   void EmitReady(Outbox* out);
@@ -109,6 +113,8 @@ class OrderedReads {
   std::size_t bytes_ = 0;
   std::uint64_t credit_ = 0;
   bool wake_set_ = false;
+  bool reports_expiry_ = false;
+  bool has_begun_ = false;  // a chunk of a range was handed out
 };
 
 }  // namespace carillon

@@ -180,6 +180,7 @@ void RangeCoordinator::Start(Outbox* out) {
   const auto range = CheckRead(out->scene(), input_.bucket, input_.range, input_.filter);
   if (!range.ok()) return End(range.status(), out);
   input_.range = *range;
+  if (input_.reports_expiry) reads_.ReportExpiry();
   next_from_ = range->first;
   Scan(out);
 }
@@ -263,6 +264,14 @@ void RangeCoordinator::Conclude(Outbox* out) {
   scanning_ = false;
   Status status = page_.StatusUnlessPartial(input_.allow_partial);
   if (!status.ok()) return End(std::move(status), out);
+  if (reads_.is_expiry_an_error()) {
+    const auto left = CheckRead(out->scene(), input_.bucket, input_.range, input_.filter);
+    if (left.ok() && left->first > *next_from_) {
+      return End(
+          DataLoss("the seconds from {} to {} expired during the read", *next_from_, left->first),
+          out);
+    }
+  }
   std::vector<Second> seconds = page_.TakeSeconds();
   ApplyFilter(input_.filter, &seconds);
   for (Second& second : seconds) seconds_.push_back(std::move(second));

@@ -1,3 +1,4 @@
+#include "base/model/expiry.h"
 #include "tests/unit/server/node/node_fixture.h"
 
 namespace carillon {
@@ -10,7 +11,8 @@ class RangeTest : public NodeFixture {
                         .bucket = "events",
                         .range = {Epoch(kNow - 10), Epoch(kNow)},
                         .filter = std::move(filter),
-                        .max_events = max_events});
+                        .max_events = max_events,
+                        .reports_expiry = reports_expiry_});
   }
   void Credit(std::uint32_t items) { Step(CreditInput{.request = RequestId(1), .items = items}); }
   static Second SecondOf(std::uint64_t epoch, int chunks, const std::string& type = "WEB") {
@@ -41,6 +43,8 @@ class RangeTest : public NodeFixture {
     }
     return keys;
   }
+
+  bool reports_expiry_ = false;
 };
 
 TEST_F(RangeTest, EmitsChunksInEpochOrderWhateverOrderTheDiskAnswersIn) {
@@ -58,6 +62,35 @@ TEST_F(RangeTest, EmitsChunksInEpochOrderWhateverOrderTheDiskAnswersIn) {
                                       "1699999991:1:c:WEB:app:chunk1", "end 1699999991",
                                       "1699999992:1:c:WEB:app:chunk0", "end 1699999992"}));
   EXPECT_TRUE(TakeOne<StreamEnd>().status.ok());
+}
+
+TEST_F(RangeTest, AStrictReadReportsAnExpiredChunkOnlyBehindItsFirstOne) {
+  reports_expiry_ = true;
+  Read();
+  Credit(100);
+  const Second second = SecondOf(kNow - 9, 3);
+  Scanned({second});
+  const auto reads = Take<ReadChunk>();
+  Answer(reads.at(1));
+  for (const std::size_t i : {0, 2}) {
+    Step(ReadDone{.operation = reads.at(i).operation,
+                  .status = ChunkHasExpired(second.chunks[i].key)});
+  }
+  const auto items = Take<StreamItem>();
+  ASSERT_EQ(items.size(), 2u);
+  EXPECT_TRUE(items[0].status.ok());
+  EXPECT_TRUE(SaysExpired(items[1].status));
+}
+
+TEST_F(RangeTest, AStrictReadFailsIfItsNextPageHasExpired) {
+  reports_expiry_ = true;
+  Read();
+  Credit(100);
+  Scanned({SecondOf(kNow - 9, 1)}, Epoch(kNow - 8));
+  Answer(TakeOne<ReadChunk>());
+  time_.wall += std::chrono::seconds(BucketProperties().ttl_seconds);
+  Scanned({});
+  EXPECT_EQ(TakeOne<StreamEnd>().status.code(), StatusCode::kDataLoss);
 }
 
 TEST_F(RangeTest, SendsNothingWithoutCreditAndReadsOnlyAWindowAhead) {
