@@ -5,6 +5,7 @@
 #include "base/model/event_origin.h"
 #include "base/model/partial_warning.h"
 #include "base/time/event_time.h"
+#include "feed/change_cursor.h"
 
 namespace carillon {
 namespace {
@@ -27,8 +28,46 @@ Epoch SecondsBefore(Epoch epoch, std::uint64_t seconds) {
 }  // namespace
 
 Tail::Tail(Epoch from, Epoch now, TailLimits limits)
-    : limits_(limits), floor_(from > now ? from : Epoch(0)), window_first_(from) {
+    : limits_(limits),
+      floor_(from > now ? from : Epoch(0)),
+      window_first_(from),
+      first_after_gap_(from) {
   pending_.Add(SecondsFrom(from));
+}
+
+Tail::Tail(const TailPosition& position, TailLimits limits)
+    : limits_(limits),
+      floor_(position.floor),
+      cursor_(position.log_cursor),
+      is_resumed_(true),
+      window_first_(position.first),
+      first_after_gap_(position.first_after_gap) {
+  pending_.Add(SecondsFrom(position.first));
+}
+
+// Before the window, only the names in memory tell new chunks from old ones.
+std::optional<TailPosition> Tail::Position() const {
+  const std::optional<Epoch> oldest = OldestUnread();
+  const EpochRange before{.first = Epoch(0), .limit = window_first_};
+  if (!oldest || was_partial_ || pending_.FirstIn(before) || again_.FirstIn(before))
+    return std::nullopt;
+  return TailPosition{.log_cursor = cursor_,
+                      .first = *oldest,
+                      .first_after_gap = std::min(first_after_gap_, *oldest),
+                      .floor = floor_};
+}
+
+// Empty: the logs have no gap.
+std::string_view Tail::CauseOfGap(const BucketChanges& changes) const {
+  if (polled_at_ ? !changes.has_gap : !is_resumed_) return "";
+  const ChangeCursor before = ParseChangeCursor(cursor_).value_or(ChangeCursor());
+  const ChangeCursor after = ParseChangeCursor(changes.cursor).value_or(ChangeCursor());
+  for (const auto& [node, position] : before) {
+    if (!after.contains(node)) return "a node has left";
+    if (after.at(node).boot != position.boot) return "a node has restarted";
+  }
+  if (after.size() > before.size()) return "a node has joined or returned";
+  return changes.has_gap ? "this reader fell behind" : "";
 }
 
 // The first poll comes before the first list, so that no commit falls between them. Polls go on
@@ -61,6 +100,7 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
     }
   }
   pending_.Add(std::exchange(again_, {}));
+  const std::string_view gap = changes ? CauseOfGap(*changes) : "";
   if (changes) AddChanges(*changes);
   const bool had_whole_log = std::exchange(has_whole_log_, changes && !changes->is_local);
   if (!has_whole_log_ || !had_whole_log) {
@@ -72,12 +112,12 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
                       "upgrade is finished",
                       limits_.look_back_seconds));
     }
-  } else if (changes && changes->has_gap && polled_at_) {
+  } else if (!gap.empty()) {
+    window_first_ = first_after_gap_;
     pending_.Add(SecondsFrom(window_first_));
     notices_.push_back(fmt::format(
-        "the change log has a gap, because a node has restarted or this reader fell behind: late "
-        "events for the time before {} may be missing",
-        TextOfTime(static_cast<std::int64_t>(window_first_.value()) * kSecondUs)));
+        "the change log has a gap, because {}: late events for the time before {} may be missing",
+        gap, TextOfTime(static_cast<std::int64_t>(window_first_.value()) * kSecondUs)));
   }
   polled_at_ = second;
   poll_at_ = now + kPollInterval;
@@ -85,7 +125,7 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
 }
 
 std::optional<Epoch> Tail::OldestUnread() const {
-  if (!polled_at_) return std::nullopt;
+  if (!polled_at_) return is_resumed_ ? std::optional(window_first_) : std::nullopt;
   Epoch oldest = std::max(*polled_at_, floor_);
   for (const EpochSet* seconds : {&pending_, &again_}) {
     if (const auto first = seconds->FirstIn(kEveryEpoch)) oldest = std::min(oldest, first->first);
@@ -203,6 +243,7 @@ void Tail::RememberOutside(std::uint64_t hash) {
 // A slow replica may name a chunk after its second has left the window.
 void Tail::ShrinkWindow(Epoch first) {
   window_first_ = std::max(window_first_, first);
+  first_after_gap_ = std::max(first_after_gap_, first);
   while (!window_seconds_.empty() && window_seconds_.begin()->first < window_first_) {
     for (const std::uint64_t hash : window_seconds_.begin()->second) {
       if (window_.erase(hash) > 0) RememberOutside(hash);

@@ -17,6 +17,7 @@
 #include "base/model/epoch_set.h"
 #include "base/time/clock.h"
 #include "feed/missed_seconds.h"
+#include "feed/tail_position.h"
 
 namespace carillon {
 
@@ -44,6 +45,11 @@ class Tail {
 
   // If `from` is after `now`, nothing before `from` is printed.
   Tail(Epoch from, Epoch now, TailLimits limits);
+  // Continues another tail. It misses no chunk without a notice, but may print chunks again: those
+  // around the position, and after a gap in the log those of the other tail's window.
+  Tail(const TailPosition& position, TailLimits limits);
+  // Requires: the chunks that HandlePage returned are printed. nullopt: there is none right now.
+  std::optional<TailPosition> Position() const;
 
   enum class Step : std::uint8_t {
     kPoll,  // call ListChanges with cursor(), then HandleChanges
@@ -86,6 +92,7 @@ class Tail {
  private:
   using Hashes = std::unordered_set<std::uint64_t>;  // ChunkKeyHash
 
+  std::string_view CauseOfGap(const BucketChanges& changes) const;
   void AddChanges(const BucketChanges& changes);
   bool IsNew(const ChunkKey& chunk, std::span<const ChunkKey> removed);
   bool TakeName(const ChunkKey& chunk);
@@ -107,7 +114,9 @@ class Tail {
   EpochSet pending_;          // to be listed
   EpochSet again_;            // to be listed after the next poll
 
+  bool is_resumed_ = false;
   Epoch window_first_;
+  Epoch first_after_gap_;  // before `window_first_` only in a resumed tail
   std::map<Epoch, std::vector<std::uint64_t>> window_seconds_;
   Hashes window_;
   // The key hashes of the chunks already seen in seconds before `window_first_`. To bound the

@@ -46,10 +46,10 @@ StatusOr<EventLines> ParseLines(const QueryString& parameters, const BucketPrope
 
 StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds,
                                   const ClusterState* state) {
-  ASSIGN_OR_RETURN(
-      const QueryString parameters,
-      QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type", "subtype", "limit",
-                                 "partial", "where", "with", "follow", "notices", "strict"}));
+  ASSIGN_OR_RETURN(const QueryString parameters,
+                   QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type",
+                                              "subtype", "limit", "partial", "where", "with",
+                                              "follow", "notices", "strict", "cursor"}));
   ASSIGN_OR_RETURN(RangeParameters range, ParseRange(parameters, now_seconds));
   EventsOrder order;
   const auto warnings = std::make_shared<std::vector<std::string>>();
@@ -64,12 +64,21 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   if (order.with_notices && !(order.follows && order.lines.with_key)) {
     return InvalidArgument("notices=1 needs follow=1 and with=key");
   }
+  if (const auto cursor = parameters.Find("cursor")) {
+    if (!order.follows || !order.lines.with_key)
+      return InvalidArgument("cursor needs follow=1 and with=key");
+    order.with_cursors = order.with_notices = true;
+    if (!cursor->empty()) {
+      ASSIGN_OR_RETURN(order.resumes, ParseTailPosition(*cursor));
+    }
+  }
   ASSIGN_OR_RETURN(order.is_strict, parameters.Flag("strict"));
   if (order.is_strict && range.allow_partial) return InvalidArgument("strict=1 excludes partial=1");
   order.range.bucket = std::move(range.bucket);
   order.range.range = range.range;
   order.range.filter = std::move(range.filter);
   order.range.allow_partial = range.allow_partial;
+  order.range.reports_expiry = order.is_strict;
   if (const auto limit = parameters.Find("limit")) {
     ASSIGN_OR_RETURN(order.max_events,
                      ParseDecimal("limit", *limit, std::numeric_limits<std::uint32_t>::max()));
@@ -103,6 +112,8 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                        FollowStream::Request{.range = std::move(order->range),
                                                              .lines = std::move(order->lines),
                                                              .with_notices = order->with_notices,
+                                                             .with_cursors = order->with_cursors,
+                                                             .resumes = std::move(order->resumes),
                                                              .trace = request.visit.trace},
                                        std::move(permit));
     return reply(std::move(response));

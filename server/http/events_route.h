@@ -1,16 +1,18 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "feed/tail_position.h"
 #include "query/events/event_lines.h"
 #include "ring/state/cluster_state.h"
 #include "server/http/router.h"
 
-// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices&strict: the
-// events of a range as NDJSON, or, with follow=1, new ones until the client goes.
+// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices&cursor&strict:
+// the events of a range as NDJSON, or, with follow=1, new ones until the client goes.
 namespace carillon {
 
 inline constexpr std::uint64_t kDefaultRangeSeconds = 300;
@@ -21,6 +23,8 @@ struct EventsOrder {
   EventLines lines = {};
   bool follows = false;  // without an end: from now on, unless told otherwise
   bool with_notices = false;
+  bool with_cursors = false;
+  std::optional<TailPosition> resumes = {};
   bool is_strict = false;  // as of EventStream::Wishes
   // Those of `lines.where`, which adds them while it is used.
   std::shared_ptr<const std::vector<std::string>> warnings = {};

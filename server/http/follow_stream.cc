@@ -23,8 +23,14 @@ BodyStream::Piece PieceOfText(Bytes text) {
   return {.kind = Kind::kBytes, .bytes = SharedBytes(std::move(text)), .status = {}};
 }
 
-Bytes NoticeLine(const std::string& notice) {
-  return JsonWriter().BeginObject().Field("notice", notice).EndObject().Take() + "\n";
+Bytes MemberLine(std::string_view name, const std::string& value) {
+  return JsonWriter().BeginObject().Field(name, value).EndObject().Take() + "\n";
+}
+
+Tail TailOf(const FollowStream::Request& request, Epoch now) {
+  const TailLimits limits{.max_remembered = FollowStream::kMaxRemembered};
+  return request.resumes ? Tail(*request.resumes, limits)
+                         : Tail(request.range.range.first, now, limits);
 }
 
 }  // namespace
@@ -69,8 +75,8 @@ FollowStream::FollowStream(const RouteContext& context, Request request, Lease p
       request_(std::move(request)),
       permit_(std::move(permit)),
       inbox_(std::make_shared<Inbox>()),
-      tail_(request_.range.range.first, Epoch(WallSeconds(context.clock->WallNow())),
-            {.max_remembered = kMaxRemembered}),
+      tail_(TailOf(request_, Epoch(WallSeconds(context.clock->WallNow())))),
+      cursor_(ParseChangeCursor(tail_.cursor()).value_or(ChangeCursor())),
       events_left_(request_.range.max_events) {}
 
 FollowStream::~FollowStream() {
@@ -112,6 +118,10 @@ void FollowStream::Take(const Answer& answer) {
       tail_.CheckTtl(name, bucket->ttl_seconds, second);
     }
     tail_.HandleChanges(ChangesOfBucket(*changes, name), context_.clock->Now(), second);
+    if (!sent_at_ && request_.with_cursors) {
+      first_lines_ += TakeNotices();
+      first_lines_ += TakeCursor();
+    }
     return;
   }
   const auto& page = std::get<SecondsAnswer>(answer.value);
@@ -145,12 +155,21 @@ Bytes FollowStream::TakeNotices() {
   Bytes lines;
   for (const std::string& notice : tail_.TakeNotices()) {
     if (request_.with_notices) {
-      lines += NoticeLine(notice);
+      lines += MemberLine("notice", notice);
     } else {
       LogInfo("http: follow=1 of {}: {}", request_.range.bucket, notice);
     }
   }
   return lines;
+}
+
+Bytes FollowStream::TakeCursor() {
+  const Instant now = context_.clock->Now();
+  if (!request_.with_cursors || now < cursor_due_) return {};
+  const std::optional<TailPosition> position = tail_.Position();
+  if (!position) return {};
+  cursor_due_ = now + std::chrono::seconds(1);
+  return MemberLine("cursor", EncodeTailPosition(*position));
 }
 
 BodyStream::Piece FollowStream::Next(std::function<void()> wake) {
@@ -168,7 +187,8 @@ BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
       events_left_ = events_->events_left();
       const std::string skipped = events_->DescribeUnreadable();
       events_.reset();
-      if (request_.with_notices && !skipped.empty()) return PieceOfText(NoticeLine(skipped));
+      if (request_.with_notices && !skipped.empty())
+        return PieceOfText(MemberLine("notice", skipped));
     }
     if (request_.range.max_events > 0 && events_left_ == 0) return Plain(Kind::kEnd);
     if (!chunks_.empty()) {
@@ -177,6 +197,9 @@ BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
     }
     if (Bytes notices = sent_at_ ? TakeNotices() : Bytes(); !notices.empty()) {
       return PieceOfText(std::move(notices));
+    }
+    if (Bytes cursor = sent_at_ ? TakeCursor() : Bytes(); !cursor.empty()) {
+      return PieceOfText(std::move(cursor));
     }
     if (!is_waiting_) BeginStep();
     std::optional<Answer> answer;
@@ -187,7 +210,7 @@ BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
     Take(*answer);
     // Only a list checks the filter, and its error must come before the head.
     if (!sent_at_ && std::holds_alternative<SecondsAnswer>(answer->value)) {
-      return Plain(Kind::kBytes);
+      return PieceOfText(std::move(first_lines_));
     }
   }
 }

@@ -34,7 +34,10 @@ class FollowStream final : public BodyStream {
     // If set, warnings that events may be missing from the stream (Tail::TakeNotices) go to the
     // client as {"notice":"..."}, and not to the log.
     bool with_notices = false;
-    NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
+    // If set, the stream has lines {"cursor":"..."}: first of all, and then at most once a second.
+    bool with_cursors = false;
+    std::optional<TailPosition> resumes = {};  // replaces `range.first`
+    NodeLoop::TraceRef trace = {};             // as NodeLoop::Open
   };
   // `context` and all that it names outlive it.
   FollowStream(const RouteContext& context, Request request, Lease permit);
@@ -49,6 +52,7 @@ class FollowStream final : public BodyStream {
   void Take(const Answer& answer);
   void ReadChunks();
   Bytes TakeNotices();
+  Bytes TakeCursor();
 
   const RouteContext& context_;
   const Request request_;
@@ -60,6 +64,8 @@ class FollowStream final : public BodyStream {
   std::deque<ChunkInfo> chunks_;         // listed, and not yet sent
   std::unique_ptr<EventStream> events_;  // of the first of them
   std::uint64_t events_left_;
+  Bytes first_lines_;  // follow the head
+  Instant cursor_due_;
   std::optional<Instant> sent_at_;  // nullopt: the head is not sent yet
 };
 

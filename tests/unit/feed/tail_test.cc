@@ -200,6 +200,44 @@ TEST_F(TailTest, AfterAGapListsItsWindowAndSaysWhatItCannotKnow) {
   EXPECT_THAT(tail_->TakeNotices(), ElementsAre(HasSubstr("before 2023-11-14T22:13:20")));
 }
 
+TEST_F(TailTest, AResumedTailPrintsWhatWasAddedSinceItsPosition) {
+  Add(kLongAgo, 1);
+  Begin();
+  const ChunkKey printed = Add(kStart, 2);
+  Run(100);
+  tail_.emplace(*ParseTailPosition(EncodeTailPosition(*tail_->Position())), TailLimits());
+  const ChunkKey late = Add(kLongAgo, 3);
+  const ChunkKey recent = Add(second_, 4);
+  EXPECT_THAT(Run(), ElementsAre(late, recent));
+  EXPECT_THAT(tail_->TakeNotices(), IsEmpty());
+  const ChunkKey unnamed = Add(kStart + 5, 5);
+  log_ = {.has_gap = true};
+  EXPECT_THAT(Run(), ElementsAre(printed, unnamed));
+}
+
+TEST_F(TailTest, HasNoPositionWhileALateChunkIsOnlyNamed) {
+  Begin();
+  Add(kLongAgo, 1);
+  tail_->HandleChanges(log_, now_, Epoch(second_));
+  EXPECT_FALSE(tail_->Position());
+}
+
+TEST_F(TailTest, NamesTheCauseOfAGap) {
+  const NodeId one(Uuid{{1}});
+  const NodeId two(Uuid{{2}});
+  const auto notices = [&](const ChangeCursor& after, bool has_gap) {
+    tail_.emplace(TailPosition{.log_cursor = EncodeChangeCursor({{one, {7, 1}}})}, TailLimits());
+    log_ = {.cursor = EncodeChangeCursor(after), .has_gap = has_gap};
+    Run();
+    return tail_->TakeNotices();
+  };
+  EXPECT_THAT(notices({{one, {7, 2}}}, false), IsEmpty());
+  EXPECT_THAT(notices({{one, {7, 99'999}}}, true), ElementsAre(HasSubstr("fell behind")));
+  EXPECT_THAT(notices({{one, {8, 1}}}, true), ElementsAre(HasSubstr("restarted")));
+  EXPECT_THAT(notices({{one, {7, 1}}, {two, {3, 1}}}, true), ElementsAre(HasSubstr("joined")));
+  EXPECT_THAT(notices({}, false), ElementsAre(HasSubstr("left")));
+}
+
 TEST_F(TailTest, ListsTheRecentSecondsOfNodesWithoutALog) {
   has_log_ = false;
   Begin();
