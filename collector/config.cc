@@ -106,7 +106,7 @@ const Key kKeys[] = {
      "# `dictionaries`; not with [send].",
      &CollectorConfig::dictionaries},
     {"claim_deadline_ms",
-     "How long events wait for the check for duplicates; then they are stored unchecked (ms).",
+     "How long events wait for the check for duplicates while the cluster commits promptly (ms).",
      Number{&CollectorConfig::claim_deadline_ms, 1, 60'000}},
     {"ack",
      "When events are acknowledged, unless their tenant sets it: local (on this disk),\n"

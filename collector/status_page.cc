@@ -57,9 +57,12 @@ std::string SpoolJson(const PipelineStats& stats, std::uint64_t limit_bytes) {
     AddCount(object, "bytes", stats.spool_bytes());
     AddCount(object, "limit_bytes", limit_bytes);
     AddCount(object, "waiting_bytes", stats.waiting_bytes);
-    AddCount(object, "chunks_waiting", stats.chunks_waiting);
+    // Readers take 0 for an empty spool, so events that wait for their claims count as a chunk.
+    const std::uint64_t unclaimed = stats.deduplicated.waiting_requests > 0 ? 1 : 0;
+    AddCount(object, "chunks_waiting", stats.chunks_waiting + unclaimed);
     AddNumber(object, "oldest_seconds", Seconds(stats.oldest));
     AddCount(object, "dead_letter_bytes", stats.dead_letter_bytes);
+    AddCount(object, "lately_unchecked", stats.deduplicated.lately_unchecked);
     object->AddText("id", fmt::format("{:08x}", stats.spool_id));
     if (stats.chunks_waiting > 0 && !stats.refusal.ok()) {
       object->AddText("refusal", Message(stats.refusal));

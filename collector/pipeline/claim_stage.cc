@@ -67,7 +67,7 @@ ClaimStage::Bundle* ClaimStage::FindBundle(const StagedRequest& request, TenantQ
   if (const auto found = gathering_.find(key); found != gathering_.end()) {
     return &bundles_.at(found->second);
   }
-  if (!tenant->breaker.Admit(now)) return nullptr;
+  if (!tenant->probe.IsImpaired(now) && !tenant->breaker.Admit(now)) return nullptr;
   const BundleId id = next_bundle_++;
   gathering_.emplace(key, id);
   ++tenant->bundles;
@@ -171,7 +171,11 @@ bool ClaimStage::DispatchOne(Tenants::value_type* tenant, Instant now, ClaimEffe
   if (bundle.unasked.empty()) asking.pop_front();
   ++bundle.calls;
   ++tenant->second.calls;
-  ClaimCall out{ClaimCallId(next_call_++), bundle.seconds, bundle.owner, {}};
+  ClaimCall out{ClaimCallId(next_call_++),
+                bundle.seconds,
+                bundle.owner,
+                {},
+                tenant->second.overdue.contains(id)};
   for (const Claimant& claimant : call.claimants) out.ids.push_back(claimant.id);
   calls_.emplace(out.id, std::move(call));
   effects->calls.push_back(std::move(out));
@@ -195,7 +199,10 @@ void ClaimStage::HandleCall(ClaimCallId id, const StatusOr<std::vector<ClaimVerd
     const BundleId bundle_id = call.bundle;
     --bundle->second.calls;
     HandleHeard(bundle_id, &bundle->second, verdicts.status(), now);
+    const std::uint64_t before = bundle->second.verdicts;
     Settle(&bundle->second, std::move(call), verdicts);
+    if (bundle->second.verdicts > before) tenant->verdict_at = now;
+    if (IsAway(verdicts.status())) Probe(bundle->second, now, effects);
     LookAt(bundle_id, &bundle->second, now, effects);
   }
   Dispatch(now, effects);
@@ -233,13 +240,49 @@ void ClaimStage::Settle(Bundle* bundle, Call call,
 // When a round of calls has ended: all is said, or some of it is asked for again, or time is up.
 void ClaimStage::LookAt(BundleId id, Bundle* bundle, Instant now, ClaimEffects* effects) {
   if (!bundle->unasked.empty() || bundle->calls > 0) return;
-  const bool is_over = bundle->is_hopeless || now + bundle->retry >= bundle->due;
+  ++bundle->failed_rounds;
+  const bool is_over =
+      bundle->is_hopeless || (now + bundle->retry >= bundle->due && MayPassUnchecked(*bundle, now));
   if (bundle->unsettled.empty() || is_over) {
     return Release(id, now, effects);
   }
   bundle->retry_at = now + bundle->retry;
   bundle->retry = std::min(2 * bundle->retry, limits_.max_retry);
   due_.emplace(*bundle->retry_at, id);
+}
+
+void ClaimStage::Probe(const Bundle& bundle, Instant now, ClaimEffects* effects) {
+  if (!tenants_.at(bundle.tenant).probe.Begin(now)) return;
+  effects->probes.push_back({bundle.tenant, bundle.requests.front().claims->bucket});
+}
+
+void ClaimStage::HandleProbe(const std::string& tenant, const Status& status, Instant now,
+                             ClaimEffects* effects) {
+  TenantQueue& queue = tenants_.at(tenant);
+  queue.probe.HandleEnd(status, now);
+  for (const BundleId id : std::vector(queue.overdue.begin(), queue.overdue.end())) {
+    if (MayPassUnchecked(bundles_.at(id), now)) Release(id, now, effects);
+  }
+  DropIfIdle(tenant);
+}
+
+// Of a bundle whose deadline has come.
+bool ClaimStage::MayPassUnchecked(const Bundle& bundle, Instant now) const {
+  constexpr std::uint32_t kFairRounds = 3;
+  if (!spool_has_room_ || bytes_ > limits_.max_overdue_bytes) return true;
+  if (now >= bundle.ended + limits_.max_wait) return true;
+  const TenantQueue& tenant = tenants_.at(bundle.tenant);
+  if (!tenant.probe.CanCommit(now)) return false;
+  if (tenant.probe.IsGraceOver(bundle.ended, now)) return true;
+  const bool only_queues =
+      bundle.failed_rounds < kFairRounds && now < tenant.verdict_at + limits_.deadline;
+  return !only_queues && !tenant.probe.IsImpaired(now);
+}
+
+Duration ClaimStage::OverdueFor(Instant now) const {
+  if (bundles_.empty()) return {};
+  const auto& [id, oldest] = *bundles_.begin();
+  return tenants_.at(oldest.tenant).overdue.contains(id) ? now - oldest.ended : Duration();
 }
 
 void ClaimStage::Release(BundleId id, Instant now, ClaimEffects* effects) {
@@ -273,6 +316,7 @@ void ClaimStage::Release(BundleId id, Instant now, ClaimEffects* effects) {
     tenant->breaker.HandleNothing();
   }
   --tenant->bundles;
+  tenant->overdue.erase(id);
   tenant->bytes -= bundle.bytes;
   bytes_ -= bundle.bytes;
   for (StagedRequest& request : bundle.requests) {
@@ -286,11 +330,20 @@ void ClaimStage::Tick(Instant now, ClaimEffects* effects) {
   while (!due_.empty() && due_.begin()->first <= now) {
     const BundleId id = due_.begin()->second;
     Bundle* bundle = &bundles_.at(id);
-    if (bundle->due <= now) {
+    if (bundle->due <= now && MayPassUnchecked(*bundle, now)) {
       Release(id, now, effects);
       continue;
     }
-    due_.erase(due_.begin());
+    const bool retries = bundle->retry_at && *bundle->retry_at <= now;
+    if (retries) due_.erase({*bundle->retry_at, id});
+    if (bundle->due <= now) {
+      due_.erase({bundle->due, id});
+      bundle->due = now + CommitProbe::kInterval;
+      due_.emplace(bundle->due, id);
+      tenants_.at(bundle->tenant).overdue.insert(id);
+      Probe(*bundle, now, effects);
+    }
+    if (!retries) continue;
     bundle->retry_at.reset();
     bundle->unasked = std::move(bundle->unsettled);
     bundle->unsettled.clear();
@@ -309,6 +362,7 @@ void ClaimStage::DropIfIdle(const std::string& name) {
   if (found == tenants_.end()) return;
   const TenantQueue& tenant = found->second;
   if (tenant.bundles > 0 || tenant.calls > 0 || !tenant.breaker.is_fresh()) return;
+  if (tenant.probe.is_running()) return;
   asking_.erase(name);
   tenants_.erase(found);
 }

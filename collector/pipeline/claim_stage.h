@@ -18,6 +18,7 @@
 #include "base/time/clock.h"
 #include "collector/pipeline/call_window.h"
 #include "collector/pipeline/claim_breaker.h"
+#include "collector/pipeline/commit_probe.h"
 #include "collector/pipeline/event_claims.h"
 
 namespace carillon {
@@ -32,6 +33,9 @@ struct ClaimLimits {
   Duration retry = std::chrono::milliseconds(50);  // doubles
   Duration max_retry = std::chrono::seconds(1);
   BreakerLimits breaker;
+  // Requests wait beyond the deadline only within these two limits.
+  std::size_t max_overdue_bytes = std::size_t{16} << 20;  // of all that wait
+  Duration max_wait = std::chrono::hours(1);
 };
 
 // What becomes of an event.
@@ -76,6 +80,11 @@ struct ClaimCall {
   std::uint64_t seconds = 0;
   ClaimOwner owner;
   std::vector<ClaimId> ids;
+  bool is_overdue = false;  // no deadline limits the call's time
+};
+struct ProbeCall {  // see CommitProbe
+  std::string tenant;
+  std::string bucket;
 };
 struct ReleasedRequest {
   std::uint64_t number = 0;
@@ -83,6 +92,7 @@ struct ReleasedRequest {
 };
 struct ClaimEffects {
   std::vector<ClaimCall> calls;
+  std::vector<ProbeCall> probes;
   std::vector<ReleasedRequest> released;
   std::vector<std::pair<std::string, ClaimCounts>> counts;  // by tenant, to be added
   std::vector<Duration> answered;                           // how long each call took
@@ -101,6 +111,9 @@ struct ClaimEffects {
 // patience, as long as the ring is silent. The breaker opens when bundles have had no verdict at
 // all. A tenant has as many calls under way as are answered quickly: a ring that is behind is not
 // asked for more.
+//
+// All that holds only while the cluster commits promptly (CommitProbe). Otherwise a bundle becomes
+// *overdue*, and keeps asking. So does one that only queues behind others that get their verdicts.
 //
 // Nothing is lost by it: an event is dropped only when another owner has its id, whose event is on
 // a disk, or when an event before it in its group has.
@@ -122,11 +135,18 @@ class ClaimStage {
   // another.
   void HandleCall(ClaimCallId id, const StatusOr<std::vector<ClaimVerdict>>& verdicts, Instant now,
                   ClaimEffects* effects);
+  // Call it once for each ProbeCall.
+  void HandleProbe(const std::string& tenant, const Status& status, Instant now,
+                   ClaimEffects* effects);
+  // A waiting request keeps all later ones in the spool. Without room there, none stays overdue.
+  void SetSpoolHasRoom(bool has_room) { spool_has_room_ = has_room; }
   // Acts on whatever is due at `now`.
   void Tick(Instant now, ClaimEffects* effects);
   // When Tick must run next; nullopt: not until something else happens.
   std::optional<Instant> Deadline() const;
 
+  // How long the oldest bundle has waited, if it is overdue.
+  Duration OverdueFor(Instant now) const;
   std::size_t waiting_bytes() const { return bytes_; }
   std::size_t calls() const { return calls_.size(); }
   std::size_t tenants() const { return tenants_.size(); }
@@ -153,6 +173,7 @@ class ClaimStage {
     std::vector<Claimant> unasked;    // in this round
     std::vector<Claimant> unsettled;  // asked, without a verdict
     std::size_t calls = 0;            // under way
+    std::uint32_t failed_rounds = 0;
     Duration retry{0};
     std::optional<Instant> retry_at;
     std::uint64_t verdicts = 0;  // that the ring gave
@@ -166,6 +187,9 @@ class ClaimStage {
 
     ClaimBreaker breaker;
     CallWindow window;
+    CommitProbe probe;
+    std::set<BundleId> overdue;
+    Instant verdict_at = Instant::min();  // of the latest one
     std::size_t bundles = 0;
     std::size_t bytes = 0;
     std::size_t calls = 0;
@@ -188,6 +212,8 @@ class ClaimStage {
   void HandleHeard(BundleId id, Bundle* bundle, const Status& status, Instant now);
   void Settle(Bundle* bundle, Call call, const StatusOr<std::vector<ClaimVerdict>>& verdicts);
   void LookAt(BundleId id, Bundle* bundle, Instant now, ClaimEffects* effects);
+  void Probe(const Bundle& bundle, Instant now, ClaimEffects* effects);
+  bool MayPassUnchecked(const Bundle& bundle, Instant now) const;
   void Release(BundleId id, Instant now, ClaimEffects* effects);
   void DropIfIdle(const std::string& tenant);
 
@@ -203,6 +229,7 @@ class ClaimStage {
   BundleId next_bundle_ = 1;
   std::uint64_t next_call_ = 1;
   std::size_t bytes_ = 0;
+  bool spool_has_room_ = true;
 };
 
 }  // namespace carillon

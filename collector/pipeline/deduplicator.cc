@@ -13,11 +13,12 @@ constexpr Duration kMaxWait = std::chrono::seconds(1);
 // A call that a dying node does not answer is given up while there is time for another.
 constexpr int kCallsInDeadline = 2;
 constexpr Duration kMaxCallTime = std::chrono::seconds(5);
+constexpr Duration kUncheckedReportTime = std::chrono::minutes(10);
 
 }  // namespace
 
 Deduplicator::Deduplicator(DeduplicatorOptions options, Deliver deliver)
-    : options_(options),
+    : options_(std::move(options)),
       deliver_(std::move(deliver)),
       stage_(options_.limits),
       buckets_(options_.store) {}
@@ -91,6 +92,7 @@ void Deduplicator::Loop() {
   while (auto inputs = thread_.Wait(TimeToDeadline())) {
     const Instant now = options_.clock->Now();
     ClaimEffects effects;
+    stage_.SetSpoolHasRoom(options_.spool_has_room());
     for (Input& input : *inputs) input(this, now, &effects);
     stage_.Tick(now, &effects);
     Perform(std::move(effects));
@@ -114,6 +116,7 @@ void Deduplicator::Perform(ClaimEffects effects) {
     if (stats_.waiting_requests == 0) idle_.notify_all();
   }
   for (const ClaimCall& call : effects.calls) Send(call);
+  for (const ProbeCall& probe : effects.probes) Send(probe);
   for (const auto& [tenant, counts] : effects.counts) {
     if (counts.duplicates == 0 || !duplicates_.Take(options_.clock->Now())) continue;
     LogInfo("tenant {}: dropped {} with the same id as an earlier event", tenant,
@@ -123,10 +126,16 @@ void Deduplicator::Perform(ClaimEffects effects) {
 
 // With mutex_ held.
 void Deduplicator::Count(const ClaimEffects& effects) {
+  const Instant now = options_.clock->Now();
+  stats_.overdue = stage_.OverdueFor(now);
+  if (now >= unchecked_at_ + kUncheckedReportTime) stats_.lately_unchecked = 0;
   for (const auto& [tenant, counts] : effects.counts) {
     const bool named = stats_.tenants.contains(tenant) || stats_.tenants.size() < kMaxTenantStats;
     stats_.tenants[named ? tenant : std::string(kOtherTenants)].Add(counts);
     stats_.all.Add(counts);
+    if (counts.AllUnchecked() == 0 || !store_has_claims_) continue;
+    stats_.lately_unchecked += counts.AllUnchecked();
+    unchecked_at_ = now;
   }
   for (const Duration took : effects.answered) {
     const double seconds = std::chrono::duration<double>(took).count();
@@ -142,14 +151,32 @@ void Deduplicator::Send(const ClaimCall& call) {
   const ClaimOrder order{
       .bucket = ClaimsBucket(call.seconds), .owner = call.owner, .ids = call.ids};
   options_.store->Claim(
-      order, std::min<Duration>(options_.limits.deadline / kCallsInDeadline, kMaxCallTime),
+      order,
+      call.is_overdue
+          ? kMaxCallTime
+          : std::min<Duration>(options_.limits.deadline / kCallsInDeadline, kMaxCallTime),
       [id = call.id, seconds = call.seconds, missing = buckets_.missing(),
        mailbox = thread_.mailbox()](StatusOr<std::vector<ClaimVerdict>> verdicts) {
         if (verdicts.status().code() == StatusCode::kNotFound)
           missing->Post(std::uint64_t(seconds));
         mailbox->Post([id, verdicts = std::move(verdicts)](Deduplicator* self, Instant now,
                                                            ClaimEffects* effects) {
+          self->store_has_claims_ = verdicts.status().code() != StatusCode::kUnimplemented;
           self->stage_.HandleCall(id, verdicts, now, effects);
+        });
+      });
+}
+
+// A commit needs a chunk or a seal. This seal promises nothing, and no reader waits for its writer.
+void Deduplicator::Send(const ProbeCall& probe) {
+  options_.store->CommitSecond(
+      {.bucket = probe.bucket,
+       .epoch = Epoch(WallSeconds(options_.clock->WallNow())),
+       .dc = options_.dc,
+       .seal = Seal{.writer = Seal::kLeaves | (Seal::kMarks - 2), .epoch = Seal::kNothing}},
+      [tenant = probe.tenant, mailbox = thread_.mailbox()](const Status& status) {
+        mailbox->Post([tenant, status](Deduplicator* self, Instant now, ClaimEffects* effects) {
+          self->stage_.HandleProbe(tenant, status, now, effects);
         });
       });
 }

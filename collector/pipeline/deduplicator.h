@@ -29,6 +29,8 @@ struct DeduplicatorOptions {
   ChunkStore* store = nullptr;
   const Clock* clock = nullptr;
   ClaimLimits limits;
+  std::string dc;
+  std::function<bool()> spool_has_room;  // see ClaimStage::SetSpoolHasRoom
 };
 
 // How long calls took: those of up to kCallSeconds[i] are counted in within[i], and in all that
@@ -46,6 +48,9 @@ struct DeduplicatorStats {
   std::map<std::string, ClaimCounts, std::less<>> tenants;
   ClaimCallTimes calls;                // that were answered
   std::uint64_t waiting_requests = 0;  // for verdicts
+  Duration overdue{0};                 // ClaimStage::OverdueFor
+  // Events that went on unchecked, until none has for 10 minutes.
+  std::uint64_t lately_unchecked = 0;
 };
 
 // The thread between the intake and the packer that has the ids of events claimed in the ring, and
@@ -84,11 +89,14 @@ class Deduplicator {
   void Perform(ClaimEffects effects);
   void Count(const ClaimEffects& effects);
   void Send(const ClaimCall& call);
+  void Send(const ProbeCall& probe);
 
   const DeduplicatorOptions options_;
   const Deliver deliver_;
   // The thread's own.
   ClaimStage stage_;
+  Instant unchecked_at_;
+  bool store_has_claims_ = true;  // another collector, to which an agent sends, has none
   LogPace duplicates_{1, std::chrono::minutes(1)};
   std::unordered_map<std::uint64_t, KeptRequest> held_;  // by number
 

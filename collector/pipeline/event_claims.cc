@@ -25,6 +25,7 @@ std::shared_ptr<EventClaims> ClaimsOf(const IntakeRequest& request) {
   if (!ClaimsIds(request)) return nullptr;
   auto claims = std::make_shared<EventClaims>();
   claims->tenant = request.tenant;
+  claims->bucket = request.events.front().bucket;
   claims->seconds = request.deduplicate_seconds;
   claims->ids.reserve(request.events.size());
   for (const PreparedEvent& event : request.events) {

@@ -16,6 +16,7 @@ namespace carillon {
 // Of one request. An event without an id has the nil id, and is not claimed.
 struct EventClaims {
   std::string tenant;
+  std::string bucket;         // of the first event
   std::uint64_t seconds = 0;  // how long a claim lasts
   // While the ring does not answer at all, its word may be waited for so long: these events are
   // acknowledged when they are stored, which needs the ring, too.

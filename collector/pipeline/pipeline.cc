@@ -280,9 +280,17 @@ void SpoolPipeline::MakeParts(IntakeRecovery recovery) {
         Then([this, shared] { deduplicator_->Add(std::move(*shared)); });
       },
       [this](ClaimOwner owner) { Then([this, owner] { deduplicator_->EndGroup(owner); }); });
+  // Overdue requests must leave memory and disk space for new ones.
+  ClaimLimits claims = options_.claims;
+  claims.max_overdue_bytes =
+      std::min<std::size_t>(claims.max_overdue_bytes, options_.max_waiting_bytes / 4);
+  const auto has_room = [this] { return intake_->bytes() < options_.max_spool_bytes / 4; };
   deduplicator_ = std::make_unique<Deduplicator>(
-      DeduplicatorOptions{
-          .store = options_.store, .clock = options_.clock, .limits = options_.claims},
+      DeduplicatorOptions{.store = options_.store,
+                          .clock = options_.clock,
+                          .limits = claims,
+                          .dc = options_.dc,
+                          .spool_has_room = has_room},
       [this](std::vector<KeptRequest> kept) { packer_->Add(std::move(kept)); });
   intake_->SetBeforeTrim(options_.before_trim);
   sender_ = std::make_unique<Sender>(
@@ -523,7 +531,7 @@ Status SpoolPipeline::Drain(Duration grace) {
         "some events wait to be copied to another collector: they stay in the spool");
   }
   const bool checked = deduplicator_->WaitUntilIdle(grace);
-  RETURN_IF_ERROR(packer_->Drain(grace));
+  RETURN_IF_ERROR(packer_->Drain(checked ? grace : std::min(grace, options_.claims.deadline)));
   if (!checked)
     return DeadlineExceeded(
         "some events wait for the check for duplicates: they stay in the spool");
@@ -561,6 +569,7 @@ PipelineStats SpoolPipeline::stats() const {
   stats.refusal = sent.refusal;
   stats.requests_watched = watch_.requests();
   stats.deduplicated = deduplicator_->stats();
+  stats.oldest = std::max<Duration>(stats.oldest, stats.deduplicated.overdue);
   const PackerStats packed = packer_->stats();
   stats.repeats = packed.repeats;
   if (copier_ != nullptr) stats.copies = copier_->stats();

@@ -75,6 +75,13 @@ ClusterProblems AdviceIn(simdjson::dom::element report, std::string_view name) {
                              name, FormatBytes(bytes)),
          .next = "on its machine, carillon-collector dead list"});
   }
+  if (const auto events = ValueAt<std::uint64_t>(report, "/spool/lately_unchecked"); events > 0) {
+    advice.push_back(
+        {.kind = KnownKind("ids_unchecked"),
+         .text = fmt::format("the collector {} has stored {} without a check for duplicates", name,
+                             Counted(events, "event")),
+         .next = "see the reasons in its metric carillon_collector_dedup_unchecked_total"});
+  }
   return advice;
 }
 
@@ -308,6 +315,7 @@ ClusterProblems CollectorReports::Advice(Instant now) const {
   count_rest(KnownKind(kSourceUnreadable), unreadable, "cannot read a source");
   count_rest(KnownKind("collector_clock"), advised["collector_clock"], "have a wrong clock");
   count_rest(KnownKind("collector_refused"), advised["collector_refused"], "have refused events");
+  count_rest(KnownKind("ids_unchecked"), advised["ids_unchecked"], "have stored unchecked events");
   count_rest(KnownKind("dead_letters"), advised["dead_letters"], "have dead letters");
   return problems;
 }

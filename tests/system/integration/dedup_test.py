@@ -103,22 +103,37 @@ class DedupTest(support.NodeTest):
             self.await_checked(running, count)
         self.assertEqual(self.stored(running), {f"u{n}": 1 for n in range(3)})
 
-    def test_without_the_ring_events_are_taken_and_go_on_unchecked_or_wait(self):
+    def test_without_the_ring_events_are_taken_and_wait_for_their_check(self):
         running = self.start_collector("spool", "--admin", "127.0.0.1:0")
         self.post(running, ["before"])
         self.await_checked(running, 1)
+        other = self.start_collector("other")
         self.node.kill()
         for n in range(50):
+            self.post(other, [f"away{n}"])
             self.post(running, [f"away{n}", f"away{n}"])
             time.sleep(0.1)
         self.node = self.start()
         self.post(running, ["after"])
-        unchecked = self.unchecked(running)
-        self.assertGreater(unchecked, 0)
-        found = self.stored(running)
+        self.await_checked(running, 102)
+        self.assertEqual(self.unchecked(running), 0)
         ids = ["before", "after"] + [f"away{n}" for n in range(50)]
-        self.assertEqual(set(found), set(ids))
-        self.assertLessEqual(sum(found.values()) - len(ids), unchecked)
+        self.assertEqual(self.stored(running, other), dict.fromkeys(ids, 1))
+
+    def test_events_that_cannot_be_checked_are_stored_and_are_advice(self):
+        self.node.output("bucket", "create", "claims-3600s", "--ttl", "1h", "--quota", "1")
+        running = self.start_collector("spool")
+        ids = (f"id{n}" for n in itertools.count())
+
+        def is_advised():
+            self.post(running, [next(ids)])
+            return b"without a check for duplicates" in self.node.cli("ring", "status").stdout
+
+        self.wait_until(is_advised, "ring status has the advice")
+        self.assertGreater(len(collector.await_events(self.node, 2)), 1)
+        status = json.loads(self.node.cli("--format", "json", "ring", "status").stdout)
+        self.assertEqual({one["kind"] for one in status["problems"]} - {"over_quota"},
+                         {"ids_unchecked"})
 
     def write(self, number, ports, sent, stop):
         """Sends each request until one of the collectors has answered it, and every other one to

@@ -66,6 +66,12 @@ class ClaimStageTest : public ::testing::Test {
   void Answer(std::size_t call, const StatusOr<std::vector<ClaimVerdict>>& verdicts) {
     const ClaimCallId id = effects_.calls.at(call).id;
     stage_->HandleCall(id, verdicts, now_, &effects_);
+    AnswerProbes();
+  }
+  void AnswerProbes() {
+    for (const ProbeCall& probe : std::exchange(effects_.probes, {})) {
+      stage_->HandleProbe(probe.tenant, commits_, now_ + probe_time_, &effects_);
+    }
   }
   void AnswerAll(std::size_t call, ClaimVerdict verdict) {
     Answer(call, std::vector<ClaimVerdict>(effects_.calls.at(call).ids.size(), verdict));
@@ -75,6 +81,7 @@ class ClaimStageTest : public ::testing::Test {
     while (stage_->Deadline() && *stage_->Deadline() <= until) {
       now_ = std::max(now_, *stage_->Deadline());
       stage_->Tick(now_, &effects_);
+      AnswerProbes();
     }
     now_ = until;
   }
@@ -108,6 +115,8 @@ class ClaimStageTest : public ::testing::Test {
   std::uint64_t number_ = 0;
   std::size_t bytes_ = 100;
   Duration patience_{0};
+  Status commits_;
+  Duration probe_time_{0};
 };
 
 TEST_F(ClaimStageTest, AsksForAGroupOnlyWhenItHasEnded) {
@@ -179,6 +188,55 @@ TEST_F(ClaimStageTest, WaitsForASilentRingAsLongAsTheClientDoes) {
   EXPECT_EQ(CountsOf("acme"), (ClaimCounts{.checked = 1}));
 }
 
+TEST_F(ClaimStageTest, WaitsWhileNothingCanBeCommittedAndAWhileLonger) {
+  commits_ = Unavailable("down");
+  for (int group = 1; group <= 20; ++group) {
+    AddGroup(group, {group});
+    Advance(60s);
+  }
+  commits_ = OkStatus();
+  Advance(20s);
+  EXPECT_THAT(effects_.released, IsEmpty());
+  EXPECT_EQ(stage_->OverdueFor(now_), 1220s);
+  for (std::size_t call = 0; call < 19; ++call) AnswerAll(call, kTaken);
+  Advance(11s);
+  EXPECT_EQ(CountsOf("acme"), (ClaimCounts{.checked = 19, .duplicates = 19, .unchecked = {1}}));
+}
+
+TEST_F(ClaimStageTest, ASlowClusterGetsMoreTimeButNotAll) {
+  probe_time_ = 500ms;
+  const std::uint64_t request = AddGroup(1, {7});
+  Advance(28s);
+  EXPECT_FALSE(IsReleased(request));
+  Advance(4s);
+  EXPECT_TRUE(IsReleased(request));
+}
+
+TEST_F(ClaimStageTest, AGroupThatOnlyQueuesKeepsItsTurn) {
+  Restart({.tenant_calls = {.first = 1, .max = 1}});
+  for (int group = 1; group <= 10; ++group) AddGroup(group, {group});
+  for (std::size_t call = 0; call < 10; ++call) {
+    Advance(900ms);
+    AnswerAll(call, kMine);
+  }
+  EXPECT_EQ(CountsOf("acme"), (ClaimCounts{.checked = 10}));
+}
+
+TEST_F(ClaimStageTest, TheWaitInAnOutageEndsWithMemoryTimeOrSpace) {
+  commits_ = Unavailable("down");
+  Restart({.max_overdue_bytes = 150});
+  AddGroup(1, {1});
+  AddGroup(2, {2});
+  Advance(10s);
+  EXPECT_THAT(effects_.released, SizeIs(1));
+  Advance(limits_.max_wait);
+  EXPECT_THAT(effects_.released, SizeIs(2));
+  AddGroup(3, {3});
+  stage_->SetSpoolHasRoom(false);
+  Advance(limits_.deadline);
+  EXPECT_THAT(effects_.released, SizeIs(3));
+}
+
 TEST_F(ClaimStageTest, ThePatienceOfAClientHasAnEnd) {
   patience_ = 30s;
   const std::uint64_t request = AddGroup(1, {7});
@@ -199,6 +257,7 @@ TEST_F(ClaimStageTest, ARingThatAnswersWithoutAVerdictIsGivenNoMoreTimeThanOther
   Advance(10s);
   EXPECT_FALSE(IsReleased(late));
   AnswerAll(call, kUndecided);
+  Advance(0s);
   EXPECT_TRUE(IsReleased(late));
 }
 
