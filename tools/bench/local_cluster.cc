@@ -109,6 +109,12 @@ std::vector<std::string> LocalCluster::DataOfAll() const {
   return all;
 }
 
+std::vector<std::string> LocalCluster::HttpAddresses() const {
+  std::vector<std::string> all;
+  for (const auto& node : nodes_) all.push_back(node->http_address());
+  return all;
+}
+
 std::vector<int> LocalCluster::pids() const {
   std::vector<int> all;
   for (const auto& node : nodes_) all.push_back(node->pid());

@@ -39,6 +39,7 @@ class LocalCluster {
   ClientOptions connection() const;
   std::string DataOf(std::size_t node) const;
   std::vector<std::string> DataOfAll() const;
+  std::vector<std::string> HttpAddresses() const;
   std::vector<int> pids() const;
 
  private:

@@ -146,8 +146,10 @@ class MainJobRun {
       RETURN_IF_ERROR(run());
       seconds = watch.seconds();
     } else {
+      BlobLogger blobs(cluster_->HttpAddresses());
       ASSIGN_OR_RETURN(const SteadyLoad job,
-                       RunMainJob(options_, chunks_, cluster_->connection(), run));
+                       RunMainJob(options_, chunks_, cluster_->connection(),
+                                  load == SideLoad::kBlobs ? &blobs : nullptr, run));
       seconds = std::max(LoggedSeconds(job), job.seconds);  // a job that falls behind takes longer
       AddMainJob(&figures, job, seconds);
       const double median = job.new_reads.took.PercentileMs(0.5);

@@ -48,7 +48,7 @@ std::uint64_t SecondsThatLoadsWrite(const SteadyOptions& options) {
   const auto times = [&](SideLoad load) -> std::uint64_t {
     return std::ranges::count(options.beside, load);
   };
-  if (times(SideLoad::kNothing) == options.beside.size()) return 0;
+  if (times(SideLoad::kNothing) + times(SideLoad::kBlobs) == options.beside.size()) return 0;
   return StockSeconds(options) *
          (1 + times(SideLoad::kDeletion) + (kStocksPerBackfill * times(SideLoad::kBackfill)));
 }
@@ -79,7 +79,7 @@ Status SideLoads::PrepareRunning() {
 }
 
 Status SideLoads::Run(SideLoad load, BenchFigures* figures) {
-  if (load == SideLoad::kNothing) {
+  if (load == SideLoad::kNothing || load == SideLoad::kBlobs) {
     std::this_thread::sleep_for(std::chrono::seconds(options_.seconds));
     return OkStatus();
   }
@@ -128,6 +128,7 @@ Status SideLoads::RunRound(SideLoad load, const BenchClients& clients) {
     case SideLoad::kJoin:
       return cluster_->Grow();
     case SideLoad::kNothing:
+    case SideLoad::kBlobs:
     case SideLoad::kOverload:
       break;  // they have no rounds
   }

@@ -66,7 +66,7 @@ class SteadyActors {
     committed_.notify_all();
   }
 
-  void Log(Client* client, const SteadyChunks& chunks) {
+  void Log(Client* client, const SteadyChunks& chunks, BlobLogger* blobs = nullptr) {
     for (std::uint64_t i = 0; i < limit_; ++i) {
       Commit commit = SteadySecond(EpochOf(i), {});
       commit.seal = Seal{.writer = 1, .epoch = commit.epoch};
@@ -79,6 +79,10 @@ class SteadyActors {
       }
       SleepUntil(EndOf(i));
       if (!Begin(i)) break;
+      if (blobs != nullptr) {
+        NoteCommit(i, blobs->Write(commit, values), written);
+        continue;
+      }
       WriteSecond(
           client, values, std::move(commit),
           [this, i, written](const auto& outcome) { NoteCommit(i, outcome.status, written); },
@@ -359,7 +363,7 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
 }
 
 StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks& chunks,
-                                const ClientOptions& connection,
+                                const ClientOptions& connection, BlobLogger* blobs,
                                 const std::function<Status()>& meanwhile) {
   ASSIGN_OR_RETURN(auto clients, ConnectClients(connection, 1 + options.readers));
   // `meanwhile` begins half a second before the first write.
@@ -367,7 +371,7 @@ StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks
   const std::uint64_t first = WallSeconds(SystemClock().WallNow() + kLead);
   SteadyActors actors(options, Epoch(first));
   std::vector<std::jthread> threads;
-  threads.emplace_back([&] { actors.Log(clients[0].get(), chunks); });
+  threads.emplace_back([&] { actors.Log(clients[0].get(), chunks, blobs); });
   for (std::size_t i = 1; i < clients.size(); ++i) {
     threads.emplace_back([&, i] { actors.Read(clients[i].get(), i); });
   }

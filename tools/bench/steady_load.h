@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "tools/bench/blob_logger.h"
 #include "tools/bench/latency_histogram.h"
 #include "tools/bench/node_meter.h"
 #include "tools/bench/steady_bench.h"
@@ -65,9 +66,10 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
                                    const ClientOptions& connection, Epoch first);
 
 // Runs only the writer and the readers of new seconds, while `meanwhile` runs on this thread, and
-// for at least one second. Leaves `nodes` empty. Requires: options.beside is not empty.
+// for at least one second. Writes with `blobs`, unless that is null. Leaves `nodes` empty.
+// Requires: options.beside is not empty.
 StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks& chunks,
-                                const ClientOptions& connection,
+                                const ClientOptions& connection, BlobLogger* blobs,
                                 const std::function<Status()>& meanwhile);
 
 using BenchClients = std::vector<std::unique_ptr<Client>>;

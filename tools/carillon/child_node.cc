@@ -29,6 +29,12 @@ constexpr int kReadyTimeoutMs = 30'000;
   ::_exit(127);
 }
 
+std::string AddressAfter(std::string_view label, const std::string& printed) {
+  const std::size_t at = printed.find(label);
+  if (at == std::string::npos) return "";
+  return printed.substr(at + label.size(), printed.find('\n', at) - at - label.size());
+}
+
 // Reads the child's lines until "ready".
 StatusOr<std::string> AwaitReady(int descriptor) {
   std::string text;
@@ -42,11 +48,10 @@ StatusOr<std::string> AwaitReady(int descriptor) {
     if (got <= 0) return Unavailable("carillond ended before it was ready");
     text.append(buffer.data(), static_cast<std::size_t>(got));
   }
-  const std::size_t grpc = text.find("grpc ");
-  if (grpc == std::string::npos) {
+  if (AddressAfter("grpc ", text).empty()) {
     return Unavailable("carillond did not print its gRPC address at startup");
   }
-  return text.substr(grpc + 5, text.find('\n', grpc) - grpc - 5);
+  return text;
 }
 
 }  // namespace
@@ -64,19 +69,24 @@ StatusOr<std::unique_ptr<ChildProcess>> ChildProcess::Start(
   const pid_t pid = ::fork();
   if (pid == 0) Become(argv.data(), ends[1], log.c_str(), parent);
   (void)::close(ends[1]);
-  StatusOr<std::string> address = Unavailable("the carillond process cannot be started");
-  if (pid > 0) address = AwaitReady(ends[0]);
-  if (address.ok()) {
+  StatusOr<std::string> printed = Unavailable("the carillond process cannot be started");
+  if (pid > 0) printed = AwaitReady(ends[0]);
+  if (printed.ok()) {
     // The pipe stays open: the child would be killed by the next line it prints.
-    return std::unique_ptr<ChildProcess>(new ChildProcess(pid, *address));
+    return std::unique_ptr<ChildProcess>(new ChildProcess(pid, *printed));
   }
   (void)::close(ends[0]);
   if (pid > 0) {
     (void)::kill(pid, SIGKILL);
     (void)::waitpid(pid, nullptr, 0);
   }
-  return Annotate(address.status(), arguments.front());
+  return Annotate(printed.status(), arguments.front());
 }
+
+ChildProcess::ChildProcess(int pid, const std::string& printed)
+    : pid_(pid),
+      address_(AddressAfter("grpc ", printed)),
+      http_address_(AddressAfter("http ", printed)) {}
 
 ChildProcess::~ChildProcess() {
   Terminate();

@@ -23,12 +23,14 @@ class ChildProcess {
   bool HasEnded();
 
   const std::string& address() const { return address_; }
+  const std::string& http_address() const { return http_address_; }  // empty: none
   int pid() const { return pid_; }
 
  private:
-  ChildProcess(int pid, std::string address) : pid_(pid), address_(std::move(address)) {}
+  ChildProcess(int pid, const std::string& printed);
   const int pid_;
   const std::string address_;
+  const std::string http_address_;
   bool ended_ = false;
 };
 

@@ -38,10 +38,10 @@ class BenchSteadyTest(unittest.TestCase):
 
     def test_the_main_job_runs_on_a_history_that_is_kept(self):
         with tempfile.TemporaryDirectory() as root:
-            figures = self.run_beside("nothing,history", "--chunks", 1000, "--keep",
+            figures = self.run_beside("nothing,history,blobs", "--chunks", 1000, "--keep",
                                       "--segment-size", "100k", "--dir", root)
             self.assertEqual(os.listdir(root), ["carillon-history-1000"])
-        for load in ("nothing", "history"):
+        for load in ("nothing", "history", "blobs"):
             self.assertEqual(figures[f"{load}_commit_failed"], 0)
             self.assertEqual(figures[f"{load}_readable_failed"], 0)
         self.assertGreater(figures["history_ratio"], 0)

@@ -223,7 +223,8 @@ const VerbText kBenchSteadyText = {
         "  deletion  one `delete --where` of a third of that minute's events\n"
         "  backfill  4 writers store two past minutes\n"
         "  join      one node joins\n"
-        "  overload  an alert, and three times the queries that the cores answer, for --seconds\n\n"
+        "  overload  an alert, and three times the queries that the cores answer, for --seconds\n"
+        "  blobs     no load, but the logger sends each chunk as a blob over HTTP\n\n"
         "With --seconds below 10, the stored data shrinks in proportion.",
 };
 
@@ -253,6 +254,9 @@ Status CheckSteadyOptions(const SteadyOptions& options) {
   }
   if (!options.beside.empty() && options.searches) {
     return InvalidArgument("--search cannot be combined with --beside");
+  }
+  if (options.tls && std::ranges::count(options.beside, SideLoad::kBlobs) > 0) {
+    return InvalidArgument("--beside blobs cannot be combined with --tls");
   }
   if (options.readers > 100) return InvalidArgument("--readers must be at most 100");
   if (options.chunks > 1'000'000'000) return InvalidArgument("--chunks must be at most 1000000000");

@@ -88,10 +88,11 @@ enum class SideLoad : std::uint8_t {
   kDeletion,
   kBackfill,
   kJoin,
-  kOverload
+  kOverload,
+  kBlobs
 };
-inline constexpr std::array<std::string_view, 8> kSideLoadNames = {
-    "nothing", "history", "queries", "backup", "deletion", "backfill", "join", "overload"};
+inline constexpr std::array<std::string_view, 9> kSideLoadNames = {
+    "nothing", "history", "queries", "backup", "deletion", "backfill", "join", "overload", "blobs"};
 
 struct SteadyOptions {
   std::uint64_t nodes = 3;  // 1 to 3: each has all data
