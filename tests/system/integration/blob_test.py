@@ -5,7 +5,7 @@ import json
 import subprocess
 import time
 
-from harness import node as nodes, support
+from harness import ledger, node as nodes, support
 
 LINES = b'{"user":1}\n{"user":2}\n'
 # Its arguments: the first epoch, and the nodes' addresses.
@@ -39,7 +39,8 @@ class BlobTest(support.NodeTest):
         of_pzstd = b"P*M\x18\4\0\0\0" + len(zstd).to_bytes(4, "little") + zstd
         for n, body in enumerate((LINES, LINES.rstrip(), zstd, of_pzstd, b"\x5f" + of_pzstd[1:],
                                   gzip.compress(LINES), of_windows)):
-            self.assertEqual(self.put(ring[n % 2], self.key(), body, seal=7)["accepted"], 2)
+            answer = self.put(ring[n % 2], self.key(), body, seal=7)
+            self.assertEqual((answer["accepted"], answer.get("already_stored", False)), (2, n > 0))
         conflict = self.put(ring[1], self.key(), b'{"user":3}', 409)
         self.assertEqual(conflict["code"], "ALREADY_EXISTS")
         self.assertIn("next chunk number", conflict["detail"])
@@ -59,12 +60,79 @@ class BlobTest(support.NodeTest):
                                 == {"1": epoch}, "an empty blob seals")
         ring[0].output("delete", "--from", "-1h", "--to", "now", "--where", '"user" = 1', "--yes")
         self.assertEqual(self.put(ring[1], self.key(), LINES)["deleted"], 2)
-        warning, = self.put(ring[1], self.key(), b'{"user":3}')["warnings"]
-        self.assertRegex(warning, "^nothing is stored: .* next chunk number$")
+        corrected = self.put(ring[1], self.key(), LINES.replace(b"1", b"3"), 409)
+        self.assertEqual(corrected["reason"], "CHUNK_REMOVED")
         self.assertEqual(ring[0].output("read", "--from", "-1h"), b'{"user":2}\n')
         self.assertNotIn("warnings", self.put(ring[1], self.key(1), b'{"user":3}'))
         self.assertCountEqual(ring[0].output("read", "--from", "-1h").split(),
                               [b'{"user":2}', b'{"user":3}'])
+
+    def test_a_zstd_frame_is_stored_as_it_came_and_stays_a_repeat(self):
+        def frame_of(lines):
+            return subprocess.run(["zstd", "-9", f"--stream-size={len(lines)}"], input=lines,
+                                  capture_output=True, check=True).stdout
+
+        node, frame = self.start(), frame_of(LINES)
+        firsts = (frame, LINES, frame_of(LINES + b"\n"), frame_of(LINES.replace(b"2}", b"2} ")))
+        for number, first in enumerate(firsts):
+            self.put(node, self.key(number), first)
+            for repeat in firsts:
+                self.assertTrue(self.put(node, self.key(number), repeat)["already_stored"])
+            with node.client() as client:
+                self.assertEqual(client.get_chunk(self.key(number)).body == first, number == 0)
+        self.assertEqual(node.output("read", "--from", "-1h"), 4 * LINES)
+        node.output("delete", "--from", "-1h", "--to", "now", "--yes")
+        for number in range(4):
+            self.assertEqual(self.put(node, self.key(number), frame)["deleted"], 2)
+
+    def test_a_blob_seals_an_earlier_second_or_ends_its_writer(self):
+        node = self.start()
+        with node.client() as client:
+            def watermark():
+                return client.get("/v1/seconds").json()["watermarks"]["1"]
+
+            self.put(node, self.key(), LINES, seal=7, seal_epoch=self.epoch - 1)
+            self.put(node, f"{self.epoch + 640}:1:ahead:WEB::chunk0", LINES, seal=8)
+            self.assertEqual(watermark(), self.epoch - 1)
+            self.put(node, self.key(1), LINES, seal=7, leaves=1)
+            self.assertTrue(self.epoch + 400 <= watermark() <= time.time())
+        self.put(node, self.key(2), LINES, 400, leaves=1)
+        self.put(node, self.key(2), LINES, 400, seal=7, seal_epoch=self.epoch + 1)
+
+    def test_a_small_number_without_its_replica_is_told_which_key_works(self):
+        ring = self.start_ring(2)
+        ring[0].output("bucket", "create", "one", "--n-val", "1")
+        ring[1].kill()
+        with ring[0].client() as client:
+            answers = [client.request("PUT", f"/v1/chunks/{self.key(n)}", LINES, commit=1,
+                                      bucket="one") for n in range(30)]
+        self.assertEqual({(one.status, b"4294967296" in one.body) for one in answers},
+                         {(200, False), (503, True)})
+        for n in range(10):
+            self.put(ring[0], self.key(2**32 + n), LINES, bucket="one")
+
+    def test_a_tail_resumes_on_another_node_with_the_late_events(self):
+        ring = self.start_ring(2)
+        self.put(ring[0], self.key(), LINES)
+        follow = {"follow": 1, "with": "key", "limit": 1}
+        with ring[0].client() as client:
+            first = client.get("/v1/events", cursor="", **follow, **{"from": self.epoch})
+            self.assertEqual(client.get("/v1/events", cursor="1.2", **follow).status, 400)
+        self.put(ring[0], f"{self.epoch - 9000}:1:c:WEB::chunk0", b'{"late":1}')
+        with ring[1].client() as client:
+            second = client.get("/v1/events", **follow, **json.loads(first.body.splitlines()[0]))
+        self.assertEqual(json.loads(second.body)["event"], {"late": 1})
+
+    def test_the_programs_of_the_manual_pass_each_event_once(self):
+        ring = self.start_ring(3)
+        self.add_member(ring)
+        with ledger.Ledger(self, [one.http for one in ring[:3]], pause=0.3) as events:
+            events.await_progress()
+            nodes.commit_ring(ring)
+            events.await_progress()
+            ring[0].kill()
+            events.await_progress()
+        events.check(ring[1])
 
     def test_a_bad_blob_stores_nothing(self):
         node = self.start()
@@ -75,7 +143,10 @@ class BlobTest(support.NodeTest):
             self.assertIn(said, self.put(node, self.key(), body, status)["detail"])
         self.assertIn("ttl", self.put(node, "1428415043:1:c:WEB::chunk0", LINES, 400)["detail"])
         self.put(node, f"{self.epoch + 9999}:1:c:WEB::chunk0", LINES, 400)
+        self.assertIn("refused blob", node.log())
+        self.assertIn("empty", self.put(node, self.key(), b"")["warnings"][0])
         with node.client() as client:
+            self.assertIn(b'posted_events_total{result="rejected"} 12', client.get("/metrics").body)
             part = client.request("PUT", f"/v1/chunks/{self.key()}", b"{}\n", commit=1,
                                   headers={"Content-Range": "bytes 0-2/6"})
             self.assertEqual(part.status, 400)

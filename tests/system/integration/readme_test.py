@@ -295,7 +295,7 @@ exec setpriv --pdeathsig KILL {program} "$@"
 
     def assert_orders_arrive(self, *senders):
         (curl,) = blocks(SENDING, "sh", "7490/v1/events")
-        _, reader = blocks(SENDING, "python")
+        _, reader = blocks(SENDING, "python", "/v1/events")
         self.start_as_in_the_tutorial("carillond", "carillon-collector")
         self.assertEqual(self.type(curl), blocks(SENDING, "")[0].splitlines())
         for sender in senders:
@@ -305,7 +305,7 @@ exec setpriv --pdeathsig KILL {program} "$@"
             "one order of each sender")
 
     def test_examples_of_sending_in_python_and_javascript(self):
-        python, _ = blocks(SENDING, "python")
+        python, _ = blocks(SENDING, "python", "/v1/events")
         (script,) = blocks(SENDING, "js", "fetch")
         self.assert_orders_arrive(f"python3 - <<'END'\n{python}END",
                                   f"node --input-type=module - <<'END'\n{script}END")

@@ -1,0 +1,106 @@
+"""Senders that repeat each request, and the logger and the feeder that the manual prints."""
+
+import collections
+import concurrent.futures
+import http.client
+import itertools
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import threading
+import time
+
+from harness import http_client, programs
+
+
+def program_of(page, word):
+    text = pathlib.Path(programs.REPOSITORY, "docs/using", page).read_text(encoding="utf-8")
+    (program,) = (one for one in re.findall(r"```python\n(.*?)```", text, re.S) if word in one)
+    return program
+
+
+class Ledger:
+    """Sends within its `with` block. `nodes` and `collectors` are HTTP addresses."""
+
+    def __init__(self, test, nodes, collectors=(), pause=1.0):
+        self.test, self.nodes, self.collectors, self.pause = test, nodes, collectors, pause
+        self.sent = []
+        self.stopped, self.abandoned = threading.Event(), threading.Event()
+        test.addCleanup(self.abandoned.set)
+        self.output = pathlib.Path(test.root, "fed")
+        with self.output.open("wb") as file:
+            test.spawn(sys.executable, "-c", program_of("READING.md", "cursor"), *nodes,
+                       stdout=file)
+        self.logger = test.spawn(sys.executable, "-c", program_of("SENDING.md", "commit=1"), *nodes,
+                                 stdin=subprocess.PIPE, text=True)
+        self.ways = [self.line, self.blob, self.post, *([self.with_id] if collectors else [])]
+        self.senders = []
+
+    def __enter__(self):
+        pool = concurrent.futures.ThreadPoolExecutor(len(self.ways))
+        self.senders = [pool.submit(self.send, way) for way in self.ways]
+        pool.shutdown(wait=False)
+        return self
+
+    def __exit__(self, error, *_):
+        self.stopped.set()
+        if error is None:
+            for sender in self.senders:
+                sender.result()
+            self.logger.communicate()
+            self.test.assertEqual(self.logger.returncode, 0)
+
+    def send(self, way):
+        for n in itertools.count():
+            name = f"{way.__name__}-{n}"
+            way(n, json.dumps({"id": name}))
+            self.sent.append(name)
+            if self.stopped.wait(self.pause):
+                return
+
+    def twice(self, addresses, *request):
+        successes = 0
+        for address in itertools.cycle(addresses):
+            try:
+                with http_client.HttpClient(http_client.connect(address)) as client:
+                    answer = client.request(*request)
+                self.test.assertIn(answer.status, (200, 429, 503, 504), answer)
+                successes += answer.status == 200
+            except (OSError, http.client.HTTPException):
+                pass
+            if successes == 2 or self.abandoned.wait(0.1):
+                return
+
+    def line(self, _, event):
+        print(event, file=self.logger.stdin, flush=True)
+
+    def blob(self, n, event):
+        """Late by up to 40 s, with small and large numbers."""
+        key = f"{int(time.time()) - n % 5 * 10}:1:cell0:blob::chunk{n + n % 2 * 2**32}"
+        self.twice(self.nodes, "PUT", f"/v1/chunks/{key}?commit=1", event)
+
+    def post(self, n, event):
+        self.twice(self.nodes, "POST", "/v1/events", event, {"Idempotency-Key": str(n)})
+
+    def with_id(self, _, event):
+        self.twice(self.collectors, "POST", "/v1/events", event)
+
+    def fed(self):
+        return [json.loads(line)["id"] for line in self.output.read_bytes().split(b"\n")[:-1]]
+
+    def await_progress(self):
+        """Waits until the feeder has printed a further event of each sender."""
+        known = len(self.fed())
+        self.test.wait_until(
+            lambda: len({name.split("-")[0] for name in self.fed()[known:]}) == len(self.ways),
+            "each sender gets through")
+
+    def check(self, node):
+        """The store and the feeder have each event once."""
+        self.test.wait_until(lambda: set(self.fed()) >= set(self.sent), "the feeder has all events")
+        stored = node.output("read", "--from", "-1d").splitlines()
+        self.test.assertCountEqual([json.loads(line)["id"] for line in stored], self.sent)
+        self.test.assertCountEqual(self.fed(), self.sent)
+        return collections.Counter(name.split("-")[0] for name in self.sent)
