@@ -20,6 +20,8 @@ class SegmentTest(cluster.ClusterTest):
         self.make_cluster(3)
         load = self.start_load()
         cluster.pause(LOADED_SECONDS)
+        self.wait_until(lambda: self.members[1].metric("carillon_segments") > 2,
+                        "two segments are full")
         load.stop()
         self.check_operations()
         self.await_well()
