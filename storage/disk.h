@@ -205,7 +205,7 @@ class Disk {
   using IndexVersion = std::pair<std::uint64_t, std::uint32_t>;
   struct ExpiryRound {
     IndexVersion version;
-    std::uint64_t planned_at = 0;  // seconds since 1970
+    std::uint64_t planned_at = 0;  // seconds since 1970; 0: the clock has not settled
     std::deque<Doomed> waiting;
     std::vector<Doomed> emptied;
   };

@@ -149,12 +149,13 @@ bool Disk::SurveyStep() {
     merging_.plan_at = {};
     return true;
   }
+  const std::uint64_t expired_to =
+      expiry_.planned_at - std::min(expiry_.planned_at, options_.expiry_grace_seconds);
   const StatusOr<bool> stepped = WithIndex([&](const Index& index) -> StatusOr<bool> {
     if (survey) {
       RETURN_IF_ERROR(survey->Step(index, *ttl_changes()));
     } else {
-      ASSIGN_OR_RETURN(
-          survey, SpaceSurvey::Begin(index, now - std::min(now, options_.expiry_grace_seconds)));
+      ASSIGN_OR_RETURN(survey, SpaceSurvey::Begin(index, expired_to));
     }
     return true;
   });
@@ -221,12 +222,13 @@ bool Disk::PlanMerging(bool knows_time) {
     const std::scoped_lock lock(merge_clock_mutex_);
     merge_clock_.Advance(now, is_node_down);
   }
-  if (!knows_time || !expiry_.waiting.empty()) return false;
+  if (!expiry_.waiting.empty()) return false;
   if (merging_.version != expiry_.version) {
     merging_ = {.version = expiry_.version,
                 .unmeasured_partitions = MergesProgress() ? 1U << expiry_.version.second : 0,
                 .seals_checked_at = merging_.seals_checked_at};
   }
+  merging_.rules.knows_time = knows_time;
   if (MeasureOldProgress() || SurveyStep()) return true;
   const MergePlan plan = ChooseMerge();
   segment_to_seal_ = plan.seal.value_or(SegmentId(0)).value();

@@ -44,6 +44,7 @@ bool CanMerge(const SegmentEntry& segment, const MergeRules& rules) {
 
 // A segment from the future was begun while the clock was ahead. It must not block its stream.
 bool IsDueForMerge(const SegmentEntry& segment, const MergeRules& rules) {
+  if (!rules.knows_time) return false;
   return segment.created + kMergeAfterSeconds <= rules.merge_time ||
          segment.created > rules.now_seconds + kMergeAfterSeconds;
 }

@@ -80,6 +80,7 @@ class SurveySchedule {
 
 struct MergeRules {
   std::uint64_t now_seconds = 0;
+  bool knows_time = true;        // false: no progress is forgotten
   std::uint64_t merge_time = 0;  // of the MergeClock
   // The estimated bytes of progress in each segment of ttl class 0, where earlier releases put it.
   std::map<SegmentId, std::uint64_t> old_progress = {};

@@ -167,9 +167,13 @@ Status Replayer::QuarantineAll(std::vector<ScanItem>* suspects, SegmentId segmen
                                IndexUpdate* update, SegmentReplay* replay) {
   for (const ScanItem& suspect : *suspects) {
     RETURN_IF_ERROR(Quarantine(suspect, suspect.limit, segment, update));
-    // An erased chunk counts, so that a survey sees that it is dead.
-    if (suspect.is_erased) replay->summary.Add(suspect.header);
-    replay->damaged = true;
+    // An erased chunk counts, so that a survey sees that it is dead. It does not end its segment.
+    if (suspect.is_erased && suspect.header.type == RecordType::kChunk) {
+      replay->summary.Add(suspect.header);
+      replay->next_sequence = std::max(replay->next_sequence, suspect.header.sequence + 1);
+    } else {
+      replay->damaged = true;
+    }
     replay->valid_bytes = std::max(replay->valid_bytes, suspect.limit);
   }
   suspects->clear();

@@ -17,7 +17,7 @@ struct SegmentReplay {
   std::uint64_t valid_bytes = kSegmentHeaderBytes;  // end of the last record that is kept
   bool sealed = false;
   bool torn = false;          // an unacknowledged tail after valid_bytes is to be cut off
-  bool damaged = false;       // something was quarantined
+  bool damaged = false;       // something was quarantined, other than an erased chunk
   bool has_drops = false;     // a partition drop was among the records
   std::uint64_t records = 0;  // chunks, manifests, and claims seen
   std::uint64_t next_sequence = 1;

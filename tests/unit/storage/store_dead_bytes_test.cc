@@ -264,6 +264,28 @@ TEST_P(DeadBytesTest, ARemovalErasesEveryByteOfItsChunkAtOnce) {
   ExpectNoDamage();
 }
 
+TEST_P(SimulatedDeadBytesTest, AnErasedChunkDoesNotEndItsSegmentAtAStart) {
+  Open();
+  Load(3);
+  Remove(chunks_[1]);
+  Rebuild();
+  Load(1);
+  EXPECT_EQ(store_->stats().segments, 1U);
+  ExpectNoDamage();
+}
+
+TEST_P(SimulatedDeadBytesTest, AMergeUnderAnUnsettledClockLetsNothingExpire) {
+  options_.knows_time = [] { return false; };
+  Open();
+  Load(10, 3000, 6 * kDay);
+  Load(9, 3000, 10 * kDay);
+  DropFirst(5);
+  clock_.Advance(7 * kDay);
+  Settle();
+  clock_.SetWall(kTestNow);
+  ExpectWithinBound();
+}
+
 TEST_P(SimulatedDeadBytesTest, TheScrubErasesWhatAPowerCutBroughtBack) {
   Open();
   const ChunkWrite secret = TestChunk(1000, Bytes(100, 'S'), Epoch(kTestNow), 0);
