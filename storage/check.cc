@@ -95,8 +95,9 @@ class Checker {
     for (std::uint32_t p = 0; p < (1u << partition_bits_); ++p) {
       const PartitionId partition(static_cast<std::uint16_t>(p));
       ASSIGN_OR_RETURN(const auto hours, index_->ListDigests(partition));
-      const Digest total = TotalOf(hours);
-      if (total.count > 0) report_.digests.push_back({partition, total});
+      PartitionDigest sums{.partition = partition, .digest = TotalOf(hours)};
+      for (const HourDigest& hour : hours) sums.buckets[hour.bucket].Add(hour.digest);
+      if (sums.digest.count > 0) report_.digests.push_back(std::move(sums));
     }
     return OkStatus();
   }

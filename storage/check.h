@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@ struct CheckFinding {
 struct PartitionDigest {
   PartitionId partition;
   Digest digest;
+  std::map<std::string, Digest> buckets = {};  // its parts
 };
 
 struct CheckReport {

@@ -82,6 +82,7 @@ class Disk {
   StatusOr<std::vector<OpenRemoval>> OpenRemovals(std::span<const OpenRemoval> done,
                                                   std::size_t most);
   Status DropPartition(PartitionId partition, const std::string& bucket);
+  Status DropValues(PartitionId partition, const std::string& bucket);
   StatusOr<bool> DropPartitionIf(PartitionId partition, const std::string& bucket,
                                  const Digest& total);
   Status SetPartitionBits(std::uint32_t bits);
@@ -275,8 +276,8 @@ class Disk {
   StatusOr<bool> TallyPartition(PartitionId partition, const IndexVersion& version);
 
   // Dropping (disk_drop.cc).
-  Status Drop(PartitionId partition, const std::string& bucket);
-  Status DropIndexed(PartitionId partition, const std::string& bucket);
+  Status Drop(PartitionId partition, const std::string& bucket, bool only_values = false);
+  Status DropIndexed(PartitionId partition, const std::string& bucket, bool only_values);
   Status LogDrop(const PartitionDrop& drop, std::uint32_t ttl_class);
   StatusOr<std::vector<RecordLocation>> IndexDrop(const PartitionDrop& drop,
                                                   const std::vector<std::uint32_t>& classes,

@@ -48,24 +48,39 @@ StatusOr<bool> Disk::DropPartitionIf(PartitionId partition, const std::string& b
   return true;
 }
 
-Status Disk::Drop(PartitionId partition, const std::string& bucket) {
+Status Disk::DropValues(PartitionId partition, const std::string& bucket) {
+  const auto find_value = [&](const Index& index) -> StatusOr<bool> {
+    bool found = false;
+    const auto note = [&](const ParsedIndexKey&, const ChunkEntry& entry) {
+      found = found || !entry.IsRemoval();
+    };
+    RETURN_IF_ERROR(index.ForEachChunk(partition, note, bucket));
+    return found;
+  };
+  ASSIGN_OR_RETURN(const bool has_value, WithIndex(find_value));
+  if (!has_value) return OkStatus();
+  const std::lock_guard writing(write_mutex_);
+  return Drop(partition, bucket, /*only_values=*/true);
+}
+
+Status Disk::Drop(PartitionId partition, const std::string& bucket, bool only_values) {
   std::uint64_t generation = 0;
   Status dropped = OkStatus();
   {
     const std::shared_lock lock(index_mutex_);
     generation = index_generation_;
-    dropped = DropIndexed(partition, bucket);
+    dropped = DropIndexed(partition, bucket, only_values);
   }
   // Only a damaged index says DATA_LOSS here. It is derived: make it anew and drop again.
   if (dropped.code() != StatusCode::kDataLoss) return dropped;
   RETURN_IF_ERROR(RebuildIndex(generation));
   const std::shared_lock lock(index_mutex_);
-  return DropIndexed(partition, bucket);
+  return DropIndexed(partition, bucket, only_values);
 }
 
 // The drop is written to every stream, and synced, before a hole is punched: after a crash the log
 // itself says that those records are dead.
-Status Disk::DropIndexed(PartitionId partition, const std::string& bucket) {
+Status Disk::DropIndexed(PartitionId partition, const std::string& bucket, bool only_values) {
   RETURN_IF_ERROR(closed_);
   RETURN_IF_ERROR(Writable());
   ASSIGN_OR_RETURN(const bool held, index_->HasPartition(partition, bucket));
@@ -79,7 +94,8 @@ Status Disk::DropIndexed(PartitionId partition, const std::string& bucket) {
   const PartitionDrop drop{.first = static_cast<std::uint16_t>(first),
                            .last = static_cast<std::uint16_t>(first + (1u << shift) - 1),
                            .below_sequence = log_.next_sequence,
-                           .bucket = bucket};
+                           .bucket = bucket,
+                           .only_values = only_values};
   std::vector<std::uint32_t> logged;
   Status dropped = OkStatus();
   const std::set<std::uint32_t> all = segments_.TtlClasses();
@@ -141,7 +157,7 @@ StatusOr<std::vector<RecordLocation>> Disk::IndexDrop(const PartitionDrop& drop,
                                                       bool are_all) {
   std::vector<RecordLocation> chunks;
   IndexUpdate update(index_.get());
-  if (are_all) {
+  if (are_all && !drop.only_values) {
     const PartitionId partition = PartitionAt(drop.first, partition_bits_);
     RETURN_IF_ERROR(index_->ForEachChunk(
         partition,

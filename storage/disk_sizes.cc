@@ -53,6 +53,7 @@ StatusOr<PartitionSize> MeasurePartition(const Index& index, PartitionId partiti
     }
     total.chunks += size.chunks;
     total.bytes += size.bytes;
+    if (size.bytes > 0) total.bucket_bytes[hour.bucket] += size.bytes;
   }
   return total;
 }

@@ -80,8 +80,12 @@ struct QuarantineEntry {
   std::string reason;               // begins with kNotIndexed when it may hide lines of manifests
 
   bool IsDroppedBy(const PartitionDrop& drop) const {
-    return !record_key.empty() &&
-           drop.Covers({.sequence = sequence, .ring_position = ring_position}, record_key);
+    RecordHeader header{.sequence = sequence, .ring_position = ring_position};
+    if (record_key.find(':') != Bytes::npos) {  // the key of a chunk, whose value is damaged
+      header.type = RecordType::kChunk;
+      header.value_bytes = 1;
+    }
+    return !record_key.empty() && drop.Covers(header, record_key);
   }
 };
 // Up to where the index covers a stream: everything before `offset` of `segment` is in it.

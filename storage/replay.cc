@@ -297,11 +297,13 @@ StatusOr<std::vector<RecordLocation>> RemoveDropped(Index* index, const Partitio
         [&](const ParsedIndexKey& key, const ChunkEntry& entry) {
           if (!of_class(entry.location.segment)) return;
           if (entry.sequence >= drop.below_sequence) return;  // put again since
+          if (drop.only_values && entry.IsRemoval()) return;
           chunks.push_back(entry.location);
           removal.Note(removal.update()->RemoveChunk(partition, key.bucket, key.key,
                                                      entry.location.segment));
         },
         drop.bucket));
+    if (drop.only_values) continue;
     // Lines have no sequence, and need none: a stream is replayed in order, so that all of its
     // lines that the index knows when a drop is applied are older than the drop.
     RETURN_IF_ERROR(index->ForEachManifestEntry(

@@ -197,6 +197,7 @@ Bytes EncodePartitionDrop(const PartitionDrop& drop) {
   PutFixed(&bytes, drop.last);
   PutFixed(&bytes, drop.below_sequence);
   if (!drop.bucket.empty()) PutString(&bytes, drop.bucket);
+  if (drop.only_values) PutFixed(&bytes, std::uint8_t{1});
   return bytes;
 }
 
@@ -207,6 +208,9 @@ StatusOr<PartitionDrop> DecodePartitionDrop(ByteSpan bytes) {
   drop.last = decoder.Fixed<std::uint16_t>();
   drop.below_sequence = decoder.Fixed<std::uint64_t>();
   if (decoder.remaining() > 1) drop.bucket = decoder.String();
+  if (!drop.bucket.empty() && decoder.remaining() == 1 && bytes.back() == 1) {
+    drop.only_values = decoder.Fixed<std::uint8_t>() == 1;
+  }
   if (!decoder.Done()) return DataLoss("the log record of a partition drop is malformed");
   return drop;
 }

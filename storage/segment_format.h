@@ -105,9 +105,11 @@ struct PartitionDrop {
   std::uint16_t first = 0;
   std::uint16_t last = 0;
   std::uint64_t below_sequence = 0;
-  std::string bucket = {};  // only its records are dead; empty: those of all buckets
+  std::string bucket = {};   // only its records are dead; empty: those of all buckets
+  bool only_values = false;  // of `bucket`: only the chunks that are no removals are dead
 
   bool Covers(const RecordHeader& header, std::string_view record_key) const {
+    if (only_values && (header.type != RecordType::kChunk || header.value_bytes == 0)) return false;
     return header.ring_position >= first && header.ring_position <= last &&
            header.sequence < below_sequence &&
            (bucket.empty() || record_key.substr(0, record_key.find('\0')) == bucket);

@@ -186,6 +186,13 @@ class DiskStore final : public Store {
     return DropIf(partition, bucket, total);
   }
 
+  Status DropValues(PartitionId partition, const std::string& bucket) override {
+    if (bucket.empty()) return InvalidArgument("the bucket to drop has no name");
+    const std::shared_lock lock(numbers_mutex_);
+    for (const auto& disk : disks_) RETURN_IF_ERROR(disk->DropValues(partition, bucket));
+    return OkStatus();
+  }
+
   Status Scrub(std::size_t disk, std::uint64_t bytes) override {
     return disks_[disk]->Scrub(bytes);
   }
@@ -345,9 +352,10 @@ StatusOr<StoreSizes> DiskStore::Measure() const {
     all.free_bytes += of_disk.free_bytes;
     for (const PartitionSize& one : of_disk.partitions) {
       PartitionSize& sum = sizes[one.partition];
-      sum = {.partition = one.partition,
-             .chunks = sum.chunks + one.chunks,
-             .bytes = sum.bytes + one.bytes};
+      sum.partition = one.partition;
+      sum.chunks += one.chunks;
+      sum.bytes += one.bytes;
+      for (const auto& [bucket, bytes] : one.bucket_bytes) sum.bucket_bytes[bucket] += bytes;
     }
   }
   for (const auto& [partition, size] : sizes) all.partitions.push_back(size);

@@ -160,7 +160,8 @@ struct WriterSeal {
 struct PartitionSize {
   PartitionId partition;
   std::uint64_t chunks = 0;
-  std::uint64_t bytes = 0;  // of their values
+  std::uint64_t bytes = 0;                                 // of their values
+  std::map<std::string, std::uint64_t> bucket_bytes = {};  // the same, by bucket
   friend bool operator==(const PartitionSize&, const PartitionSize&) = default;
 };
 struct StoreSizes {
@@ -361,6 +362,9 @@ class Store {
   // in the partition still sum up to `total`. From level 8. INVALID_ARGUMENT: `bucket` is empty.
   virtual StatusOr<bool> DropBucketIf(PartitionId partition, const std::string& bucket,
                                       const Digest& total) = 0;
+  // As DropBucketIf, without a condition, and only for the chunks that are not removed. Their keys
+  // are free afterwards. Cost: a scan of the bucket's chunks in the partition.
+  virtual Status DropValues(PartitionId partition, const std::string& bucket) = 0;
 
   // Reads and verifies about `bytes` more of the sealed segments of a disk, going round; damage is
   // quarantined. While the rest of the round is more than kMaxScrubCalls times `bytes`, it also

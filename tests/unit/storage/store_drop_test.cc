@@ -75,6 +75,28 @@ TEST_P(StoreDropTest, OnlyTheBucketGoesAndOnlyIfItIsUnchanged) {
   EXPECT_EQ(report.value().damaged, 0U);
 }
 
+TEST_P(StoreDropTest, DroppingValuesFreesTheirKeysAndKeepsRemovalsAndManifests) {
+  Fill("events");
+  Fill("events2");
+  ASSERT_EQ(Put(ChunkOf("events", 3, Bytes(20'000, 'v'))).status, OkStatus());
+  ASSERT_EQ(store_->DropValues(kOnly, "events"), OkStatus());
+  ChunkWrite again = ChunkOf("events", 3, "new");
+  again.ttl_seconds = 0;
+  ASSERT_EQ(Put(again).status, OkStatus());
+  store_.reset();
+  disk_.Crash(CrashManner::kKeepNothing, nullptr);
+  Open();
+  for (const bool is_rebuilt : {false, true}) {
+    if (is_rebuilt) Rebuild();
+    EXPECT_EQ(ReadCode(ChunkOf("events", 1, "")), StatusCode::kNotFound);
+    EXPECT_EQ(Put(ChunkOf("events", 2, "v")).status.code(), StatusCode::kAlreadyExists);
+    EXPECT_EQ(Read(again), "new");
+    EXPECT_EQ(Sums()["events"].count, 5U);
+    EXPECT_EQ(Sums()["events2"].count, 5U);
+    EXPECT_EQ(store_->stats().records_quarantined, 0U);
+  }
+}
+
 TEST_P(StoreDropTest, TheSameKeysCanReturnWithOtherBytesAndAnotherTtl) {
   Fill("events");
   Reopen();

@@ -97,8 +97,10 @@ TEST_P(StoreSyncTest, MeasuresTheChunksOfEachPartitionThatHaveNotExpired) {
   PutAll(OfOnePartition(3, 100));
   const auto sizes = store_->Measure();
   ASSERT_TRUE(sizes.ok()) << ToString(sizes.status());
-  EXPECT_EQ(sizes->partitions,
-            (std::vector{PartitionSize{.partition = Home(), .chunks = 3, .bytes = 300}}));
+  EXPECT_EQ(
+      sizes->partitions,
+      (std::vector{PartitionSize{
+          .partition = Home(), .chunks = 3, .bytes = 300, .bucket_bytes = {{"events", 300}}}}));
   EXPECT_GT(sizes->free_bytes, 0u);
   ASSERT_TRUE(store_->DropPartition(Home()).ok());
   EXPECT_TRUE(store_->Measure()->partitions.empty());

@@ -32,11 +32,20 @@ std::string InJson(const CheckReport& report) {
       .Field("damaged", report.damaged)
       .Key("digests")
       .BeginArray();
+  const auto write_digest = [&json](const Digest& digest) {
+    json.Field("entries", digest.count);
+    json.Field("sum", fmt::format("{:016x}{:016x}", digest.sum.high, digest.sum.low));
+  };
   for (const PartitionDigest& one : report.digests) {
     json.BeginObject().Field("partition", one.partition.value());
-    json.Field("entries", one.digest.count);
-    json.Field("sum", fmt::format("{:016x}{:016x}", one.digest.sum.high, one.digest.sum.low))
-        .EndObject();
+    write_digest(one.digest);
+    json.Key("buckets").BeginArray();
+    for (const auto& [name, digest] : one.buckets) {
+      json.BeginObject().Field("name", name);
+      write_digest(digest);
+      json.EndObject();
+    }
+    json.EndArray().EndObject();
   }
   json.EndArray().Key("findings").BeginArray();
   for (const CheckFinding& finding : report.findings) {
