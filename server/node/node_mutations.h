@@ -30,6 +30,9 @@ struct NodeMutations {
   bool pulls_no_removals = false;        // a home keeps the bytes of what others have removed
   bool stand_ins_from_any_rack = false;  // of a commit, in spite of the bucket's rack_quorum
   bool says_handed_off_at_once = false;  // a member that still holds commits of others
+  bool drops_surplus_early = false;      // a surplus copy goes before its replicas have confirmed
+  bool surplus_misses_removals = false;  // a surplus copy keeps what its replicas have removed
+  bool pulls_every_bucket = false;       // a node pulls buckets of which it is no replica
   friend bool operator==(const NodeMutations&, const NodeMutations&) = default;
 };
 

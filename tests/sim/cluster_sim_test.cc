@@ -104,6 +104,10 @@ TEST(LargeClusterSimTest, ListsAllThatIsCommittedWhileRulesOfBucketsChange) {
   ExpectClean("cluster-rules", 8);
 }
 
+TEST(ClusterSimTest, KeepsEachBucketOnExactlyItsReplicas) {
+  ExpectClean("cluster-replicas", 20);
+}
+
 TEST(ClusterSimTest, LosesNothingWhileTwoAreCutOff) {
   ExpectClean("cluster-two-away", 16);
 }
@@ -185,6 +189,9 @@ INSTANTIATE_TEST_SUITE_P(
         BrokenRule{"cluster-rules", "settles_at_once"},
         BrokenRule{"cluster-rules", "reads_by_new_rule"},
         BrokenRule{"cluster-rules", "settles_unpulled"}, BrokenRule{"loggers", "puts_at_once"},
+        BrokenRule{"cluster-replicas", "drops_surplus_early"},
+        BrokenRule{"cluster-replicas", "surplus_misses_removals"},
+        BrokenRule{"cluster-replicas", "pulls_every_bucket"},
         BrokenRule{"cluster-rivals", "commit_repairs_nothing"},
         BrokenRule{"cluster-rivals", "reads_believe_bytes"},
         BrokenRule{"cluster-removals", "removes_lines_only"},

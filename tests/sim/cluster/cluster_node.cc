@@ -269,13 +269,16 @@ void ClusterNode::CarryOutBatch() {
   if (!work_.front().write) {
     const DropPartition drop = work_.front().drop;
     work_.pop_front();
-    const std::vector<SyncEntry> held = machine_->AllOf(drop.partition);
+    std::vector<SyncEntry> held = machine_->AllOf(drop.partition);
+    std::erase_if(held, [&](const SyncEntry& entry) {
+      return drop.only_values || (!drop.bucket.empty() && entry.bucket != drop.bucket);
+    });
     DropDone done = machine_->effects().Do(drop);
     if (shared_->mutations.drop_unchecked) {
       done.dropped = machine_->store->DropPartition(drop.partition).ok();
     }
-    shared_->Tell("node {} drops partition {}: {} {}", number_, drop.partition, done.dropped,
-                  ToString(done.status));
+    shared_->Tell("node {} drops partition {} {}: {} {}", number_, drop.partition, drop.bucket,
+                  done.dropped, ToString(done.status));
     if (done.dropped && shared_->on_drop) shared_->on_drop(*this, drop.partition, held);
     completions.emplace_back(std::move(done));
     return EndBatch(std::move(completions));

@@ -1,79 +1,10 @@
 #include "tests/sim/cluster/cluster_scenario.h"
 
-#include "base/check.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/support/quiet_log.h"
 
 namespace carillon {
 namespace {
-
-struct NamedMutation {
-  std::string_view name;
-  bool NodeMutations::*rule;
-};
-constexpr NamedMutation kMutations[] = {
-    {"no_fence", &NodeMutations::no_fence},
-    {"snapshot_before_fence", &NodeMutations::snapshot_before_fence},
-    {"ack_after_fence", &NodeMutations::ack_after_fence},
-    {"one_source", &NodeMutations::one_source},
-    {"drop_hint_early", &NodeMutations::drop_hint_early},
-    {"dual_acks_old_only", &NodeMutations::dual_acks_old_only},
-    {"settles_at_once", &NodeMutations::settles_at_once},
-    {"reads_by_new_rule", &NodeMutations::reads_by_new_rule},
-    {"settles_unpulled", &NodeMutations::settles_unpulled},
-    {"not_found_believed", &NodeMutations::not_found_believed},
-    {"commit_repairs_nothing", &NodeMutations::commit_repairs_nothing},
-    {"reads_believe_bytes", &NodeMutations::reads_believe_bytes},
-    {"marks_after_scan", &NodeMutations::marks_after_scan},
-    {"seals_with_chunks", &NodeMutations::seals_with_chunks},
-    {"hints_not_asked", &NodeMutations::hints_not_asked},
-    {"losses_ignored", &NodeMutations::losses_ignored},
-    {"removes_lines_only", &NodeMutations::removes_lines_only},
-    {"removals_stay_open", &NodeMutations::removals_stay_open},
-    {"pulls_no_removals", &NodeMutations::pulls_no_removals},
-    {"taken_by_one", &NodeMutations::taken_by_one},
-    {"new_homes_not_told", &NodeMutations::new_homes_not_told},
-    {"sync_overrides_votes", &NodeMutations::sync_overrides_votes},
-    {"own_clock_believed", &NodeMutations::own_clock_believed},
-    {"stand_ins_from_any_rack", &NodeMutations::stand_ins_from_any_rack},
-    {"says_handed_off_at_once", &NodeMutations::says_handed_off_at_once},
-};
-struct NamedFeedMutation {
-  std::string_view name;
-  bool FeedMutations::*rule;
-};
-constexpr NamedFeedMutation kFeedMutations[] = {
-    {"ignores_late", &FeedMutations::ignores_late},
-    {"checkpoints_early", &FeedMutations::checkpoints_early},
-    {"trusts_views", &FeedMutations::trusts_views},
-    {"skips_remainders", &FeedMutations::skips_remainders},
-};
-struct NamedDeletionMutation {
-  std::string_view name;
-  bool DeletionMutations::*rule;
-};
-constexpr NamedDeletionMutation kDeletionMutations[] = {
-    {"leaves_successors", &DeletionMutations::leaves_successors},
-    {"keeps_predecessor", &DeletionMutations::keeps_predecessor},
-    {"trusts_rival", &DeletionMutations::trusts_rival},
-};
-struct NamedStartMutation {
-  std::string_view name;
-  bool StartMutations::*rule;
-};
-constexpr NamedStartMutation kStartMutations[] = {
-    {"founds_over_identity", &StartMutations::founds_over_identity},
-    {"asks_unnamed", &StartMutations::asks_unnamed},
-    {"names_before_state", &StartMutations::names_before_state},
-    {"forgets_votes", &StartMutations::forgets_votes},
-};
-constexpr std::string_view kCountsSharedRacks = "counts_shared_racks";
-constexpr std::string_view kIgnoresNewRacks = "ignores_new_racks";
-constexpr std::string_view kRenumbersRemoved = "renumbers_removed";
-constexpr std::string_view kCountsUnheard = "counts_unheard";
-constexpr std::string_view kAckBeforeWrite = "ack_before_write";
-constexpr std::string_view kDropUnchecked = "drop_unchecked";
-constexpr std::string_view kIgnoresLongerTtl = "ignores_longer_ttl";
 
 SimResult RunWorld(std::uint64_t seed, const SimOptions& options, const ClusterSettings& settings) {
   if (!options.verbose) QuietLog();
@@ -275,6 +206,24 @@ SimResult RunRules(std::uint64_t seed, const SimOptions& options) {
                    .shuffles = seed % 5 < 2,
                    .nobody_away = !faults,
                    .slow_anti_entropy = true});
+}
+
+// Buckets of one to three replicas, whose rules change beside deletions, faults, and ring changes.
+// Half of the clusters begin with the surplus copies of 0.7.0.
+SimResult RunReplicas(std::uint64_t seed, const SimOptions& options) {
+  return RunWorld(seed, options,
+                  {.nodes_least = 3,
+                   .nodes_most = seed % 3 == 0 ? 3u : 5u,
+                   .storm_seconds = 40,
+                   .writes_per_second = 6,
+                   .removals_per_second = 6,
+                   .fault_every_ms = seed % 5 < 2 ? 1500u : 5000u,
+                   .admin_every_ms = seed % 7 < 3 ? 700u : 2500u,
+                   .rule_changes = true,
+                   .all_sizes = true,
+                   .upgrades = seed % 2 == 0,
+                   .keeps_surplus = seed % 4 < 2,
+                   .shuffles = seed % 6 == 5});
 }
 
 // 12 to 30 nodes in three or four racks. Racks crash and are cut off, among the other faults; the
@@ -517,32 +466,6 @@ SimResult RunJobs(std::uint64_t seed, const SimOptions& options) {
 
 }  // namespace
 
-ClusterMutations ClusterMutationsOf(std::string_view name) {
-  ClusterMutations mutations;
-  if (name.empty()) return mutations;
-  for (const NamedMutation& mutation : kMutations) {
-    if (mutation.name == name) mutations.node.*mutation.rule = true;
-  }
-  for (const NamedStartMutation& mutation : kStartMutations) {
-    if (mutation.name == name) mutations.start.*mutation.rule = true;
-  }
-  for (const NamedFeedMutation& mutation : kFeedMutations) {
-    if (mutation.name == name) mutations.feed.*mutation.rule = true;
-  }
-  for (const NamedDeletionMutation& mutation : kDeletionMutations) {
-    if (mutation.name == name) mutations.deletion.*mutation.rule = true;
-  }
-  mutations.racks.counts_shared_racks = name == kCountsSharedRacks;
-  mutations.racks.ignores_new_racks = name == kIgnoresNewRacks;
-  mutations.renumbers_removed = name == kRenumbersRemoved;
-  mutations.counts_unheard = name == kCountsUnheard;
-  mutations.ack_before_write = name == kAckBeforeWrite;
-  mutations.drop_unchecked = name == kDropUnchecked;
-  mutations.ignores_longer_ttl = name == kIgnoresLongerTtl;
-  CHECK(mutations != ClusterMutations{});
-  return mutations;
-}
-
 std::vector<Scenario> ClusterScenarios() {
   std::vector<Scenario> scenarios = {
       {.name = "cluster", .help = "nodes and stores: faults, moves, admins", .run = RunAll},
@@ -558,6 +481,7 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-sizes", .help = "buckets that use fewer homes", .run = RunSizes},
       {.name = "cluster-fence-script", .help = "writes as homes go", .run = RunFenceScript},
       {.name = "cluster-rules", .help = "n_val and w of buckets change", .run = RunRules},
+      {.name = "cluster-replicas", .help = "surplus copies come and go", .run = RunReplicas},
       {.name = "cluster-claims", .help = "owners that want the same ids", .run = RunClaims},
       {.name = "cluster-claim-shuffles", .help = "as all homes change", .run = RunClaimShuffles},
       {.name = "cluster-rivals", .help = "two writers of the same keys", .run = RunRivals},
@@ -576,17 +500,7 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-three-hundred", .help = "300 nodes, one away", .run = RunThreeHundred},
       {.name = "cluster-thousand", .help = "1,000 nodes, one away", .run = RunThousand},
   };
-  for (Scenario& scenario : scenarios) {
-    for (const NamedMutation& mutation : kMutations) scenario.mutations.push_back(mutation.name);
-    for (const auto& one : kFeedMutations) scenario.mutations.push_back(one.name);
-    for (const auto& one : kDeletionMutations) scenario.mutations.push_back(one.name);
-    scenario.mutations.push_back(kCountsSharedRacks);
-    scenario.mutations.push_back(kIgnoresNewRacks);
-    scenario.mutations.push_back(kRenumbersRemoved);
-    scenario.mutations.push_back(kAckBeforeWrite);
-    scenario.mutations.push_back(kDropUnchecked);
-    scenario.mutations.push_back(kIgnoresLongerTtl);
-  }
+  for (Scenario& scenario : scenarios) scenario.mutations = ClusterMutationNames();
   return scenarios;
 }
 

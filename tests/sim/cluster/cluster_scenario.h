@@ -13,5 +13,7 @@ std::vector<Scenario> ClusterScenarios();
 
 // By name; the empty name is none. Requires: a name of a scenario's mutations, or empty.
 ClusterMutations ClusterMutationsOf(std::string_view name);
+// The mutations that ClusterScenarios offer.
+std::vector<std::string_view> ClusterMutationNames();
 
 }  // namespace carillon

@@ -52,9 +52,11 @@ struct ClusterSettings {
   bool loses_segments = false;        // one node, once, and comes back
   std::uint64_t sealing_writers = 0;  // see sealing_writers.h
   bool bucket_changes = false;
-  bool rule_changes = false;  // of all buckets n_val and w, up and down
-  bool all_sizes = false;     // buckets that use fewer homes than others
-  bool one_away = false;      // at most one node, or rack, is away at a time, and all must succeed
+  bool rule_changes = false;   // of all buckets n_val and w, up and down
+  bool all_sizes = false;      // buckets that use fewer homes than others
+  bool upgrades = false;       // with `all_sizes`: level 8 comes in the middle of the storm
+  bool keeps_surplus = false;  // no handoff succeeds from then on until well after the storm
+  bool one_away = false;       // at most one node, or rack, is away at a time, and all must succeed
   // Two nodes at a time are cut off for long: from one other node, or from all.
   enum class TwoAway : std::uint8_t { kNever, kFromOne, kFromAll };
   TwoAway two_away = TwoAway::kNever;

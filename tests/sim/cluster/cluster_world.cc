@@ -100,6 +100,10 @@ void ClusterWorld::FoundCluster() {
     state.buckets[kSimBucketOfFeed].ttl_seconds = settings.feed_ttl;
     state.level = kLevel6;
   }
+  if (settings.all_sizes) state.level = settings.upgrades ? kLevel7 : kLevel8;
+  if (settings.all_sizes && settings.removals_per_second != 0) {
+    state.buckets[kSimBucketOfRemovals].n_val = 2;
+  }
   for (const auto& node : nodes_) state.members.push_back(node->AsMember());
   std::sort(state.members.begin(), state.members.end(),
             [](const Member& a, const Member& b) { return a.node < b.node; });
@@ -177,6 +181,12 @@ SimResult ClusterWorld::Run() {
   rack_script_.Start();
   sealers_->Start();
   if (!shared_.settings.many) WatchCopies();
+  if (shared_.settings.upgrades || shared_.settings.keeps_surplus) {
+    shared_.events.After(shared_.settings.storm_seconds * kSecond / 2, [this] {
+      admin_->FinishUpgrade();
+      shared_.loses_offers = shared_.settings.keeps_surplus;
+    });
+  }
   RunFor(shared_.settings.storm_seconds * kSecond);
   workload_->Stop();
   claims_->Stop();
@@ -190,6 +200,7 @@ SimResult ClusterWorld::Run() {
   sealers_->Stop();
   shared_.Tell("the storm is over");
   if (shared_.settings.followers) CheckFollowers();
+  if (shared_.settings.keeps_surplus) CheckSurplusCopies();
   if (!IsOver()) ComeToRest();
   // Digests do not tell of what was lost: a pull of it that failed has its next turn with the next
   // anti-entropy.
@@ -339,7 +350,8 @@ void ClusterWorld::CheckDropped(const ClusterNode& by, PartitionId partition,
   }
   for (std::size_t i = 0; i < refs.size(); ++i) {
     const bool one_is_enough = shared_.settings.rule_changes || shared_.has_lost_segments;
-    const std::size_t wanted = one_is_enough ? 1 : 2;
+    const bool is_narrow = refs[i].bucket == kSimBucketOfOne || refs[i].bucket == kSimBucketOfTwo;
+    const std::size_t wanted = one_is_enough || is_narrow ? 1 : 2;  // their w is 1
     if (copies[i] >= wanted) continue;
     const Epoch whole = EdgesOf(*shared_.ring.newest(), refs[i].bucket, now).whole;
     if (copies[i] + ExpiredRivals(nodes_, refs[i], chunks[i], whole) >= wanted) continue;
@@ -423,6 +435,19 @@ void ClusterWorld::ComeToRest() {
       shared_.Tell("  and {} is not up", member.name);
     }
   }
+}
+
+// I23: deletions reach the copies that cannot be dropped yet.
+void ClusterWorld::CheckSurplusCopies() {
+  RunFor(kOpenRemovals);
+  std::string missed;
+  for (std::uint64_t second = 0; second < kCalmSeconds && !IsOver(); ++second) {
+    missed = ReplicaChecker(shared_.ring.newest().state.get(), &nodes_).MissedRemoval();
+    if (missed.empty()) break;
+    RunFor(kSecond);
+  }
+  if (!missed.empty()) shared_.Complain("I23: " + missed);
+  shared_.loses_offers = false;
 }
 
 void ClusterWorld::CheckReplicas() {

@@ -60,6 +60,7 @@ class ClusterWorld {
                     const std::vector<SyncEntry>& dropped);
   void ChangeTtls();
   void ComeToRest();
+  void CheckSurplusCopies();
   void CheckReplicas();
   void ReplayRequests();
   void CheckClaims();

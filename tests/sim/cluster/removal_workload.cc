@@ -5,6 +5,7 @@
 
 #include "base/checksum.h"
 #include "ring/placement/hash_ring.h"
+#include "tests/sim/cluster/checkers/replica_checker.h"
 #include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/cluster/retries.h"
 
@@ -29,7 +30,9 @@ void RemovalWorkload::ScheduleNext() {
       if (!put.ok()) return;
       Commit(key, "", [this, key](const Status& status) {
         if (!status.ok() || shared_->random.OneIn(2)) return;
-        const std::uint64_t seconds = shared_->settings.ttl_changes ? 2 * kSimFirstTtlSeconds : 3;
+        const std::uint64_t seconds = shared_->settings.ttl_changes     ? 2 * kSimFirstTtlSeconds
+                                      : shared_->settings.keeps_surplus ? 20
+                                                                        : 3;
         shared_->events.After(shared_->random.Below(seconds * kSecond),
                               [this, key] { Remove(key); });
       });
@@ -190,7 +193,7 @@ void RemovalWorkload::CheckAll(const ClusterState& state) const {
   const auto stores_of = [&](const std::string& key) {
     const PartitionId partition = PartitionOf(HashKey(bucket, key), state.partition_bits);
     std::vector<Store*> stores;
-    for (const MemberIndex home : state.placement[partition.value()].homes) {
+    for (const MemberIndex home : PromisedReplicas(state, partition.value(), bucket)) {
       const auto node = std::find_if(nodes_->begin(), nodes_->end(), [&](const auto& one) {
         return one->id() == state.members[home].node;
       });

@@ -1,12 +1,11 @@
 """Real clusters of several nodes, and what their disks hold in the end."""
 
 import http.client
-import json
 import os
 import signal
 import threading
 
-from harness import support
+from harness import replicas, support
 from harness.load import (  # noqa: F401 (tests take them from here)
     BUCKET, OPERATION_SECONDS, History, Load, crc32c, now, pause, quantile,
 )
@@ -287,22 +286,19 @@ class ClusterTest(support.NodeTest):
         self.await_well()
 
     def check_homes_agree(self, damaged=()):
-        """Stops everything; all homes of a partition say that they should hold the same, and each
+        """Stops everything; exactly the replicas of a bucket hold it, all the same, and each
         holds no damage but what `damaged`, a member, had and mended elsewhere."""
         self.await_equal()
-        owners = self.owners()
-        sums = {}
+        pause(replicas.HANDOFF_SECONDS)
+        self.await_well()
+        layout = replicas.Layout(self.members[0])
         for member in self.members:
             self.assertEqual(member.stop(), 0, member.node.log())
-            report = support.run_cli("check", "--format", "json", member.directory)
             if member not in damaged:
-                self.assert_done(report)
-            sums[member.name] = {one["partition"]: (one["entries"], one["sum"])
-                                 for one in json.loads(report.stdout)["digests"]}
-        for partition, homes in enumerate(owners):
-            found = {home: sums[home].get(partition) for home in homes}
-            self.assertEqual(len(set(found.values())), 1, f"partition {partition}: {found}")
-        self.assertGreater(sum(len(one) for one in sums.values()), 0)
+                self.assert_done(support.run_cli("check", member.directory))
+        held = {member.name: replicas.digests_of(member) for member in self.members}
+        self.assertEqual(layout.surplus(held) + layout.differences(held), [])
+        self.assertTrue(any(held.values()))
 
     def check_each_alone(self, keys=None):
         """Each, while all others are stopped, has every byte: for n_val homes and no more."""

@@ -14,6 +14,10 @@ def await_jobs(world):
 
     def find_running():
         jobs[:] = world.call("GET", "/v1/jobs")["jobs"]
+        for job in jobs:  # with n_val 2, a rewritten chunk needs both replicas
+            if job["state"] == "running" and job.get("error") and world.call(
+                    "GET", f"/v1/buckets/{job['bucket']}")["n_val"] < 3:
+                world.heal()
         return [job for job in jobs if job["state"] == "running"]
 
     world.await_none(find_running)

@@ -3,7 +3,7 @@
 import shutil
 import time
 
-from harness import programs
+from harness import programs, replicas
 from model import column_files, reads, writes
 from model.bucket import FOREVER, HOUR
 from model.world import ttl_text
@@ -35,6 +35,13 @@ def set_ttl(world, ttl, bucket="events"):
 def set_columns(world, bucket="events"):
     world.call("PUT", f"/v1/buckets/{bucket}", world.chance.choice(
         [{"columns": False}, {"columns": True}, {"columns": True, "pinned_fields": "f1,n.m"}]))
+
+
+def set_replicas(world, bucket="events"):
+    """The bucket `events` stays readable with a node down, because the services follow it."""
+    rules = [(2, 2), (2, 2), (3, 2)] + ([] if bucket == "events" else [(1, 1), (1, 1), (2, 1)])
+    n_val, w = world.chance.choice(rules)
+    world.call("PUT", f"/v1/buckets/{bucket}", {"n_val": n_val, "w": w})
 
 
 def pass_time(world, seconds):
@@ -159,8 +166,16 @@ def change_ring(world):
     node.stop()
 
 
-def replace_disk(world):
+def await_rules(world):
     world.settle()
+    world.await_none(lambda: "settling:" in world.command("ring", "status", codes=(0, 3))[0]
+                     and "a change of n_val or w does not settle")
+
+
+def replace_disk(world):
+    if world.call("GET", "/v1/buckets/side")["w"] == 1:  # it would lose events
+        world.call("PUT", "/v1/buckets/side", {"n_val": 2, "w": 2})
+    await_rules(world)
     node = world.any_node()
     world.cluster.kill(node)
     shutil.rmtree(node.directory)
@@ -213,6 +228,25 @@ def check(world):
     column_files.check(world)
 
 
-STEPS = [set_ttl, set_columns, pass_time, expire_half_an_hour, fill_column_files,
+def check_disks(world):
+    """Stops the nodes. Replicas may differ, because they remove expired segments one by one."""
+    members = world.cluster.members
+    if members[0].metric("carillon_ring_level") < 8:
+        return
+    await_rules(world)
+    time.sleep(replicas.HANDOFF_SECONDS + 1)
+    world.await_none(lambda: [f"{node.name} keeps surplus copies" for node in members
+                              if node.view()["foreign_partitions"]])
+    replicas.await_merges(members)
+    layout = replicas.Layout(members[0])
+    for node in members:
+        node.stop()
+    held = {node.name: {place: digest for place, digest in replicas.digests_of(node).items()
+                        if place[1] in world.buckets} for node in members}
+    if surplus := layout.surplus(held):
+        raise AssertionError(surplus)
+
+
+STEPS = [set_ttl, set_columns, set_replicas, pass_time, expire_half_an_hour, fill_column_files,
          let_nodes_clean_up, kill, pause, heal, kill_all, kill_service, change_ring, replace_disk,
          upgrade_node, upgrade_services, finish_upgrade, jump_clocks, check]

@@ -18,7 +18,7 @@ SCALES = [
 WEIGHTS = {
     "post": 14, "load": 5, "load_again": 2, "post_again": 2, "collect": 3,
     "delete_where": 8, "delete_range": 3, "undo_deletion": 1, "erase": 1, "recreate_bucket": 1.5,
-    "set_ttl": 9, "pass_time": 7, "set_columns": 1, "prune": 1, "restore": 2,
+    "set_ttl": 9, "pass_time": 7, "set_columns": 1, "prune": 1, "restore": 2, "set_replicas": 5,
     "kill": 3, "pause": 1, "heal": 4, "kill_all": 1, "kill_service": 2,
     "change_ring": 1.5, "replace_disk": 0.7, "jump_clocks": 2, "check": 3,
 }
@@ -113,6 +113,8 @@ class Planner:
                 result["bucket"] = "side"
             if chance.random() < 0.12:
                 result["kill_after_ms"] = chance.randrange(100)
+        if name == "set_replicas" and chance.random() < 0.5:
+            result["bucket"] = "side"
         if name in ("post", "load"):
             result["shape"] = chance.choice(SHAPES)
         if name in ("set_ttl", "recreate_bucket"):

@@ -41,6 +41,7 @@ def play(world):
             world.counts["steps"] += 1
             world.log(f"step {world.counts['steps']} at {world.now():.0f}: {json.dumps(step)}")
             take_step(world, **step)
+        operations.check_disks(world)
 
 
 def plan_text(plan):

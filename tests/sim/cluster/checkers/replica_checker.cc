@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "base/contains.h"
 #include "base/model/system_buckets.h"
 #include "ring/placement/hash_ring.h"
 
@@ -23,11 +24,12 @@ std::vector<HourDigest> DigestsOf(const ClusterNode& node, std::size_t partition
 }
 
 // An entry that only one of them has.
-std::string FirstDifference(const ClusterNode& one, const ClusterNode& other,
-                            std::size_t partition) {
+std::string FirstDifference(const ClusterNode& one, const ClusterNode& other, std::size_t partition,
+                            const std::string& bucket) {
   std::map<std::string, int> entries;
   for (const ClusterNode* node : {&one, &other}) {
     for (const SyncEntry& entry : node->machine().AllOf(IdOf(partition))) {
+      if (entry.bucket != bucket) continue;
       const char* const kind = entry.kind == SyncEntry::Kind::kChunk ? "chunk" : "line";
       ++entries[fmt::format("{} {} {} with crc {:08x}", entry.bucket, kind,
                             ToString(entry.info.key), entry.info.value_crc)];
@@ -38,7 +40,60 @@ std::string FirstDifference(const ClusterNode& one, const ClusterNode& other,
   return only == entries.end() ? "in their digests" : only->first;
 }
 
+std::map<std::string, Digest> BucketSumsOf(const ClusterNode& node, std::size_t partition) {
+  std::map<std::string, Digest> sums;
+  for (const HourDigest& one : DigestsOf(node, partition)) sums[one.bucket].Add(one.digest);
+  return sums;
+}
+
+// By bucket, kind, and key: whether the node has removed the chunk or the line.
+std::map<std::string, bool> RemovalsAt(const ClusterNode& node, std::size_t partition) {
+  std::map<std::string, bool> removed;
+  for (const SyncEntry& entry : node.machine().AllOf(IdOf(partition))) {
+    const ChunkKey& key = entry.info.key;
+    if (entry.kind == SyncEntry::Kind::kChunk) {
+      removed[entry.bucket + " chunk " + ToString(key)] = entry.info.value_bytes == 0;
+    } else {
+      removed[entry.bucket + " line " + ToString(IsRemoval(key) ? RemovedBy(key) : key)] |=
+          IsRemoval(key);
+    }
+  }
+  return removed;
+}
+
 }  // namespace
+
+std::vector<std::uint16_t> PromisedReplicas(const ClusterState& state, std::size_t partition,
+                                            const std::string& bucket) {
+  std::vector<std::uint16_t> homes = state.placement[partition].homes;
+  const BucketProperties* const properties = state.FindBucket(bucket);
+  if (state.level >= kLevel8 && properties != nullptr && properties->n_val < homes.size()) {
+    homes.resize(properties->n_val);
+  }
+  return homes;
+}
+
+bool ReplicaChecker::MustHold(const ClusterNode& node, std::size_t partition,
+                              const std::string& bucket) const {
+  return Contains(PromisedReplicas(*state_, partition, bucket), *state_->IndexOf(node.id()));
+}
+
+std::string ReplicaChecker::MissedRemoval() const {
+  for (std::size_t p = 0; p < state_->partitions(); ++p) {
+    std::map<std::string, bool> at_primary;
+    for (const std::uint16_t home : state_->placement[p].homes) {
+      const ClusterNode& node = *NodeOf(home);
+      if (!node.is_up()) return fmt::format("node {} is down", node.number());
+      if (home == state_->placement[p].homes.front()) at_primary = RemovalsAt(node, p);
+      for (const auto& [name, is_removed] : RemovalsAt(node, p)) {
+        if (at_primary[name] && !is_removed) {
+          return fmt::format("node {} keeps the removed {}", node.number(), name);
+        }
+      }
+    }
+  }
+  return "";
+}
 
 const ClusterNode* ReplicaChecker::NodeOf(std::uint16_t member) const {
   for (const auto& node : *nodes_) {
@@ -76,10 +131,20 @@ std::string ReplicaChecker::Unrest(std::size_t partition) const {
   const auto& homes = state_->placement[partition].homes;
   const ClusterNode* first = NodeOf(homes.front());
   for (const std::uint16_t home : homes) {
-    if (DigestsOf(*NodeOf(home), partition) != DigestsOf(*first, partition)) {
+    const ClusterNode& node = *NodeOf(home);
+    std::map<std::string, Digest> held = BucketSumsOf(node, partition);
+    std::map<std::string, Digest> wanted = BucketSumsOf(*first, partition);
+    for (const auto& [bucket, sum] : held) {
+      wanted.try_emplace(bucket);
+      if (MustHold(node, partition, bucket)) continue;
+      return fmt::format("node {} holds bucket {} of partition {}, and is no replica of it",
+                         node.number(), bucket, partition);
+    }
+    for (const auto& [bucket, sum] : wanted) {
+      if (held[bucket] == sum || !MustHold(node, partition, bucket)) continue;
       return fmt::format("nodes {} and {} hold different things of partition {}: {}",
-                         first->number(), NodeOf(home)->number(), partition,
-                         FirstDifference(*first, *NodeOf(home), partition));
+                         first->number(), node.number(), partition,
+                         FirstDifference(*first, node, partition, bucket));
     }
   }
   return "";
@@ -128,7 +193,8 @@ void ReplicaChecker::CheckHome(std::size_t partition, const ClusterNode& node,
   }
   const auto is_here = [&](const HistoryChunk& chunk, std::string_view name) {
     return PartitionOf(HashKey(SimBucketOf(chunk.info.key), name), state_->partition_bits) ==
-           IdOf(partition);
+               IdOf(partition) &&
+           MustHold(node, partition, SimBucketOf(chunk.info.key));
   };
   for (const auto& [key, chunk] : history.chunks) {
     if (chunk.committed && is_here(chunk, ManifestKey(chunk.info.key.epoch, chunk.info.key.dc)) &&

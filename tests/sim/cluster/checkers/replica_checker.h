@@ -11,6 +11,10 @@
 
 namespace carillon {
 
+// The user's promise: the first n_val nodes of the partition. Before level 8, all its nodes.
+std::vector<std::uint16_t> PromisedReplicas(const ClusterState& state, std::size_t partition,
+                                            const std::string& bucket);
+
 // Looks at every node's store, when the storm is over, without asking any node.
 class ReplicaChecker {
  public:
@@ -18,11 +22,15 @@ class ReplicaChecker {
   ReplicaChecker(const ClusterState* state, const Nodes* nodes) : state_(state), nodes_(nodes) {}
 
   // What is not at rest yet; empty: all have the newest ring, nothing moves (I11), nobody holds
-  // what is not his (I13), all homes of a partition hold the same (I5).
+  // what is not his (I13), all replicas of a bucket hold the same (I5).
   std::string Unrest() const;
 
-  // I1, I12: every acknowledged chunk is with all its homes, with its bytes. I4: so is every line
-  // that was acknowledged. I7: nothing else is there.
+  // A chunk or a line that a primary has removed, and another node of its list has not; empty:
+  // none.
+  std::string MissedRemoval() const;
+
+  // I1, I12: every acknowledged chunk is with all its replicas, with its bytes. I4: so is every
+  // line that was acknowledged. I7: nothing else is there.
   std::vector<std::string> Check(const ClusterHistory& history) const;
 
   // Of all partitions together, as their first homes have them: a split does not change it.
@@ -30,6 +38,7 @@ class ReplicaChecker {
 
  private:
   const ClusterNode* NodeOf(std::uint16_t member) const;
+  bool MustHold(const ClusterNode& node, std::size_t partition, const std::string& bucket) const;
   std::string Unrest(std::size_t partition) const;
   void CheckHome(std::size_t partition, const ClusterNode& node, const ClusterHistory& history,
                  std::vector<std::string>* wrong) const;
