@@ -318,7 +318,7 @@ FollowerService::Options FollowerOptionsOf(const ServerConfig& config, ServerCor
 
 CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* core,
                                      const Runtime& runtime, QueryService* queries,
-                                     GroupService* groups) {
+                                     GroupService* groups, MemberReports* members) {
   const AllowedHosts hosts =
       *AllowedHosts::Parse(config.allowed_hosts, config.receiver_credentials);
   return {.node = core->node(),
@@ -326,6 +326,7 @@ CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* cor
           .gate = core->gate(),
           .take_batches = std::bind_front(&GroupService::Take, groups),
           .ask_sizes = [queries](auto done) { queries->counts()->AskSizes(std::move(done)); },
+          .measure_buckets = std::bind_front(&MemberReports::AwaitBucketBytes, members),
           .run_query = AwaitedQueries(queries),
           .search_chunks = std::bind_front(FindMatchingSeconds, queries->parts()),
           .allowed_hosts = hosts,
@@ -396,9 +397,10 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   FormationKeeper formation(core.get(), &runtime.scheduler, config.expected_nodes);
   SetPutChecks(core->node(), formation, dictionaries);
   NodeStop stop(core.get());
-  CatalogService catalog(CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups));
-  CopyMonitor copies(core.get(), runtime.parts(), catalog.copies());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
+  CatalogService catalog(
+      CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups, &members));
+  CopyMonitor copies(core.get(), runtime.parts(), catalog.copies());
   CollectorExchange collectors(core.get(), &members, core_options.directories.front());
   ClusterLog log(*core->node()->state());
   RegisterStatus(

@@ -41,7 +41,33 @@ Status CheckForLevel(const BucketProperties& properties, RingLevel level) {
   return Validate(properties);
 }
 
+std::uint32_t MostReplicasOfEvents(const ClusterState& state) {
+  std::uint32_t most = 0;
+  for (const auto& [name, bucket] : state.buckets) {
+    if (!IsSystemBucket(name) || !IsSystemBucket(name, bucket)) most = std::max(most, bucket.n_val);
+  }
+  return most;
+}
+
 }  // namespace
+
+void AdjustDictionaryReplicas(const ClusterState& state, ClusterState* next) {
+  const auto found = next->buckets.find("dictionaries");
+  if (next->level < kLevel8 || found == next->buckets.end()) return;
+  auto& [name, bucket] = *found;
+  const ReplicaRule before = RuleOf(bucket);
+  const std::uint32_t had = MostReplicasOfEvents(state);
+  const std::uint32_t most = MostReplicasOfEvents(*next);
+  const bool is_new = !state.buckets.contains(name);
+  if (most > had || is_new || state.level < kLevel8) {
+    bucket.n_val = std::max(bucket.n_val, most);
+  } else if (bucket.n_val == had) {
+    bucket.n_val = std::min(had, std::max(most, BucketProperties().n_val));
+  }
+  if (bucket.n_val == before.n_val) return;
+  bucket.w = 0;  // a majority
+  if (!is_new) BeginToSettle(name, before, next);
+}
 
 StatusOr<ClusterState> WithNewBucket(const ClusterState& state, const std::string& name,
                                      const BucketChange& properties) {
@@ -59,6 +85,7 @@ StatusOr<ClusterState> WithNewBucket(const ClusterState& state, const std::strin
   ClusterState next = NextVersionOf(state, fmt::format("bucket {} created", name));
   next.buckets[name] = wanted;
   if (state.level >= kLevel4) next.bucket_generations[name] = next.version;
+  AdjustDictionaryReplicas(state, &next);
   return next;
 }
 
@@ -83,6 +110,7 @@ StatusOr<ClusterState> WithBucketChanged(const ClusterState& state, const std::s
     AddTtlChange(name, before->ttl_seconds, ttl, &next.ttl_changes);
   }
   if (RuleOf(*before) != RuleOf(wanted)) BeginToSettle(name, RuleOf(*before), &next);
+  AdjustDictionaryReplicas(state, &next);
   return next;
 }
 
@@ -128,6 +156,7 @@ StatusOr<ClusterState> WithoutBucket(const ClusterState& state, const std::strin
   for (auto& [user_name, user] : next.users.users) {
     if (user.grants.erase(name) > 0) next.users.changed = next.version;
   }
+  AdjustDictionaryReplicas(state, &next);
   return next;
 }
 

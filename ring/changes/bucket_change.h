@@ -40,4 +40,9 @@ bool ClosesBucket(const ClusterState& state, const ClusterState& next);
 // its rule settles.
 StatusOr<ClusterState> WithoutBucket(const ClusterState& state, const std::string& name);
 
+// Lets the n_val of the bucket `dictionaries` in `next` follow the largest n_val of users' buckets,
+// whose events cannot be read without it. It follows down to the default, and only from kLevel8 on.
+// An admin's own choice stays until a bucket gets more replicas than any had.
+void AdjustDictionaryReplicas(const ClusterState& state, ClusterState* next);
+
 }  // namespace carillon

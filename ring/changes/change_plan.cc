@@ -9,15 +9,6 @@
 namespace carillon {
 namespace {
 
-// In `these`, not in `those`.
-HomeList Without(const HomeList& these, const HomeList& those) {
-  HomeList rest;
-  for (const std::uint16_t member : these) {
-    if (!Contains(those, member)) rest.push_back(member);
-  }
-  return rest;
-}
-
 // Today's homes of the partitions as they will be.
 HomeLists HomesToday(const ClusterState& state) {
   const bool split = IsStaged(state, StagedChange::Kind::kSplit);
@@ -39,7 +30,7 @@ HomeLists WithReplaced(const ClusterState& state, HomeLists lists) {
   return lists;
 }
 
-void AddMoves(const HomeLists& today, const std::vector<std::uint64_t>& bytes, ChangePlan* plan) {
+void AddMoves(const HomeLists& today, const std::vector<PartitionBytes>& bytes, ChangePlan* plan) {
   for (std::size_t p = 0; p < today.size(); ++p) {
     const HomeList& from = today[p];
     const HomeList& to = plan->targets[p];
@@ -47,13 +38,18 @@ void AddMoves(const HomeLists& today, const std::vector<std::uint64_t>& bytes, C
     PlannedMove move{.partition = PartitionId(static_cast<std::uint16_t>(p)),
                      .from = from,
                      .to = to,
-                     .gains = Without(to, from),
-                     .loses = Without(from, to)};
-    const std::uint64_t size = bytes.empty() ? 0 : bytes[p];
-    move.bytes = size * move.gains.size();
+                     .gains = NewReplicas(from, to, kMaxReplicas),
+                     .loses = NewReplicas(to, from, kMaxReplicas)};
+    const PartitionBytes size = bytes.empty() ? PartitionBytes() : bytes[p];
+    for (const std::uint16_t member : to) {
+      const std::uint64_t gain = size.GainOf(member, from, to, {});
+      move.bytes += gain;
+      plan->members[member].bytes_gained += gain;
+    }
+    for (const std::uint16_t member : from) {
+      plan->members[member].bytes_lost += size.GainOf(member, to, from, {});
+    }
     plan->bytes_moved += move.bytes;
-    for (const std::uint16_t member : move.gains) plan->members[member].bytes_gained += size;
-    for (const std::uint16_t member : move.loses) plan->members[member].bytes_lost += size;
     plan->moves.push_back(std::move(move));
   }
 }
@@ -103,13 +99,26 @@ Status CheckPlannable(const ClusterState& state, const PlanFacts& facts) {
 }
 
 // Of the partitions as they will be: halves, rounded up, after a split.
-std::vector<std::uint64_t> BytesToCome(const ClusterState& state, const PlanFacts& facts) {
+std::vector<PartitionBytes> BytesToCome(const ClusterState& state, const PlanFacts& facts) {
   if (!IsStaged(state, StagedChange::Kind::kSplit)) return facts.partition_bytes;
-  std::vector<std::uint64_t> bytes;
-  for (const std::uint64_t whole : facts.partition_bytes) {
-    bytes.insert(bytes.end(), 2, whole / 2 + whole % 2);
+  std::vector<PartitionBytes> bytes;
+  for (PartitionBytes half : facts.partition_bytes) {
+    for (std::uint64_t& part : half.by_count) part -= part / 2;
+    bytes.insert(bytes.end(), 2, half);
   }
   return bytes;
+}
+
+HomeLists TargetsOf(const ClusterState& state, const std::vector<PlacementMember>& members,
+                    const HomeLists& today) {
+  HomeLists targets = PlacePartitions(members, state.MaxReplicas(), today);
+  if (state.level < kLevel8) return targets;
+  std::size_t used = 0;
+  for (const auto& [name, bucket] : state.buckets) {
+    if (bucket.n_val < targets.front().size()) used = std::max<std::size_t>(used, bucket.n_val);
+  }
+  BalancePositions(members, today, used, &targets);
+  return targets;
 }
 
 }  // namespace
@@ -141,7 +150,7 @@ StatusOr<ChangePlan> MakePlan(const ClusterState& state, const PlanFacts& facts)
   }
   const HomeLists today = HomesToday(state);
   ChangePlan plan{.made_from = state.version};
-  plan.targets = PlacePartitions(members, state.MaxReplicas(), WithReplaced(state, today));
+  plan.targets = TargetsOf(state, members, WithReplaced(state, today));
   for (const Member& member : state.members) {
     plan.members.push_back({.node = member.node});
     const auto free = facts.free_bytes.find(member.node);

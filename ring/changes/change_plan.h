@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "ring/changes/staging.h"
+#include "ring/placement/bucket_replicas.h"
 #include "ring/placement/placement.h"
 #include "ring/state/cluster_state.h"
 
@@ -16,7 +17,7 @@ namespace carillon {
 // What the shell knows and the cluster state does not. All of it may be missing.
 struct PlanFacts {
   std::optional<std::vector<NodeId>> alive;     // nullopt: all are taken to be
-  std::vector<std::uint64_t> partition_bytes;   // one copy, by today's partitions; empty: not known
+  std::vector<PartitionBytes> partition_bytes;  // by today's partitions; empty: not known
   std::vector<PartitionId> partitions_unknown;  // their bytes are 0 there; ascending
   std::map<NodeId, std::uint64_t> free_bytes;   // who is not in it is not checked
   std::uint64_t sync_bytes_per_second = 0;      // that one member pulls; 0: not known
@@ -32,7 +33,7 @@ struct PlannedMove {
   HomeList to;
   HomeList gains;  // in `to`, not in `from`; none: only the order changes
   HomeList loses;
-  std::uint64_t bytes = 0;  // that all who gain it pull
+  std::uint64_t bytes = 0;  // that the new replicas of all buckets pull
 };
 
 struct PlannedMember {
@@ -67,7 +68,7 @@ struct ChangePlan {
 };
 
 // What a commit would do to `state`. A member that is alive and not staged for kRemove is a source
-// of what it has. Every new home must find, for every bucket, n - w + 1 sources among the first n
+// of what it has. Every bucket whose replicas change must find n - w + 1 sources among the first n
 // homes (all n, if there are fewer homes).
 //
 // FAILED_PRECONDITION, naming what: nothing is staged; partitions still move; no member is able to

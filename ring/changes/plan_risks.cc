@@ -47,6 +47,11 @@ Copies CopiesOf(const ReplicaRule& rule, const HomeList& homes, const std::vecto
   return copies;
 }
 
+bool ChangesReplicas(const PlannedMove& move, const ReplicaRule& rule) {
+  return !NewReplicas(move.from, move.to, rule.n_val).empty() ||
+         !NewReplicas(move.to, move.from, rule.n_val).empty();
+}
+
 // (bucket, moves without enough sources of it, the first such move)
 struct Shortage {
   std::string bucket;
@@ -65,7 +70,8 @@ std::vector<Shortage> Shortages(const ClusterState& state, const PlanFacts& fact
     const ReplicaRule kept_by = rules.before.value_or(rules.now);
     for (const PlannedMove& move : plan.moves) {
       const Copies copies = CopiesOf(kept_by, move.from, sources);
-      if (move.gains.empty() || copies.have >= copies.need) continue;
+      const bool changes = ChangesReplicas(move, kept_by) || ChangesReplicas(move, rules.now);
+      if (!changes || copies.have >= copies.need) continue;
       if (shortage.moves++ == 0) {
         shortage.copies = copies;
         shortage.first = move.partition;
@@ -182,7 +188,7 @@ std::vector<std::string> RisksOf(const ClusterState& state, const PlanFacts& fac
   AddMembers(state, facts, plan, &risks);
   if (plan.copies.moved > 0 && facts.partition_bytes.empty()) {
     risks.push_back("the sizes of the partitions are unknown: disks were not checked");
-  } else if (plan.copies.moved > 0) {
+  } else if (plan.copies.moved > 0 || plan.bytes_moved > 0) {
     AddUnknown(state, facts, plan, &risks);
   }
   return risks;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "ring/changes/bucket_change.h"
+
 namespace carillon {
 namespace {
 
@@ -69,6 +71,7 @@ StatusOr<ClusterState> WithLevel(const ClusterState& state, RingLevel level,
     next.ttls_known_since = now_seconds;
     MakeExtensionsPermanent(now_seconds, &next.ttl_changes);
   }
+  AdjustDictionaryReplicas(state, &next);
   return next;
 }
 

@@ -1,8 +1,10 @@
 #include "ring/placement/placement.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <set>
+#include <span>
 
 #include "base/check.h"
 #include "base/contains.h"
@@ -228,7 +230,70 @@ HomeList WithPrimary(HomeList homes, std::uint16_t primary, const FairShares& fa
   return homes;
 }
 
+// The homes that may take `position` of a list: the later ones, on a new rack if there is one.
+HomeList ChoicesAt(const HomeList& homes, std::size_t position,
+                   const std::vector<PlacementMember>& members) {
+  const auto at = homes.begin() + static_cast<std::ptrdiff_t>(position);
+  HomeList choices;
+  std::copy_if(at, homes.end(), std::back_inserter(choices), [&](std::uint16_t home) {
+    return std::none_of(homes.begin(), at, [&](std::uint16_t earlier) {
+      return members[earlier].rack == members[home].rack;
+    });
+  });
+  return choices.empty() ? HomeList(at, homes.end()) : choices;
+}
+
+// Flow: source -> partition -> member -> sink. A member's fair part of the positions up to this one
+// is in proportion to its copies.
+void BalancePosition(const std::vector<PlacementMember>& members, const HomeLists& today,
+                     std::size_t position, bool reorders_all, HomeLists* lists) {
+  std::vector<std::int32_t> copies(members.size());
+  std::vector<std::int32_t> earlier(members.size());
+  for (const HomeList& homes : *lists) {
+    for (const std::uint16_t home : homes) ++copies[home];
+    for (std::size_t i = 0; i < position; ++i) ++earlier[homes[i]];
+  }
+  MinCostFlow flow;
+  const auto source = flow.AddVertex();
+  const auto sink = flow.AddVertex();
+  std::vector<MinCostFlow::Vertex> vertices;
+  for (std::size_t m = 0; m < members.size(); ++m) {
+    const auto fair = static_cast<std::int32_t>(copies[m] * (position + 1) / lists->front().size());
+    vertices.push_back(flow.AddVertex());
+    flow.AddEdge(vertices[m], sink, std::max(fair - earlier[m], 0), 0);
+    flow.AddEdge(vertices[m], sink, 1, kBeyondShare);
+    flow.AddEdge(vertices[m], sink, copies[m], 2 * kBeyondShare);
+  }
+  std::vector<std::vector<std::pair<std::uint16_t, MinCostFlow::Edge>>> edges(lists->size());
+  for (std::size_t p = 0; p < lists->size(); ++p) {
+    const HomeList& homes = (*lists)[p];
+    const auto partition = flow.AddVertex();
+    flow.AddEdge(source, partition, 1, 0);
+    const bool is_fixed = !reorders_all && homes == today[p];
+    const auto first = std::span(today[p]).first(std::min(position + 1, today[p].size()));
+    for (const std::uint16_t home :
+         is_fixed ? HomeList{homes[position]} : ChoicesAt(homes, position, members)) {
+      const bool stays = std::ranges::count(first, home) > 0;
+      edges[p].emplace_back(home, flow.AddEdge(partition, vertices[home], 1, stays ? 0 : kMove));
+    }
+  }
+  flow.Run(source, sink);
+  for (std::size_t p = 0; p < lists->size(); ++p) {
+    HomeList& homes = (*lists)[p];
+    for (const auto& [home, edge] : edges[p]) {
+      if (flow.FlowOn(edge) > 0) std::swap(homes[position], *std::ranges::find(homes, home));
+    }
+  }
+}
+
 }  // namespace
+
+void BalancePositions(const std::vector<PlacementMember>& members, const HomeLists& today,
+                      std::size_t used, HomeLists* lists) {
+  for (std::size_t position = 1; position + 1 < lists->front().size(); ++position) {
+    BalancePosition(members, today, position, position < used, lists);
+  }
+}
 
 HomeLists PlacePartitions(const std::vector<PlacementMember>& members, std::size_t replicas,
                           const HomeLists& today) {

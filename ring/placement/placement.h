@@ -42,6 +42,13 @@ using HomeLists = std::vector<HomeList>;
 HomeLists PlacePartitions(const std::vector<PlacementMember>& members, std::size_t replicas,
                           const HomeLists& today);
 
+// Reorders the lists of PlacePartitions behind their primaries, so that the members also share the
+// first two, three, ... positions fairly. A bucket with a smaller n_val uses only those. The first
+// homes stay on distinct racks, and as many as possible stay among the first of `today`. A list
+// that equals today's is reordered only for the sake of its first `used` positions.
+void BalancePositions(const std::vector<PlacementMember>& members, const HomeLists& today,
+                      std::size_t used, HomeLists* lists);
+
 inline constexpr std::size_t kDenseMembers = 64;
 
 // How many copies members get that they do not have, from one placement to another.

@@ -11,6 +11,7 @@
 #include "base/contains.h"
 #include "base/model/problem_table.h"
 #include "ring/changes/bucket_change.h"
+#include "ring/placement/bucket_replicas.h"
 #include "ring/placement/list_coverage.h"
 #include "ring/placement/preference_list.h"
 #include "ring/report/member_problems.h"
@@ -170,24 +171,40 @@ void AddOutages(const ClusterView& view, const Abilities& able, ClusterProblems*
   }
 }
 
-void AddReplicasDown(const ClusterState& state, const Abilities& able, ClusterProblems* problems) {
+// Of the `buckets`, which have `count` replicas; no names stand for all buckets.
+void AddReplicasDown(const ClusterState& state, const Abilities& able, std::uint32_t count,
+                     std::vector<std::string> buckets, ClusterProblems* problems) {
   std::size_t partitions = 0;
   std::size_t fewest = 0;
   std::size_t of = 0;
   for (const PartitionHomes& partition : state.placement) {
-    const std::size_t up = CountAble(partition.homes, able.reads);
-    if (up == partition.homes.size()) continue;
+    const std::vector<MemberIndex> replicas = WriteSetsOf(partition, count).homes;
+    const std::size_t up = CountAble(replicas, able.reads);
+    if (up == replicas.size()) continue;
     if (partitions > 0 && up > fewest) continue;
     partitions = up == fewest ? partitions + 1 : 1;
     fewest = up;
-    of = partition.homes.size();
+    of = replicas.size();
   }
   if (partitions == 0) return;
   problems->push_back(
       {.kind = KnownKind("replicas_down"),
+       .buckets = std::move(buckets),
        .text = fmt::format("{} {} down to {} of {} replicas: stop no other node", partitions,
                            partitions == 1 ? "partition is" : "partitions are", fewest, of),
        .next = "carillon ring members"});
+}
+
+void AddReplicasDown(const ClusterState& state, const Abilities& able, ClusterProblems* problems) {
+  const std::vector<std::string> narrow = NarrowBuckets(state);
+  std::map<std::uint32_t, std::vector<std::string>> by_count;
+  for (const auto& [name, bucket] : state.buckets) {
+    by_count[Contains(narrow, name) ? ReplicaCountOf(state, name) : kMaxReplicas].push_back(name);
+  }
+  for (auto& [count, buckets] : by_count) {
+    if (by_count.size() == 1) buckets.clear();
+    AddReplicasDown(state, able, count, std::move(buckets), problems);
+  }
 }
 
 void AddLostMajority(const ClusterView& view, const Abilities& able, ClusterProblems* problems) {

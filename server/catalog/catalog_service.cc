@@ -53,7 +53,9 @@ class CatalogService::Host final : public CatalogHost {
     if (!parts_.ask_sizes) return {.buckets = {}, .partial = true};
     const auto promise = std::make_shared<std::promise<BucketSizes>>();
     parts_.ask_sizes([promise](const BucketSizes& sizes) { promise->set_value(sizes); });
-    return promise->get_future().get();
+    BucketSizes sizes = promise->get_future().get();
+    if (parts_.measure_buckets) sizes.cluster_bytes = parts_.measure_buckets();
+    return sizes;
   }
 
   // A group is not found, or unavailable, for a moment after its creation or a failover.

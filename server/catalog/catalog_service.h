@@ -46,6 +46,8 @@ class CatalogService {
     // Sums up the committed chunks of each bucket, and passes the sizes to the given callback, once
     // (CountKeeper::AskSizes).
     std::function<void(std::function<void(const BucketSizes&)>)> ask_sizes = {};
+    // MemberReports::AwaitBucketBytes.
+    std::function<std::optional<std::map<std::string, std::uint64_t>>()> measure_buckets = {};
     RunQuery run_query = {};
     SearchChunks search_chunks = {};
     AllowedHosts allowed_hosts = {};

@@ -27,9 +27,10 @@ class CachedValue {
 
   // The newest value; null: none yet. Starts a refresh if the value is old.
   Value Newest();
-  // Passes the cached value to `done`, and starts a refresh if the value is old. If there is no
-  // value yet, `done` is called after the first computation. `done` may run before this returns,
-  // and must not block.
+  // As Newest, but null if the value has been old for more than `keep_for`.
+  Value Recent();
+  // Passes the value to `done`, after a refresh if the value is old. `done` may run before this
+  // returns, and must not block.
   void Ask(Done done);
   // Stops the background thread. Callbacks of Ask that still wait for a value are called with null.
   void Stop();
@@ -65,12 +66,19 @@ typename CachedValue<T>::Value CachedValue<T>::Newest() {
 }
 
 template <typename T>
+typename CachedValue<T>::Value CachedValue<T>::Recent() {
+  const std::lock_guard lock(mutex_);
+  Refresh();
+  return SystemClock().Now() < fresh_until_ + keep_for_ ? value_ : nullptr;
+}
+
+template <typename T>
 void CachedValue<T>::Ask(Done done) {
   Value value;
   {
     const std::lock_guard lock(mutex_);
     Refresh();
-    if (value_ == nullptr && is_wanted_) {
+    if (is_wanted_) {
       waiting_.push_back(std::move(done));
       return;
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <future>
 #include <optional>
 #include <utility>
 
@@ -22,6 +23,7 @@ constexpr auto kPartitionsKept = std::chrono::seconds(5);
 // Somebody looks at a page: a member that hangs does not hold up the others.
 constexpr auto kAnswerWithin = std::chrono::seconds(1);
 constexpr Duration kProblemsWithin = std::chrono::seconds(2);
+constexpr Duration kSizesWithin = std::chrono::seconds(2);
 // Every member may ask every other: in a larger cluster each does so less often.
 constexpr auto kAskEveryPerMember = std::chrono::milliseconds(100);
 constexpr std::size_t kMaxReplyBytes = std::size_t{1} << 20;
@@ -48,6 +50,18 @@ std::string HttpAddressInReport(const std::string& report) {
   std::string_view address;
   const bool is_there = parser.parse(report)["http_address"].get(address) == simdjson::SUCCESS;
   return is_there ? std::string(address) : "";
+}
+
+StatusOr<std::string> BucketBytesJson(const StoreSizes* sizes) {
+  if (sizes == nullptr) return Unavailable("the node cannot measure its disks");
+  std::map<std::string, std::uint64_t> sums;
+  for (const PartitionSize& one : sizes->partitions) {
+    for (const auto& [bucket, bytes] : one.bucket_bytes) sums[bucket] += bytes;
+  }
+  JsonWriter json;
+  json.BeginObject();
+  for (const auto& [bucket, bytes] : sums) json.Field(bucket, bytes);
+  return json.EndObject().Take();
 }
 
 }  // namespace
@@ -156,20 +170,39 @@ std::string MemberReports::TransfersJson() {
   for (const PullView& pull : view.pulls) pulled += pull.bytes;
   member.bytes_per_second = pulled_.PerSecond(static_cast<double>(pulled), SystemClock().Now());
   if (view.state->IsMoving()) {  // measuring costs a scan of the index
-    if (const auto bytes = partitions_.Newest()) {
-      member.bytes = *bytes;
+    if (const auto sizes = partitions_.Recent()) {
+      for (const PartitionSize& one : sizes->partitions) {
+        member.bytes[one.partition] = PartitionBytes::Of(*view.state, one.bucket_bytes);
+      }
       member.bytes_known = true;
     }
   }
   return EncodeTransfers(member);
 }
 
-std::shared_ptr<const MemberReports::BytesByPartition> MemberReports::MeasurePartitions() const {
-  const auto sizes = core_->store().Measure();
-  if (!sizes.ok()) return nullptr;
-  auto bytes = std::make_shared<BytesByPartition>();
-  for (const PartitionSize& one : sizes->partitions) bytes->emplace(one.partition, one.bytes);
-  return bytes;
+std::shared_ptr<const StoreSizes> MemberReports::MeasurePartitions() const {
+  auto sizes = core_->store().Measure();
+  return sizes.ok() ? std::make_shared<StoreSizes>(*std::move(sizes)) : nullptr;
+}
+
+std::optional<std::map<std::string, std::uint64_t>> MemberReports::AwaitBucketBytes() {
+  const auto promise = std::make_shared<std::promise<Reports>>();
+  std::future<Reports> answered = promise->get_future();
+  AskWithin(*core_->node()->state(), kBuckets, kSizesWithin,
+            [promise](const Reports& reports) { promise->set_value(reports); });
+  if (answered.wait_for(kSizesWithin) != std::future_status::ready) return std::nullopt;
+  std::map<std::string, std::uint64_t> sums;
+  simdjson::dom::parser parser;
+  for (const StatusOr<std::string>& report : answered.get()) {
+    simdjson::dom::object buckets;
+    if (!report.ok() || parser.parse(*report).get(buckets) != simdjson::SUCCESS)
+      return std::nullopt;
+    for (const auto [bucket, value] : buckets) {
+      std::uint64_t bytes = 0;
+      if (value.get(bytes) == simdjson::SUCCESS) sums[std::string(bucket)] += bytes;
+    }
+  }
+  return sums;
 }
 
 void MemberReports::Describe(std::string_view subject, Done done) {
@@ -179,6 +212,9 @@ void MemberReports::Describe(std::string_view subject, Done done) {
     return done(ActivityJson(core_, self == nullptr ? "" : self->name, directories_));
   }
   if (subject == kTransfers) return done(TransfersJson());
+  if (subject == kBuckets) {
+    return partitions_.Ask([done](const auto& sizes) { done(BucketBytesJson(sizes.get())); });
+  }
   if (subject == kCollectors) {
     return done(collectors_.Encode(SystemClock().Now(), kMaxReplyBytes));
   }

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,6 +35,8 @@ class MemberReports {
   static constexpr std::string_view kActivity = "activity";
   // The node's partition transfers (EncodeTransfers).
   static constexpr std::string_view kTransfers = "transfers";
+  // The bytes of the chunks that the node holds, as an object by bucket.
+  static constexpr std::string_view kBuckets = "buckets";
   // CollectorReports::Encode: the reports of collectors that this node has.
   static constexpr std::string_view kCollectors = "collectors";
 
@@ -69,6 +72,10 @@ class MemberReports {
   void AskAll(const SharedState& state, std::string_view subject,
               std::function<void(const Reports&)> done);
 
+  // The bytes of each bucket's chunks on all nodes together, surplus copies included. nullopt: some
+  // node has not reported them. It waits up to 2 s for this node's disks and for the other nodes.
+  std::optional<std::map<std::string, std::uint64_t>> AwaitBucketBytes();
+
   // The cluster's problems, with those that the members report now. It waits for them until
   // `deadline`, and 2 s at most.
   void AskProblems(std::optional<Instant> deadline,
@@ -85,8 +92,6 @@ class MemberReports {
   void Stop();
 
  private:
-  using BytesByPartition = std::map<PartitionId, std::uint64_t>;
-
   struct Heard {
     ClusterProblems problems;  // of the other members
     Instant at;
@@ -98,7 +103,7 @@ class MemberReports {
   ClusterProblems WithOwnProblems(ClusterProblems of_others);
   std::string NodeJson();
   std::string TransfersJson();
-  std::shared_ptr<const BytesByPartition> MeasurePartitions() const;
+  std::shared_ptr<const StoreSizes> MeasurePartitions() const;
   std::string HttpAddress(const Member& self);
 
   ServerCore* const core_;
@@ -113,7 +118,7 @@ class MemberReports {
   GrowthRate pulled_;
   GrowthRate to_clients_;
   GrowthRate between_nodes_;
-  CachedValue<BytesByPartition> partitions_;
+  CachedValue<StoreSizes> partitions_;
   const std::shared_ptr<DamageSurvey> damage_;  // shared with the core
   FrameLinks links_;
 };

@@ -51,9 +51,9 @@ const HomeList& LastHomesOf(const PartitionHomes& partition) {
   return partition.next.empty() ? partition.homes : partition.next;
 }
 
-std::uint64_t BytesOf(const MemberTransfers& member, PartitionId partition) {
+PartitionBytes BytesOf(const MemberTransfers& member, PartitionId partition) {
   const auto found = member.bytes.find(partition);
-  return found == member.bytes.end() ? 0 : found->second;
+  return found == member.bytes.end() ? PartitionBytes() : found->second;
 }
 
 }  // namespace
@@ -74,7 +74,9 @@ std::string EncodeTransfers(const MemberTransfers& member) {
   if (member.bytes_known) {
     json.Key("held").BeginArray();
     for (const auto& [partition, bytes] : member.bytes) {
-      json.BeginArray().Number(partition.value()).Number(bytes).EndArray();
+      json.BeginArray().Number(partition.value()).Number(bytes.total());
+      for (const std::uint64_t part : bytes.by_count) json.Number(part);
+      json.EndArray();
     }
     json.EndArray();
   }
@@ -104,12 +106,21 @@ StatusOr<MemberTransfers> DecodeTransfers(std::string_view text) {
         line.at(1).get(bytes) != simdjson::SUCCESS) {
       return DataLoss("the transfer report lacks a partition's size");
     }
-    member.bytes[PartitionId(static_cast<std::uint16_t>(partition))] = bytes;
+    PartitionBytes divided = PartitionBytes::OnAllNodes(bytes);  // nodes of 0.7.0 send no parts
+    for (std::size_t i = 0; i < divided.by_count.size(); ++i) {
+      if (line.at(2 + i).get(bytes) == simdjson::SUCCESS) divided.by_count[i] = bytes;
+    }
+    member.bytes[PartitionId(static_cast<std::uint16_t>(partition))] = divided;
   }
   return member;
 }
 
 void AddBytesLeft(const ClusterState& state, std::vector<MemberTransfers>* members) {
+  // A figure without the nodes that are still measuring would be too low.
+  const auto is_measuring = [](const MemberTransfers& member) {
+    return member.pulls.error.empty() && !member.bytes_known;
+  };
+  if (std::ranges::any_of(*members, is_measuring)) return;
   for (MemberTransfers& member : *members) {
     if (member.bytes_known) member.pulls.bytes_left.emplace();
   }
@@ -117,15 +128,14 @@ void AddBytesLeft(const ClusterState& state, std::vector<MemberTransfers>* membe
     const PartitionHomes& homes = state.placement[p];
     if (homes.target.empty() && homes.next.empty()) continue;
     const PartitionId partition(static_cast<std::uint16_t>(p));
-    std::uint64_t whole = 0;
-    for (const std::uint16_t home : homes.homes) {
-      whole = std::max(whole, BytesOf((*members)[home], partition));
-    }
+    PartitionBytes whole;
+    for (const std::uint16_t home : homes.homes)
+      whole.RaiseTo(BytesOf((*members)[home], partition));
     for (const std::uint16_t home : LastHomesOf(homes)) {
       MemberTransfers& member = (*members)[home];
-      const std::uint64_t has = BytesOf(member, partition);
-      if (member.pulls.bytes_left && has < whole)
-        (*member.pulls.bytes_left)[partition] = whole - has;
+      const std::uint64_t left =
+          whole.GainOf(home, homes.homes, LastHomesOf(homes), BytesOf(member, partition));
+      if (member.pulls.bytes_left && left > 0) (*member.pulls.bytes_left)[partition] = left;
     }
   }
 }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ring/placement/bucket_replicas.h"
 #include "ring/report/ring_json.h"
 
 // The partition transfers of a ring, combined from the reports of its nodes. Pure.
@@ -14,8 +15,8 @@ namespace carillon {
 
 struct MemberTransfers {
   MemberPulls pulls;
-  std::optional<double> bytes_per_second;      // its recent pull rate
-  std::map<PartitionId, std::uint64_t> bytes;  // of values that it holds, by partition
+  std::optional<double> bytes_per_second;       // its recent pull rate
+  std::map<PartitionId, PartitionBytes> bytes;  // of values that it holds, by partition
   bool bytes_known = false;
 };
 
@@ -24,8 +25,8 @@ std::string EncodeTransfers(const MemberTransfers& member);
 // DATA_LOSS: the JSON is malformed.
 StatusOr<MemberTransfers> DecodeTransfers(std::string_view json);
 
-// Fills in the bytes that each node has yet to receive: for each partition that moves to the node,
-// how much less it holds than the other nodes. `members` is in the order of `state`.
+// Fills in the bytes that each node has yet to receive: for the buckets of which it becomes a
+// replica, how much less it holds than the other nodes. `members` is in the order of `state`.
 void AddBytesLeft(const ClusterState& state, std::vector<MemberTransfers>* members);
 // The total bytes that the nodes have yet to receive, and the time that this takes at the current
 // rates. The time is left unset while moves are paused.

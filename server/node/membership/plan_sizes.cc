@@ -15,21 +15,29 @@ bool IsJoining(const ClusterState& state, const NodeId& node) {
   return member != nullptr && member->role == MemberRole::kJoining;
 }
 
-const SizeLine* Find(const SizesReply& sizes, PartitionId partition) {
+PartitionBytes ReportedBytes(const SizesReply& sizes, PartitionId partition) {
   const auto found = std::lower_bound(
       sizes.partitions.begin(), sizes.partitions.end(), partition,
       [](const SizeLine& line, PartitionId wanted) { return line.partition < wanted; });
-  if (found == sizes.partitions.end() || found->partition != partition) return nullptr;
-  return &*found;
+  if (found == sizes.partitions.end() || found->partition != partition) return {};
+  if (sizes.divided.empty()) return PartitionBytes::OnAllNodes(found->bytes);
+  return sizes.divided[static_cast<std::size_t>(found - sizes.partitions.begin())];
 }
 
 }  // namespace
+
+void DivideSizes(const ClusterState& state, MeasuredDone* done) {
+  if (state.level < kLevel8) return;
+  for (const auto& by_bucket : done->bucket_bytes) {
+    done->sizes.divided.push_back(PartitionBytes::Of(state, by_bucket));
+  }
+}
 
 void AddSizes(const ClusterState& state, const std::map<NodeId, SizesReply>& sizes,
               PlanFacts* facts) {
   if (sizes.empty()) return;
   for (const auto& [node, reply] : sizes) facts->free_bytes[node] = reply.free_bytes;
-  facts->partition_bytes.assign(state.partitions(), 0);
+  facts->partition_bytes.assign(state.partitions(), {});
   facts->partitions_unknown.clear();
   for (std::size_t p = 0; p < state.partitions(); ++p) {
     const PartitionId partition(static_cast<std::uint16_t>(p));
@@ -38,10 +46,7 @@ void AddSizes(const ClusterState& state, const std::map<NodeId, SizesReply>& siz
       const auto said = sizes.find(state.members[home].node);
       if (said == sizes.end()) continue;
       known = true;
-      const SizeLine* line = Find(said->second, partition);
-      if (line != nullptr) {
-        facts->partition_bytes[p] = std::max(facts->partition_bytes[p], line->bytes);
-      }
+      facts->partition_bytes[p].RaiseTo(ReportedBytes(said->second, partition));
     }
     if (!known) facts->partitions_unknown.push_back(partition);
   }

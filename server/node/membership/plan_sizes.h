@@ -8,6 +8,9 @@
 
 namespace carillon {
 
+// Fills in SizesReply::divided, unless nodes of 0.7.0 may read the reply.
+void DivideSizes(const ClusterState& state, MeasuredDone* done);
+
 // Puts into `facts` what members say they hold and have room for. Of a partition the greatest that
 // one of its homes says counts, since another may lack something yet; when none of them said
 // anything it is not known. Nobody said anything: `facts` stays as it is. Pure.

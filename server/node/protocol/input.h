@@ -241,11 +241,14 @@ struct HeldDone {
   Status status;
   std::vector<PartitionId> partitions;  // ascending
   std::uint64_t losses = 0;             // the greatest Loss::number of the store; 0: none
+  std::vector<std::pair<PartitionId, std::string>> buckets = {};  // of ListHeld::buckets
 };
 struct MeasuredDone {
   OperationId operation;
   Status status;
   SizesReply sizes;
+  // For each of `sizes.partitions`. The node turns them into `sizes.divided`.
+  std::vector<std::map<std::string, std::uint64_t>> bucket_bytes = {};
 };
 struct RemovalsDone {
   OperationId operation;

@@ -200,6 +200,9 @@ void Put(Bytes* out, const SizesReply& value) {
     PutVarint(out, line.bytes);
   }
   PutVarint(out, value.free_bytes);
+  for (const PartitionBytes& partition : value.divided) {
+    for (const std::uint64_t bytes : partition.by_count) PutVarint(out, bytes);
+  }
 }
 
 void Put(Bytes* out, const ChangesReply& value) {
@@ -370,6 +373,11 @@ void Take(FieldReader* reader, SizesReply* value) {
     }
   }
   value->free_bytes = reader->Number();
+  if (reader->AtEnd()) return;
+  value->divided.resize(value->partitions.size());
+  for (PartitionBytes& partition : value->divided) {
+    for (std::uint64_t& bytes : partition.by_count) bytes = reader->Number();
+  }
 }
 
 void Take(FieldReader* reader, ChangesReply* value) {

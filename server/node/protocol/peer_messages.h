@@ -18,6 +18,7 @@
 #include "base/model/store_write.h"
 #include "base/time/clock.h"
 #include "ring/consensus/register_messages.h"
+#include "ring/placement/bucket_replicas.h"
 #include "ring/state/cluster_state.h"
 #include "server/node/protocol/chunk_place.h"
 
@@ -67,7 +68,7 @@ struct DigestLine {
 // The three steps of a sync (sync_target.h). Answered only by who has the partition's phase.
 struct SyncDigests {  // -> DigestsReply
   PartitionId partition;
-  // The sum of the sender's digests, without bucket and hour. If the receiver's digests have the
+  // The sum of the sender's digests (ComparedSum). If the receiver's digests have the
   // same sum, the reply has no lines. From kLevel5 on.
   std::optional<DigestLine> unless_total = {};
 };
@@ -82,7 +83,7 @@ struct SyncFetch {  // -> ReadReply
   std::string bucket;
   std::vector<ChunkKey> keys;
 };
-// "I hold data of this partition and am no home of it: pull it from me." -> OfferReply
+// "I hold data of this partition and am no replica of it: pull it from me." -> OfferReply
 struct SyncOffer {
   PartitionId partition;
 };
@@ -189,8 +190,7 @@ struct EntriesReply {
 // How far the pull that was asked for has come.
 struct OfferReply {
   bool done = false;
-  DigestLine
-      total;  // when done: the sum of the offerer's digests that was pulled (no bucket, hour)
+  DigestLine total;  // when done: SyncTarget::total
 };
 struct StateReply {
   SharedState state;
@@ -214,8 +214,9 @@ struct SizeLine {  // of a partition
   friend bool operator==(const SizeLine&, const SizeLine&) = default;
 };
 struct SizesReply {
-  std::vector<SizeLine> partitions;  // ascending; those that have a chunk
-  std::uint64_t free_bytes = 0;      // before the replier's disks count as full
+  std::vector<SizeLine> partitions;          // ascending; those that have a chunk
+  std::uint64_t free_bytes = 0;              // before the replier's disks count as full
+  std::vector<PartitionBytes> divided = {};  // for each of `partitions`; empty before kLevel8
 };
 
 struct ChangesReply {

@@ -33,6 +33,8 @@ struct BucketSizes {
   std::map<std::string, ChunkTotals> buckets;
   std::map<std::string, std::uint64_t> overhead_bytes = {};  // EstimateOverhead, by bucket
   bool partial = false;  // too few nodes respond, or not all hours are counted yet
+  // MemberReports::AwaitBucketBytes. The CountKeeper leaves it unset.
+  std::optional<std::map<std::string, std::uint64_t>> cluster_bytes = {};
 };
 
 // Whether the chunk's manifest entry lacks its number of events, because the writer left it out of

@@ -34,8 +34,9 @@ std::vector<NodeId> AllBut(const ClusterState& state, std::uint8_t dead) {
 
 TEST(ChangePlanTest, AJoinMovesPartitionsToTheNewMemberOnly) {
   const ClusterState state = *WithJoining(RingOf(4, 6), TestMember(25));
-  const auto plan = MakePlan(state, {.partition_bytes = std::vector<std::uint64_t>(64, 100),
-                                     .sync_bytes_per_second = 1000});
+  const auto plan =
+      MakePlan(state, {.partition_bytes = std::vector(64, PartitionBytes::OnAllNodes(100)),
+                       .sync_bytes_per_second = 1000});
   ASSERT_TRUE(plan.ok()) << Failure(plan);
   EXPECT_EQ(plan->copies.moved, plan->copies.least);
   for (const PlannedMove& move : plan->moves) {
@@ -76,7 +77,8 @@ TEST(ChangePlanTest, ALeaveMovesOnlyWhatTheLeavingMemberHas) {
 
 TEST(ChangePlanTest, SplittingMovesNextToNothing) {
   const ClusterState state = Staged(RingOf(3, 3), {.kind = Kind::kSplit});
-  const auto plan = MakePlan(state, {.partition_bytes = std::vector<std::uint64_t>(8, 101)});
+  const auto plan =
+      MakePlan(state, {.partition_bytes = std::vector(8, PartitionBytes::OnAllNodes(101))});
   ASSERT_TRUE(plan.ok()) << Failure(plan);
   EXPECT_EQ(plan->targets.size(), 16u);
   EXPECT_EQ(plan->copies.moved, 0u);
@@ -88,7 +90,8 @@ TEST(ChangePlanTest, IsRefusedWhenNothingIsStagedOrPartitionsMove) {
       Staged(Committed(*WithJoining(RingOf(2), TestMember(30))), {.kind = Kind::kRebalance});
   EXPECT_EQ(Failure(MakePlan(moving, {})),
             "FAILED_PRECONDITION: partitions are still moving: run carillon ring wait first");
-  EXPECT_EQ(MakePlan(Staged(RingOf(2), {.kind = Kind::kRebalance}), {.partition_bytes = {1}})
+  EXPECT_EQ(MakePlan(Staged(RingOf(2), {.kind = Kind::kRebalance}),
+                     {.partition_bytes = {PartitionBytes()}})
                 .status()
                 .code(),
             StatusCode::kInvalidArgument);
@@ -104,7 +107,7 @@ TEST(ChangePlanTest, IsRefusedWhenNobodyCouldOwnAnything) {
 
 TEST(ChangePlanTest, IsRefusedWhenADiskWouldOverfill) {
   const ClusterState state = *WithJoining(RingOf(3), TestMember(40));
-  PlanFacts facts{.partition_bytes = std::vector<std::uint64_t>(8, 100),
+  PlanFacts facts{.partition_bytes = std::vector(8, PartitionBytes::OnAllNodes(100)),
                   .free_bytes = {{TestNode(40), 599}}};
   EXPECT_EQ(Failure(MakePlan(state, facts)),
             "FAILED_PRECONDITION: n40 would need 600 more bytes and has 599 free");
@@ -114,7 +117,7 @@ TEST(ChangePlanTest, IsRefusedWhenADiskWouldOverfill) {
 
 TEST(ChangePlanTest, SaysWhatItDoesNotKnowOfBytesAndRoom) {
   const ClusterState state = *WithJoining(RingOf(3), TestMember(40));
-  PlanFacts facts{.partition_bytes = std::vector<std::uint64_t>(8, 100),
+  PlanFacts facts{.partition_bytes = std::vector(8, PartitionBytes::OnAllNodes(100)),
                   .partitions_unknown = {PartitionId(3)},
                   .free_bytes = {{TestNode(10), 5}}};
   const auto plan = MakePlan(state, facts);

@@ -8,6 +8,7 @@
 #include "base/text/units.h"
 #include "ring/changes/settling.h"
 #include "ring/changes/staged_order.h"
+#include "ring/placement/bucket_replicas.h"
 #include "ring/report/availability.h"
 #include "ring/report/problem.h"
 #include "ring/report/ring_summary.h"
@@ -118,10 +119,22 @@ std::string ClusterLine(const ClusterState& state, bool for_terminal) {
                      copies == 1 ? "1 copy" : fmt::format("{} copies", copies));
 }
 
+// Names the buckets that have fewer replicas than ClusterLine states.
+std::string FewerReplicasLine(const ClusterState& state) {
+  if (state.level < kLevel8) return {};
+  std::vector<std::string> buckets = NarrowBuckets(state);
+  std::erase_if(buckets, [&](const std::string& name) {
+    return state.buckets.at(name).n_val == state.MaxReplicas();
+  });
+  for (std::string& name : buckets) name += fmt::format(" has {}", state.buckets.at(name).n_val);
+  if (buckets.empty()) return {};
+  return fmt::format("buckets with fewer replicas: {}\n", fmt::join(buckets, ", "));
+}
+
 std::string SummaryText(const ClusterView& view, const ClusterProblems& problems,
                         bool for_terminal) {
   const ClusterState& state = *view.state;
-  std::string text = ClusterLine(state, for_terminal);
+  std::string text = ClusterLine(state, for_terminal) + FewerReplicasLine(state);
   const HealthVerdict verdict = VerdictOf(problems);
   if (verdict == HealthVerdict::kAllWell) text += "all is well\n";
   if (verdict == HealthVerdict::kNodesWell) text += "the nodes are well\n";

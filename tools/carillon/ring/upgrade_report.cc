@@ -2,9 +2,12 @@
 
 #include <algorithm>
 
+#include <fmt/ranges.h>
+
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "ring/changes/ring_upgrade.h"
+#include "ring/placement/bucket_replicas.h"
 #include "ring/report/ring_summary.h"
 #include "tools/carillon/output/table.h"
 
@@ -57,6 +60,20 @@ std::string UpgradeJson(const ClusterView& view) {
   json.EndArray().Key("missing").BeginArray();
   for (const std::string& one : MissingForLevel(view, target)) json.Text(one);
   return json.EndArray().EndObject().Take() + "\n";
+}
+
+std::string FewerCopiesWarning(const ClusterState& state) {
+  const StatusOr<ClusterState> finished = WithLevel(state, kLevel8);
+  if (!finished.ok()) return {};
+  std::vector<std::string> buckets = NarrowBuckets(*finished);
+  if (buckets.empty()) return {};
+  for (std::string& name : buckets) {
+    name += fmt::format(" (n_val {})", finished->buckets.at(name).n_val);
+  }
+  return fmt::format(
+      "these buckets have {} copies, and keep only their n_val once the upgrade is finished: {}. "
+      "To keep more: carillon bucket set NAME --n-val N",
+      state.placement.front().homes.size(), fmt::join(buckets, ", "));
 }
 
 std::string UpgradeHint(const ClusterView& view) {

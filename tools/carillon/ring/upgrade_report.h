@@ -14,6 +14,9 @@ RingLevel UpgradeTarget(const ClusterView& view);
 std::string UpgradeText(const ClusterView& view);
 std::string UpgradeJson(const ClusterView& view);
 
+// Names the buckets that will keep fewer copies once the upgrade is finished. Empty: none.
+std::string FewerCopiesWarning(const ClusterState& state);
+
 // A line for `ring status` while an upgrade is to be finished; else empty.
 std::string UpgradeHint(const ClusterView& view);
 

@@ -125,6 +125,7 @@ void WriteJson(const NamedBucket& bucket, JsonWriter* json,
     json->Field("events", size.events()).Field("raw_bytes", size.raw_bytes());
     json->Field("value_bytes", size.value_bytes());
     if (size.has_disk_bytes()) json->Field("disk_bytes", size.disk_bytes());
+    if (size.has_cluster_bytes()) json->Field("cluster_bytes", size.cluster_bytes());
   }
   json->Key("system").Bool(IsSystemBucket(bucket.name, of)).EndObject();
 }
@@ -140,7 +141,7 @@ Status PrintTable(Session* session, const std::vector<NamedBucket>& buckets,
       {"sync"},   {"max chunk", kRight}, {"quota/s", kRight}};
   if (sizes) columns.insert(columns.end(), {{"events", kRight}, {"size", kRight}});
   const bool shows_disk = sizes && IsTerminal(1);  // a pipe gets the columns of earlier releases
-  if (shows_disk) columns.push_back({"on disk", kRight});
+  if (shows_disk) columns.insert(columns.end(), {{"on disk", kRight}, {"all nodes", kRight}});
   Table table(std::move(columns));
   for (const NamedBucket& bucket : buckets) {
     const BucketProperties& of = bucket.properties;
@@ -156,7 +157,10 @@ Status PrintTable(Session* session, const std::vector<NamedBucket>& buckets,
     if (sizes) {
       const v1::BucketSize size = SizeOf(*sizes, bucket.name);
       row.insert(row.end(), {FormatCount(size.events()), FormatBytes(size.value_bytes())});
-      if (shows_disk) row.push_back(size.has_disk_bytes() ? FormatBytes(size.disk_bytes()) : "-");
+      if (shows_disk) {
+        row.push_back(size.has_disk_bytes() ? FormatBytes(size.disk_bytes()) : "-");
+        row.push_back(size.has_cluster_bytes() ? FormatBytes(size.cluster_bytes()) : "-");
+      }
     }
     table.Add(std::move(row));
   }

@@ -5,6 +5,7 @@
 
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
+#include "ring/placement/bucket_replicas.h"
 #include "tools/carillon/ring/plan_report.h"
 #include "tools/carillon/ring/ring_status.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -77,6 +78,24 @@ StatusOr<std::unique_ptr<ClusterAdmin>> NewestOf(Session* session,
   return newest;
 }
 
+// A bucket with few replicas can lose all of them in a partition that still has a survivor.
+void WarnOfNarrowBuckets(const ClusterState& before, const std::vector<std::string>& survivors) {
+  for (const std::string& bucket : NarrowBuckets(before)) {
+    std::vector<PartitionId> lost;
+    for (std::size_t p = 0; p < before.partitions(); ++p) {
+      const PartitionId partition(static_cast<std::uint16_t>(p));
+      const auto keeps = [&](const std::string& name) {
+        const StatusOr<NodeId> node = FindMemberNamed(before, name);
+        return node.ok() && IsReplica(before, partition, bucket, *node);
+      };
+      if (std::ranges::none_of(survivors, keeps)) lost.push_back(partition);
+    }
+    if (lost.empty()) continue;
+    PrintError(fmt::format("bucket {} has lost all replicas of {}: {}", bucket,
+                           Counted(lost.size(), "partition"), FormatPartitions(lost)));
+  }
+}
+
 Outcome RunForceRecover(Session* session, const RecoverOptions& options) {
   const std::vector<std::string> survivors = SplitAtCommas(options.survivors);
   if (survivors.empty()) {
@@ -87,7 +106,9 @@ Outcome RunForceRecover(Session* session, const RecoverOptions& options) {
         "destroy every node that is not a survivor, and confirm it with --i-destroyed-the-others"));
   }
   ASSIGN_OR_RETURN(const auto admin, NewestOf(session, survivors));
+  ASSIGN_OR_RETURN(const ClusterView before, admin->View());
   ASSIGN_OR_RETURN(const Recovered recovered, admin->ForceRecover(survivors));
+  WarnOfNarrowBuckets(*before.state, survivors);
   if (session->json()) {
     JsonWriter json;
     json.BeginObject().Field("version", recovered.version.value());

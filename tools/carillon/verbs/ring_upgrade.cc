@@ -11,6 +11,8 @@ Outcome RunUpgrade(Session* session, bool finish) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   ASSIGN_OR_RETURN(ClusterView view, admin->View());
   const RingLevel target = UpgradeTarget(view);
+  const std::string warning = FewerCopiesWarning(*view.state);
+  if (!warning.empty()) PrintError(warning);
   if (finish && view.state->level < target) {
     RETURN_IF_ERROR(admin->FinishUpgrade().status());
     ASSIGN_OR_RETURN(view, admin->View());

@@ -21,7 +21,7 @@ TEST(TransferReportTest, ReadsBackWhatAMemberSays) {
   said.pulls.foreign = 1;
   said.bytes_per_second = 1024;
   said.bytes_known = true;
-  said.bytes = {{PartitionId(7), 8192}};
+  said.bytes = {{PartitionId(7), {.by_count = {0, 8192}}}};
   const auto heard = DecodeTransfers(EncodeTransfers(said));
   ASSERT_TRUE(heard.ok()) << ToString(heard.status());
   EXPECT_EQ(EncodeTransfers(*heard), EncodeTransfers(said));
@@ -44,8 +44,9 @@ struct Moving {
     for (PartitionHomes& partition : state.placement) partition.homes = {0};
     state.placement[0].target = {0, 1};
     members[0].bytes_known = members[1].bytes_known = true;
-    members[0].bytes = {{PartitionId(0), 1000}, {PartitionId(1), 1'000'000}};
-    members[1].bytes = {{PartitionId(0), 400}};
+    members[0].bytes = {{PartitionId(0), {.by_count = {0, 1000}}},
+                        {PartitionId(1), {.by_count = {0, 1'000'000}}}};
+    members[1].bytes = {{PartitionId(0), {.by_count = {0, 400}}}};
   }
 };
 

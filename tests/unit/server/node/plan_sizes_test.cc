@@ -159,14 +159,14 @@ class AddSizesTest : public PlanSizesTest {
 
 TEST_F(AddSizesTest, OfAPartitionTheGreatestThatAHomeSaysCounts) {
   AddSizes(state_, {{NodeOf(1), Holding(10)}, {NodeOf(2), Holding(30)}, {NodeOf(3), {}}}, &facts_);
-  EXPECT_EQ(facts_.partition_bytes[0], 30u);
-  EXPECT_EQ(facts_.partition_bytes[1], 0u);  // its home has nothing of it
+  EXPECT_EQ(facts_.partition_bytes[0].total(), 30u);
+  EXPECT_EQ(facts_.partition_bytes[1].total(), 0u);  // its home has nothing of it
   EXPECT_TRUE(facts_.partitions_unknown.empty());
 }
 
 TEST_F(AddSizesTest, APartitionIsUnknownWhenNoneOfItsHomesSaidAnything) {
   AddSizes(state_, {{NodeOf(1), Holding(10)}}, &facts_);
-  EXPECT_EQ(facts_.partition_bytes[0], 10u);
+  EXPECT_EQ(facts_.partition_bytes[0].total(), 10u);
   EXPECT_EQ(facts_.partitions_unknown, std::vector{PartitionId(1)});
   EXPECT_EQ(facts_.free_bytes.size(), 1u);
 }
