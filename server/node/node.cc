@@ -6,6 +6,7 @@
 #include "base/invariant.h"
 #include "base/model/expiry.h"
 #include "base/model/retry_hint.h"
+#include "ring/placement/bucket_replicas.h"
 #include "server/node/node_run.h"
 #include "server/node/protocol/request_checks.h"
 
@@ -71,6 +72,7 @@ void Node::Step(const NodeTime& time, Input input, Effects* effects) {
   }
   AfterStep();
   ScreenDiskEffects(first_effect);
+  DelayBehindSweeps(first_effect);
   INVARIANT(puts_.bytes() <= counters_.value_bytes_in_flight);  // a put is answered before it ends
 }
 
@@ -147,6 +149,8 @@ void Node::Finish(RequestId request, const Coordinator& coordinator) {
     if (key.ok()) HearOfConflict(put->bucket(), *key);
   } else if (const auto* claim = std::get_if<ClaimCoordinator>(&coordinator)) {
     counters_.claims.Add(claim->counts());
+  } else if (const auto* sweep = std::get_if<BucketSweep>(&coordinator)) {
+    swept_.erase(swept_.find(sweep->bucket()));
   } else if (const auto* sizes = std::get_if<PlanSizes>(&coordinator)) {
     MakePlanOf(sizes->input());
   } else if (const auto* pull = std::get_if<SyncTarget>(&coordinator)) {
@@ -155,7 +159,8 @@ void Node::Finish(RequestId request, const Coordinator& coordinator) {
     counters_.sync_bytes += pull->progress().bytes;
     counters_.sync_claims += pull->progress().claims;
     const PullKey key{.partition = pull->partition(), .source = pull->source()};
-    if (pull->status().ok() && pulls_.at(request).reason != SyncReason::kDeletions) {
+    const SyncReason reason = pulls_.at(request).reason;
+    if (pull->status().ok() && reason != SyncReason::kDeletions && reason != SyncReason::kHandoff) {
       losses_.HandlePulled(pull->partition(), pull->source(), pulls_.at(request).losses);
     }
     schedule_.Ended(key, StatusOf(key, *pull), pull->total(), scene_);
@@ -308,9 +313,8 @@ void Node::LookForLosses(ScanDone* done) {
 void Node::LookForLosses(ReadDone* done) {
   if (done->status.code() != StatusCode::kNotFound || SaysExpired(done->status)) return;
   std::vector<PartitionId> lost = losses_.StillLost(done->lost, *state_, options_.self);
-  std::erase_if(lost, [this](PartitionId partition) {  // its homes know whether there was any
-    const auto homes = WriteSetsOf(state_->placement[partition.value()], kMaxReplicas).members;
-    return std::find(homes.begin(), homes.end(), scene_.self) == homes.end();
+  std::erase_if(lost, [&](PartitionId partition) {  // its homes know whether there was any
+    return !IsReplica(*state_, partition, done->lost.bucket, options_.self);
   });
   if (lost.empty()) return;
   done->status = DataLoss("{}, and this node has lost some of its stored data for that second",
@@ -332,6 +336,7 @@ void Node::Handle(Completion completion) {
     const auto pull = pulls_.find(owner->request);
     if (pull != pulls_.end() && completion.more_damaged) pull->second.losses = 0;
   }
+  if constexpr (std::is_same_v<Completion, MeasuredDone>) DivideSizes(*state_, &completion);
   if (owner->foreign && owner->numbering == operations_.numbering()) foreign_.Take(*owner->foreign);
   if (owner->is_abandoned) return;
   if constexpr (kGoesByNumbers<Completion>) {

@@ -26,6 +26,7 @@
 #include "server/node/read/change_coordinators.h"
 #include "server/node/read/get_coordinator.h"
 #include "server/node/read/range_coordinator.h"
+#include "server/node/repair/bucket_sweep.h"
 #include "server/node/repair/conflict_repair.h"
 #include "server/node/repair/handoff.h"
 #include "server/node/repair/losses.h"
@@ -112,7 +113,8 @@ class Node {
   using Coordinator =
       std::variant<PutCoordinator, CommitCoordinator, ClaimCoordinator, ListCoordinator,
                    GetCoordinator, RangeCoordinator, ReplicaRequest, SyncTarget, Handoff, PlanSizes,
-                   ConflictRepair, RemovalUpkeep, HoursCoordinator, ChangesCoordinator>;
+                   ConflictRepair, RemovalUpkeep, HoursCoordinator, ChangesCoordinator,
+                   BucketSweep>;
   struct Running {  // a pull, by its request
     PullKey key;
     SyncReason reason = SyncReason::kAntiEntropy;
@@ -160,6 +162,7 @@ class Node {
   void Handle(DiskStallInput input);
   void AbandonDiskOperations();
   void ScreenDiskEffects(std::size_t first);
+  void DelayBehindSweeps(std::size_t first);
   bool AnsweredForDisks(const PeerRequest& input);
 
   // node_ring.cc: the ring and its upkeep.
@@ -243,7 +246,9 @@ class Node {
   MemberClocks clocks_;
   InboundWatch inbound_;
   DiskHealth disks_;
-  std::vector<Input> refused_;  // the failures of disk operations that were not started
+  std::vector<Input> refused_;        // the failures of disk operations that were not started
+  std::multiset<std::string> swept_;  // the buckets of the running BucketSweeps
+  Effects delayed_;                   // accesses to their chunks
   BucketQuota quota_;
   AdmissionControl puts_;  // that have no answer yet
   SyncSchedule schedule_;

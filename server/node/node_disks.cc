@@ -1,6 +1,7 @@
-// What a node does while one of its disks hangs. DiskHealth decides when.
+// What a node does while one of its disks hangs (DiskHealth), or drops a removed bucket.
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 
 #include "ring/report/ring_summary.h"
 #include "server/node/node.h"
@@ -39,6 +40,14 @@ struct DiskOperationOf {
   DiskOperation operator()(const MeasureHeld& it) const { return Of<MeasuredDone>(it.operation); }
   DiskOperation operator()(const auto& /*other*/) const { return {}; }
 };
+
+// Null: the effect touches no chunk.
+const std::string* BucketOfChunkAccess(const Effect& effect) {
+  if (const auto* write = std::get_if<StoreChunk>(&effect)) return &write->bucket;
+  if (const auto* read = std::get_if<ReadChunk>(&effect)) return &read->bucket;
+  if (const auto* stat = std::get_if<StatChunks>(&effect)) return &stat->bucket;
+  return nullptr;
+}
 
 }  // namespace
 
@@ -82,6 +91,20 @@ void Node::ScreenDiskEffects(std::size_t first) {
   const auto begin = effects_->begin() + static_cast<std::ptrdiff_t>(first);
   effects_->erase(std::remove_if(begin, effects_->end(), is_refused), effects_->end());
   if (!refused_.empty()) alarms_.emplace(scene_.time.now + kFailAfter, kDisks);
+}
+
+// Takes out the effects from `first` on that must wait for a BucketSweep, and puts back those whose
+// sweep has ended.
+void Node::DelayBehindSweeps(std::size_t first) {
+  if (swept_.empty() && delayed_.empty()) return;
+  const auto begin = effects_->begin() + static_cast<std::ptrdiff_t>(first);
+  std::move(begin, effects_->end(), std::back_inserter(delayed_));
+  effects_->erase(begin, effects_->end());
+  for (Effect& effect : std::exchange(delayed_, {})) {
+    const std::string* const bucket = BucketOfChunkAccess(effect);
+    const bool waits = bucket != nullptr && swept_.contains(*bucket);
+    (waits ? delayed_ : *effects_).push_back(std::move(effect));
+  }
 }
 
 // A reply without a version counts as none, so nodes of every release mark its sender as degraded.

@@ -328,6 +328,10 @@ void Node::AdoptState() {
       if constexpr (requires { coordinator.HandleNewState(out); }) coordinator.HandleNewState(out);
     });
   }
+  for (const std::string& bucket : RemovedBuckets(*before, *state_)) {
+    swept_.insert(bucket);
+    Begin(NewInternal(), BucketSweep(bucket));
+  }
   for (PeerRequest& request : std::exchange(behind_, {})) Handle(std::move(request));
 }
 
@@ -411,15 +415,20 @@ void Node::Release() {
 }
 
 void Node::RunPulls() {
-  while (const auto pull = schedule_.Next(scene_)) {
+  const Handoff* const handoff = FindHandoff();
+  const auto dropping = handoff == nullptr ? std::nullopt : handoff->dropping();
+  while (const auto pull = schedule_.Next(scene_, dropping)) {
     const RequestId request = NewInternal();
     pulls_.emplace(request, Running{.key = pull->key,
                                     .reason = pull->reason,
                                     .began = scene_.time.now,
                                     .losses = losses_.newest()});
     Begin(request, SyncTarget(pull->key.partition, pull->key.source, pull->bytes_per_second,
-                              pull->reason == SyncReason::kAntiEntropy, pull->thorough,
-                              pull->reason == SyncReason::kDeletions, &uneven_hours_));
+                              {.settled_only = pull->reason == SyncReason::kAntiEntropy,
+                               .thorough = pull->thorough,
+                               .only_removals = pull->reason == SyncReason::kDeletions,
+                               .only_surplus = pull->reason == SyncReason::kHandoff},
+                              &uneven_hours_));
   }
 }
 

@@ -20,8 +20,18 @@ EntryLine LineOf(SyncEntry entry) {
 
 StatusOr<std::vector<HourDigest>> DigestsFor(const Store& store, const ListDigests& effect) {
   if (!effect.only_total) return store.ListDigests(effect.partition);
-  ASSIGN_OR_RETURN(const Digest total, store.TotalDigest(effect.partition));
-  return std::vector<HourDigest>{{.bucket = {}, .digest = total}};
+  ASSIGN_OR_RETURN(const auto sums, store.BucketDigests(effect.partition));
+  std::vector<HourDigest> digests;
+  for (const auto& [bucket, sum] : sums) digests.push_back({.bucket = bucket, .digest = sum});
+  return digests;
+}
+
+StatusOr<bool> DropFrom(Store* store, const DropPartition& effect) {
+  const Digest total{.count = effect.total.count, .sum = effect.total.sum};
+  if (effect.bucket.empty()) return store->DropPartitionIf(effect.partition, total);
+  if (!effect.only_values) return store->DropBucketIf(effect.partition, effect.bucket, total);
+  RETURN_IF_ERROR(store->DropValues(effect.partition, effect.bucket));
+  return true;
 }
 
 }  // namespace
@@ -157,6 +167,17 @@ HeldDone StoreEffects::Do(const ListHeld& effect) const {
   HeldDone done{.operation = effect.operation, .status = held.status(), .partitions = {}};
   if (held.ok()) done.partitions = *std::move(held);
   for (const Loss& loss : store_->Losses()) done.losses = std::max(done.losses, loss.number);
+  if (effect.buckets.empty()) return done;
+  for (const PartitionId partition : done.partitions) {
+    const auto sums = store_->BucketDigests(partition);
+    done.status.Update(sums.status());
+    if (!sums.ok()) break;
+    for (const auto& [bucket, sum] : *sums) {
+      if (std::ranges::binary_search(effect.buckets, bucket)) {
+        done.buckets.emplace_back(partition, bucket);
+      }
+    }
+  }
   return done;
 }
 
@@ -168,6 +189,7 @@ MeasuredDone StoreEffects::Do(const MeasureHeld& effect) const {
   for (const PartitionSize& one : sizes->partitions) {
     done.sizes.partitions.push_back(
         {.partition = one.partition, .chunks = one.chunks, .bytes = one.bytes});
+    done.bucket_bytes.push_back(one.bucket_bytes);
   }
   return done;
 }
@@ -180,8 +202,7 @@ RemovalsDone StoreEffects::Do(const ListRemovals& effect) const {
 }
 
 DropDone StoreEffects::Do(const DropPartition& effect) const {
-  const auto dropped = store_->DropPartitionIf(
-      effect.partition, {.count = effect.total.count, .sum = effect.total.sum});
+  const auto dropped = DropFrom(store_, effect);
   return {.operation = effect.operation,
           .status = dropped.status(),
           .dropped = dropped.ok() && *dropped};

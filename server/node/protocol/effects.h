@@ -54,7 +54,7 @@ struct ListHourDigests : ReplicaHours {  // -> HoursDone
 struct ListDigests {  // -> DigestsDone
   OperationId operation;
   PartitionId partition;
-  bool only_total = false;  // one line with the sum of all, without bucket and hour
+  bool only_total = false;  // one line for each bucket, with the sum of its hours
 };
 struct ListEntries {  // -> EntriesDone
   OperationId operation;
@@ -72,6 +72,7 @@ struct ListClaims {  // -> ClaimsListed
 };
 struct ListHeld {  // -> HeldDone: the partitions that have entries here
   OperationId operation;
+  std::vector<std::string> buckets = {};  // also find the partitions of each of these; ascending
 };
 struct MeasureHeld {  // -> MeasuredDone: how much of each partition is here
   OperationId operation;
@@ -87,6 +88,9 @@ struct DropPartition {  // -> DropDone
   OperationId operation;
   PartitionId partition;
   DigestLine total;
+  std::string bucket = {};  // only this bucket, of which `total` is the sum; from kLevel8 on
+  // Only the bucket's chunks that are not removed, whatever `total` is.
+  bool only_values = false;
 };
 // From here on the store goes by 2^partition_bits partitions. While it is under way, what the store
 // says of partitions by their numbers may be of the old ones or of the new.

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "server/node/membership/member_clocks.h"
 #include "server/node/protocol/fence.h"
+#include "server/node/repair/digest_sums.h"
 
 namespace carillon {
 
@@ -177,7 +178,9 @@ void ReplicaRequest::Handle(ScanDone done, Outbox* out) {
 void ReplicaRequest::Handle(DigestsDone done, Outbox* out) {
   auto* const request = std::get_if<SyncDigests>(&input_.message);
   if (request != nullptr && request->unless_total && done.status.ok()) {
-    const bool agrees = done.lines == std::vector{*request->unless_total};
+    const bool agrees =
+        *request->unless_total == ComparedSum(*out->scene().state, request->partition, done.lines,
+                                              out->scene().node, input_.sender.node);
     request->unless_total.reset();
     return agrees ? Reply(OkStatus(), DigestsReply{}, out) : Begin(*request, out);
   }

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "server/node/protocol/input.h"
@@ -15,6 +16,10 @@ namespace carillon {
 // that have moved away. Looks now and then which partitions that are; offers each to its homes,
 // which pull it; drops it when of each set that writes need w homes (all, if fewer) hold
 // everything, for each bucket among its own homes, provided that nothing was added since.
+//
+// Of a partition that lists this node, it gives away the surplus buckets (bucket_replicas.h) in the
+// same way. Such a bucket is dropped when all its replicas hold everything, and not while its rule
+// settles.
 //
 //   idle --time--> which are held? --> a partition: its digests --> offers --> enough have it? drop
 //    ^                                       ^----------------------next one----------------+
@@ -44,14 +49,20 @@ class Handoff {
   bool is_empty() const { return has_looked_ && holds_.empty(); }
   // Nothing is left of what this node took for others before it knew this version.
   StateVersion handed_off_since() const { return handed_off_since_; }
-  // Foreign partitions at the last look, those that were dropped since taken out.
+  // Partitions that were foreign or had surplus buckets at the last look, those that were dropped
+  // since taken out.
   const std::set<PartitionId>& holds() const { return holds_; }
   std::uint64_t dropped() const { return dropped_; }
+  // The partition of which a drop is under way.
+  std::optional<PartitionId> dropping() const;
 
  private:
   enum class State : std::uint8_t { kNew, kIdle, kLooking, kSumming, kOffering, kDropping };
 
   bool IsForeign(PartitionId partition, const Scene& scene) const;
+  bool MayDrop(const std::string& bucket, const Scene& scene) const;
+  void JudgeBuckets(Outbox* out);
+  void Skip(Outbox* out);
   void Next(Outbox* out);
   void Offer(Outbox* out);
   void Judge(Outbox* out);
@@ -62,8 +73,12 @@ class Handoff {
   StateVersion looked_under_;
   StateVersion handed_off_since_;
   std::set<PartitionId> holds_;
-  std::deque<PartitionId> left_;  // of this round; the first is under way
-  DigestLine total_;              // of the first
+  std::deque<PartitionId> left_;               // of this round; the first is under way
+  std::map<std::string, DigestLine> surplus_;  // of the first: the sum of each bucket to give away
+  DigestLine total_;                           // of `surplus_`
+  StateVersion summed_under_;
+  std::size_t drops_ = 0;    // under way
+  bool keeps_some_ = false;  // of `surplus_`, after these drops
   std::map<OperationId, NodeId> offers_;
   std::set<NodeId> have_;    // hold all of total_
   bool has_looked_ = false;  // since the ring changed

@@ -31,11 +31,17 @@ std::string_view ToString(SyncReason reason) {
 }
 
 void SyncSchedule::Want(const PullKey& key, SyncReason reason, Instant not_before) {
-  if (running_.contains(key)) return;
+  const auto running = running_.find(key);
+  if (running != running_.end() &&
+      (running->second.reason != SyncReason::kHandoff || reason == SyncReason::kHandoff)) {
+    return;
+  }
   const auto [it, fresh] =
       wanted_.try_emplace(key, Wanted{.reason = reason, .not_before = not_before});
+  if (reason == SyncReason::kAntiEntropy) it->second.also_compares = true;
   if (fresh || reason >= it->second.reason) return;
-  it->second = {.reason = reason, .not_before = not_before};
+  it->second.reason = reason;
+  it->second.not_before = not_before;
 }
 
 namespace {
@@ -164,7 +170,7 @@ void SyncSchedule::WantCatchUps(const Scene& scene) {
 void SyncSchedule::HandleCatchUpEnded(const PullKey& key, SyncReason reason, const Status& status,
                                       const Scene& scene) {
   const auto found = catch_ups_.find(key);
-  if (found == catch_ups_.end()) return;
+  if (found == catch_ups_.end() || reason == SyncReason::kHandoff) return;
   CatchUp& catch_up = found->second;
   if (!status.ok() && status.code() != StatusCode::kDataLoss) {
     catch_up.not_before = scene.time.now + options_.retry_after;
@@ -218,7 +224,8 @@ OfferReply SyncSchedule::HandleOffer(PartitionId partition, const NodeId& source
   const PullKey key{.partition = partition, .source = source};
   Offered& offered = offered_[key];
   offered.asked_at = scene.time.now;
-  const OfferReply reply{.done = offered.done, .total = offered.total};
+  const bool is_current = offered.began >= scene.state->placement[partition.value()].changed;
+  const OfferReply reply{.done = offered.done && is_current, .total = offered.total};
   // Each answer is good once: by the next offer there may be more to pull.
   offered.done = false;
   Want(key, SyncReason::kHandoff, scene.time.now);
@@ -245,13 +252,15 @@ bool SyncSchedule::IsPulling(PartitionId partition) const {
   return first != running_.end() && first->first.partition == partition;
 }
 
-std::optional<SyncSchedule::Pull> SyncSchedule::Next(const Scene& scene) {
+std::optional<SyncSchedule::Pull> SyncSchedule::Next(const Scene& scene,
+                                                     std::optional<PartitionId> dropping) {
   if (running_.size() >= options_.max_running) return std::nullopt;
   std::erase_if(wanted_,
                 [&](const auto& one) { return !IsSensible(one.first, one.second.reason, scene); });
   auto best = wanted_.end();
   for (auto it = wanted_.begin(); it != wanted_.end(); ++it) {
     if (it->second.not_before > scene.time.now || IsPulling(it->first.partition)) continue;
+    if (it->first.partition == dropping) continue;
     if (best == wanted_.end() || it->second.reason < best->second.reason) best = it;
   }
   if (best == wanted_.end()) return std::nullopt;
@@ -259,7 +268,11 @@ std::optional<SyncSchedule::Pull> SyncSchedule::Next(const Scene& scene) {
                   .reason = best->second.reason,
                   .bytes_per_second = options_.bytes_per_second / options_.max_running,
                   .thorough = best->second.thorough};
-  wanted_.erase(best);
+  if (pull.reason == SyncReason::kHandoff && best->second.also_compares) {
+    best->second.reason = SyncReason::kAntiEntropy;
+  } else {
+    wanted_.erase(best);
+  }
   running_.emplace(pull.key, Running{.reason = pull.reason, .began = scene.state->version});
   return pull;
 }
@@ -284,9 +297,9 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
   for (auto* moves : {&moves_, &settles_}) {
     const auto move = moves->find(key.partition);
     // What was pulled before the source knew of the change may miss what it took since; and
-    // anti-entropy leaves out claims and expiring hours.
+    // anti-entropy leaves out claims and expiring hours, and a handoff the shared buckets.
     if (move != moves->end() && began >= move->second.changed &&
-        reason != SyncReason::kAntiEntropy) {
+        reason != SyncReason::kAntiEntropy && reason != SyncReason::kHandoff) {
       move->second.pulled.insert(key.source);
     }
   }
@@ -295,6 +308,7 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
   if (offered != offered_.end() && reason != SyncReason::kAntiEntropy) {
     offered->second.done = true;
     offered->second.total = total;
+    offered->second.began = began;
   }
 }
 

@@ -60,8 +60,9 @@ class SyncSchedule {
   };
   static constexpr std::uint64_t kThoroughEvery = 16;
   static constexpr int kMaxCatchUpFailures = 10;
-  // The pull to begin now, if one is wanted and there is room. Counts as running until Ended.
-  std::optional<Pull> Next(const Scene& scene);
+  // The pull to begin now, if one is wanted and there is room. Counts as running until Ended. It is
+  // not of the partition `dropping`: such a pull would count on data that is about to go.
+  std::optional<Pull> Next(const Scene& scene, std::optional<PartitionId> dropping = {});
   void Ended(const PullKey& key, const Status& status, const DigestLine& total, const Scene& scene);
 
   // The cluster state is another one. To be called before anything else.
@@ -102,6 +103,7 @@ class SyncSchedule {
     bool done = false;
     DigestLine total;
     Instant asked_at;
+    StateVersion began;  // of the pull, which took the buckets that this node kept then
   };
   struct Running {
     SyncReason reason = SyncReason::kAntiEntropy;
@@ -111,6 +113,7 @@ class SyncSchedule {
     SyncReason reason = SyncReason::kAntiEntropy;
     Instant not_before;
     bool thorough = false;
+    bool also_compares = false;  // anti-entropy follows, as a handoff leaves out the shared buckets
   };
 
   struct CatchUp {

@@ -7,6 +7,7 @@
 #include "ring/state/bucket_ttl.h"
 #include "ring/state/ring_level.h"
 #include "server/node/protocol/request_checks.h"
+#include "server/node/repair/digest_sums.h"
 #include "server/node/repair/sync_pace.h"
 
 namespace carillon {
@@ -33,13 +34,14 @@ bool MayHaveRenewedRecords(const DigestLine& line, const ClusterState& state) {
 }  // namespace
 
 SyncTarget::SyncTarget(PartitionId partition, const NodeId& source, std::uint64_t bytes_per_second,
-                       bool settled_only, bool thorough, bool only_removals, UnevenHours* uneven)
+                       Scope scope, UnevenHours* uneven)
     : partition_(partition),
       source_(source),
       bytes_per_second_(bytes_per_second),
-      settled_only_(settled_only),
-      thorough_(thorough),
-      only_removals_(only_removals),
+      settled_only_(scope.settled_only),
+      thorough_(scope.thorough),
+      only_removals_(scope.only_removals),
+      only_surplus_(scope.only_surplus),
       uneven_(uneven) {}
 
 void SyncTarget::End(Status status) {
@@ -65,9 +67,10 @@ void SyncTarget::ListOurs(Outbox* out) {
 }
 
 void SyncTarget::HandleTotal(const DigestsDone& done, Outbox* out) {
-  if (!done.damaged.empty() || done.lines.size() != 1) return ListBoth(out);
-  asked_ =
-      out->Ask(source_, SyncDigests{.partition = partition_, .unless_total = done.lines.front()});
+  if (!done.damaged.empty()) return ListBoth(out);
+  const Scene& scene = out->scene();
+  const DigestLine sum = ComparedSum(*scene.state, partition_, done.lines, scene.node, source_);
+  asked_ = out->Ask(source_, SyncDigests{.partition = partition_, .unless_total = sum});
 }
 
 void SyncTarget::Handle(DigestsDone done, Outbox* out) {
@@ -111,6 +114,11 @@ bool SyncTarget::IsExpiring(const DigestLine& line, const Scene& scene) const {
   return Epoch(line.hour * kHourSeconds) < edges.ShownFor(1);
 }
 
+bool SyncTarget::Keeps(const std::string& bucket, const Scene& scene) const {
+  return IsReplica(*scene.state, partition_, bucket, scene.node) ||
+         scene.mutations.pulls_every_bucket;
+}
+
 void SyncTarget::Compare(Outbox* out) {
   if (!theirs_ || !ours_) return;
   const bool first = ++comparisons_ == 1;
@@ -120,23 +128,20 @@ void SyncTarget::Compare(Outbox* out) {
   for (const DigestLine& line : *theirs_) {
     const HourName name{.bucket = line.bucket, .hour = line.hour};
     const auto last = before.find(name);
-    if (first) {
-      total_.count += line.count;
-      total_.sum.low ^= line.sum.low;
-      total_.sum.high ^= line.sum.high;
-    } else if (last == before.end()) {
-      continue;
-    }
+    const bool is_surplus = !IsReplica(*out->scene().state, partition_, line.bucket, source_);
+    if (first && is_surplus) AddDigest(line, &total_);
+    if ((!first && last == before.end()) || (only_surplus_ && !is_surplus)) continue;
+    const bool only_removals = only_removals_ || !Keeps(line.bucket, out->scene());
     const auto found = mine.find({line.bucket, line.hour});
     const DigestLine own = found == mine.end() ? DigestLine() : *found->second;
     const bool damaged = damaged_.contains(name);
     const bool agrees = own == line || (!first && own == last->second.theirs);
     // The source of a transfer or a handoff drops its copy afterwards.
     const bool distrusts =
-        !settled_only_ && !only_removals_ && MayHaveRenewedRecords(line, *out->scene().state);
+        !settled_only_ && !only_removals && MayHaveRenewedRecords(line, *out->scene().state);
     if (line.count == 0 || (agrees && !damaged && !distrusts) || LeavesOut(line, out->scene()))
       continue;
-    if (only_removals_ && (own.count == 0 || IsClaimSlot(line.hour))) continue;
+    if (only_removals && (own.count == 0 || IsClaimSlot(line.hour))) continue;
     UnevenHours::Hashes met;
     if (settled_only_ && !damaged &&
         uneven_->IsPulled({partition_, source_}, line, own, out->scene(), &met)) {
@@ -228,9 +233,28 @@ void SyncTarget::Handle(EntriesDone done, Outbox* out) {
   FindMissing(out);
 }
 
+// Takes out of `their_entries_` what a surplus copy does not need. A manifest's removal comes with
+// the other entries of its second, because a list must not show it without the chunk's successor.
+void SyncTarget::LeaveOnlyRemovals(const Scene& scene) {
+  if (scene.mutations.surplus_misses_removals) their_entries_.clear();
+  std::set<std::pair<Epoch, std::string>> seconds;
+  for (const EntryLine& entry : their_entries_) {
+    const ChunkKey& key = entry.info.key;
+    if (entry.manifest && IsRemoval(key) && our_entries_.contains({true, RemovedBy(key)})) {
+      seconds.emplace(key.epoch, key.dc);
+    }
+  }
+  std::erase_if(their_entries_, [&](const EntryLine& entry) {
+    const ChunkKey& key = entry.info.key;
+    if (entry.manifest) return !seconds.contains({key.epoch, key.dc});
+    return entry.info.value_bytes != 0 || !our_entries_.contains({false, key});
+  });
+}
+
 void SyncTarget::FindMissing(Outbox* out) {
   if (!theirs_whole_ || !ours_whole_) return;
   if (IsClaimSlot(hours_.front().hour)) return FindMissingClaims(out);
+  if (!Keeps(hours_.front().bucket, out->scene())) LeaveOnlyRemovals(out->scene());
   const std::uint64_t now = out->scene().now_seconds();
   for (EntryLine& entry : their_entries_) {
     const bool expired = entry.expire_at != 0 && entry.expire_at <= now;

@@ -23,7 +23,9 @@ struct SyncProgress {
   std::uint64_t bytes = 0;   // of values, received
 };
 
-// Pulls everything of one partition that one other node has and this one lacks.
+// Pulls everything of one partition that one other node has and this one lacks, of the buckets of
+// which this node is a replica (IsReplica). For a surplus copy here, it pulls only what removes the
+// copy's chunks and manifest entries.
 //
 //   Start --> digests --differ--> an hour: entries --> chunks, lines --next hour--+
 //                \--agree                  ^------------------------------------ -+
@@ -46,11 +48,14 @@ struct SyncProgress {
 //   expire
 //     always differs. Only a pull that is `thorough` lists it.
 //
-// With `settled_only`, a pull that is not `thorough` first compares one sum of all the partition's
-// digests. If the sums agree and nothing is damaged here, neither node lists its digests.
+// With `settled_only`, a pull that is not `thorough` first compares one sum of the partition's
+// digests (ComparedSum). If the sums agree and nothing is damaged here, neither node lists its
+// digests.
 //
 // With `only_removals`, it removes the chunks stored here that the source has removed, and takes
 // nothing else. It lists every hour that differs and has entries here, without a pause.
+//
+// With `only_surplus`, it leaves out the buckets of which the source is a replica.
 //
 // Before this node's edge of early removal, it takes only removals (uneven_hours.h).
 //
@@ -68,8 +73,14 @@ class SyncTarget {
   static constexpr int kMaxComparisons = 5;
   static constexpr Duration kCompareAgainAfter = std::chrono::milliseconds(600);
 
+  struct Scope {
+    bool settled_only = false;
+    bool thorough = false;
+    bool only_removals = false;
+    bool only_surplus = false;
+  };
   SyncTarget(PartitionId partition, const NodeId& source, std::uint64_t bytes_per_second,
-             bool settled_only, bool thorough, bool only_removals, UnevenHours* uneven);
+             Scope scope, UnevenHours* uneven);
 
   void Start(Outbox* out);
   void Handle(PeerReplied replied, Outbox* out);
@@ -81,10 +92,10 @@ class SyncTarget {
   void HandleTime(Outbox* out);
 
   bool done() const { return done_; }
-  // Of a pull that is done. OK: this node holds all that the source held, as of `total`; with
-  // `only_removals`, no chunk that the source had removed.
+  // Of a pull that is done. OK: this node holds all of its own buckets that the source held, as of
+  // `total`; with `only_removals`, no chunk that the source had removed.
   const Status& status() const { return status_; }
-  // The sum of the digests that the source has listed.
+  // The sum of the digests that the source has listed of buckets of which it is no replica.
   const DigestLine& total() const { return total_; }
   const SyncProgress& progress() const { return progress_; }
   // Chunks that the source has with other bytes than this node: at most kMaxConflicts.
@@ -106,6 +117,8 @@ class SyncTarget {
   void HandleTotal(const DigestsDone& done, Outbox* out);
   void Compare(Outbox* out);
   bool IsExpiring(const DigestLine& line, const Scene& scene) const;
+  bool Keeps(const std::string& bucket, const Scene& scene) const;
+  void LeaveOnlyRemovals(const Scene& scene);
   void NextHour(Outbox* out);
   void AskTheirs(Bytes after, Outbox* out);
   void AskOurs(Bytes after, Outbox* out);
@@ -129,6 +142,7 @@ class SyncTarget {
   const bool settled_only_;
   const bool thorough_;
   const bool only_removals_;
+  const bool only_surplus_;
   UnevenHours* const uneven_;  // outlives the pull
   UnevenHours::Hashes uneven_met_;
 
