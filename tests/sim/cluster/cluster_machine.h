@@ -37,6 +37,8 @@ class MachineClock final : public Clock {
 
 // A machine's disk: the store on it, and what the node saved of the ring.
 struct ClusterMachine {
+  static constexpr std::uint64_t kMinMergeBytes = 1 << 10;
+
   ClusterMachine(const EventQueue* events, const StoreIdentity& identity, std::uint64_t seed)
       : clock(events), identity(identity), seed(seed) {}
 

@@ -17,7 +17,7 @@ class SpaceCase(ReplicasCase):
         self.await_equal()
         time.sleep(replicas.HANDOFF_SECONDS)
         self.await_well()
-        replicas.await_merges(self.members)
+        replicas.check_space(self.members)
         return sum(map(replicas.segment_bytes, self.members))
 
     def measure(self, n_val, size):

@@ -64,6 +64,7 @@ class ReplicasTest(ReplicasCase):
         replicas.await_copies(first, changed)
         for bucket in N_VALS:
             self.assertEqual(self.numbers(bucket), list(range(200)))
+        replicas.check_space(self.members)
         self.check_homes_agree()
 
     def bytes_left(self):

@@ -7,6 +7,8 @@ import pathlib
 from harness import programs, waiting
 
 HANDOFF_SECONDS = 10  # an idle node looks for surplus copies so often
+SPARE_BYTES = 256 << 10  # too few dead bytes for a merge
+HEADER_BYTES = 8 << 10  # of a segment, with the rest of its last block
 
 
 def segment_bytes(member):
@@ -20,6 +22,24 @@ def segment_bytes(member):
         except FileNotFoundError:  # it was merged
             pass
     return total - report["reserved_bytes"]
+
+
+def await_merges(members):
+    waiting.wait_until(lambda: not any(one.metric("carillon_merge_pending") for one in members),
+                       "the merges end", 180)
+
+
+def check_space(members):
+    """The bound does not hold for segments that expire within a day."""
+    def excesses():
+        for member in members:
+            held, live = segment_bytes(member), member.metric("carillon_segment_live_bytes")
+            if held > 1.5 * live + SPARE_BYTES + HEADER_BYTES * member.metric("carillon_segments"):
+                yield f"{member.name} holds {held} bytes for {live} live bytes"
+
+    await_merges(members)
+    if found := waiting.poll(lambda: list(excesses()), lambda found: not found):
+        raise AssertionError(found)
 
 
 def buckets_of(member, *flags):

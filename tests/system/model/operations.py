@@ -5,7 +5,7 @@ import time
 
 from harness import programs, replicas
 from model import column_files, reads, writes
-from model.bucket import FOREVER, HOUR
+from model.bucket import DAY, FOREVER, HOUR
 from model.world import ttl_text
 
 FIRST_SWEEP_SECONDS = 7  # a node cleans up the records of its followers 5 s after it has started
@@ -237,7 +237,9 @@ def check_disks(world):
     time.sleep(replicas.HANDOFF_SECONDS + 1)
     world.await_none(lambda: [f"{node.name} keeps surplus copies" for node in members
                               if node.view()["foreign_partitions"]])
-    replicas.await_merges(members)
+    if not any(abs(event.stored_until - world.now()) < DAY
+               for bucket in world.buckets.values() for event in bucket.events.values()):
+        replicas.check_space(members)
     layout = replicas.Layout(members[0])
     for node in members:
         node.stop()

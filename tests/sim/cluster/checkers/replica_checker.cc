@@ -112,6 +112,12 @@ std::string ReplicaChecker::Unrest() const {
     if (node->node().state().version != state_->version) {
       return fmt::format("node {} is at version {}", node->number(), node->node().state().version);
     }
+    const StoreStats stats = node->machine().store->stats();
+    const std::uint64_t allowed = (stats.live_bytes / 2) + (3 * ClusterMachine::kMinMergeBytes);
+    if (state_->level >= kLevel8 && (stats.merge_pending || stats.dead_bytes > allowed)) {
+      return fmt::format("node {} has {} dead and {} live bytes", node->number(), stats.dead_bytes,
+                         stats.live_bytes);
+    }
     const auto holds = node->machine().store->HeldPartitions();
     for (const PartitionId held : holds.value()) {
       const auto& homes = state_->placement[held.value()].homes;

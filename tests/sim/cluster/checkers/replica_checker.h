@@ -22,7 +22,8 @@ class ReplicaChecker {
   ReplicaChecker(const ClusterState* state, const Nodes* nodes) : state_(state), nodes_(nodes) {}
 
   // What is not at rest yet; empty: all have the newest ring, nothing moves (I11), nobody holds
-  // what is not his (I13), all replicas of a bucket hold the same (I5).
+  // what is not his (I13), all replicas of a bucket hold the same (I5), and merges have
+  // left no disk with more than 1.5 times its live records.
   std::string Unrest() const;
 
   // A chunk or a line that a primary has removed, and another node of its list has not; empty:
