@@ -143,7 +143,7 @@ void SyncTarget::Compare(Outbox* out) {
       continue;
     if (only_removals && (own.count == 0 || IsClaimSlot(line.hour))) continue;
     UnevenHours::Hashes met;
-    if (settled_only_ && !damaged &&
+    if (settled_only_ && !damaged && !only_removals &&
         uneven_->IsPulled({partition_, source_}, line, own, out->scene(), &met)) {
       uneven_met_.merge(met);
       continue;
