@@ -175,7 +175,8 @@ Status CheckSources(const ClusterState& state, const PlanFacts& facts, const Cha
   if (facts.accept_loss) return OkStatus();
   const std::vector<Shortage> shortages = Shortages(state, facts, plan);
   if (shortages.empty()) return OkStatus();
-  return FailedPrecondition("{}", TextOf(shortages.front()));
+  return FailedPrecondition("{}; start the nodes that are down, or give --accept-loss",
+                            TextOf(shortages.front()));
 }
 
 std::vector<std::string> RisksOf(const ClusterState& state, const PlanFacts& facts,

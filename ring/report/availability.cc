@@ -11,7 +11,6 @@
 #include "base/contains.h"
 #include "base/model/problem_table.h"
 #include "ring/changes/bucket_change.h"
-#include "ring/placement/bucket_replicas.h"
 #include "ring/placement/list_coverage.h"
 #include "ring/placement/preference_list.h"
 #include "ring/report/member_problems.h"
@@ -196,10 +195,12 @@ void AddReplicasDown(const ClusterState& state, const Abilities& able, std::uint
 }
 
 void AddReplicasDown(const ClusterState& state, const Abilities& able, ClusterProblems* problems) {
-  const std::vector<std::string> narrow = NarrowBuckets(state);
   std::map<std::uint32_t, std::vector<std::string>> by_count;
   for (const auto& [name, bucket] : state.buckets) {
-    by_count[Contains(narrow, name) ? ReplicaCountOf(state, name) : kMaxReplicas].push_back(name);
+    // The further replicas of a higher n_val count only once they have the data.
+    const BucketRules rules = RulesOf(state, name);
+    const std::uint32_t count = rules.before.value_or(rules.now).n_val;
+    by_count[count < state.placement.front().homes.size() ? count : kMaxReplicas].push_back(name);
   }
   for (auto& [count, buckets] : by_count) {
     if (by_count.size() == 1) buckets.clear();

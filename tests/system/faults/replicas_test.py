@@ -79,6 +79,9 @@ class ReplicasTest(ReplicasCase):
         third.kill()
         self.wait_until(lambda: b"down to 0 of 1 replicas: stop no other node (bucket one)"
                         in first.cli("ring", "status").stdout, "the status names the bucket")
+        first.node.output("bucket", "set", "one", "--n-val", 3)
+        self.assertIn(b"down to 0 of 1 replicas", first.cli("ring", "status").stdout)
+        self.assertIn(b"keeps one copy", first.cli("bucket", "set", "one", "--n-val", 1).stderr)
         self.wait_until(lambda: first.cli("ring", "remove", "node3").returncode == 0, "it is dead")
         self.assertIn(b"bucket one: 0 of the 1 replicas",
                       self.assert_done(first.cli("ring", "plan"), 1).stderr)

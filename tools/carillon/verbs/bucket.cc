@@ -350,6 +350,11 @@ Outcome RunSet(Session* session, const BucketOptions& options) {
                   MayShowEvents(client, options.name);
   }
   ASSIGN_OR_RETURN(const NamedBucket bucket, client->SetBucket(options.name, change));
+  if (change.n_val == 1U) {
+    PrintError(fmt::format(
+        "{} keeps one copy: reads fail while a node is down, and a lost disk loses events",
+        bucket.name));
+  }
   RETURN_IF_ERROR(CheckDefinitionsTaken(change, bucket));
   if (!change.log_columns.empty()) ShowLogColumns(client, bucket.name, change.log_columns);
   if (is_longer) WarnOfLongerTtl(session, client, bucket);
