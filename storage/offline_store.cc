@@ -13,7 +13,8 @@ StatusOr<std::unique_ptr<Store>> OpenOffline(FileSystem* files, KeyValueFactory*
                        .clock = &SystemClock(),
                        .directories = directories,
                        .identity = {},
-                       .random_seed = RandomSeed()};
+                       .random_seed = RandomSeed(),
+                       .ballast_bytes = 0};
   for (const std::string& directory : directories) {
     ASSIGN_OR_RETURN(const auto identity, ReadIdentity(files, directory));
     if (!identity) return FailedPrecondition("{} is not a data directory", directory);
