@@ -210,7 +210,12 @@ MergePlan Disk::ChooseMerge() {
   for (SegmentEntry& segment : segments) {
     if (!segment.sealed) segment.bytes = totals.unsealed[segment.id];
   }
-  return PlanMerge(segments, rules);
+  if (!space_.full()) return PlanMerge(segments, rules);
+  // A merge is how a full disk gets space back, so the copy and its index get the ballast.
+  rules.free_bytes += space_.Reserve(*space);
+  const MergePlan plan = PlanMerge(segments, rules);
+  if (plan.merge && plan.merge->ttl_class != kProgressClass) space_.HandleNoSpace();
+  return plan;
 }
 
 bool Disk::PlanMerging(bool knows_time) {

@@ -35,6 +35,11 @@ class SpaceGuard {
   // Bytes that may be written before the disk counts as full. Any thread. UNAVAILABLE: as Check.
   StatusOr<std::uint64_t> Room() const;
 
+  // The bytes that HandleNoSpace would free.
+  std::uint64_t Reserve(const DiskSpace& space) const {
+    return files_->Exists(BallastPath()) ? BallastBytes(space) : 0;
+  }
+
   bool full() const { return full_.load(std::memory_order_relaxed); }
 
  private:

@@ -234,6 +234,20 @@ TEST_P(SimulatedDeadBytesTest, AFullDiskFreesItself) {
   ExpectWithinBound();
 }
 
+TEST_P(SimulatedDeadBytesTest, ADiskWithoutAFreeByteMergesIntoItsBallast) {
+  options_.ballast_bytes = options_.index_bytes = 2U << 20;
+  options_.min_free = StoreOptions().min_free;
+  disk_.SetCapacity("/srv", 24U << 20);
+  Open();
+  LoadSegments(8);
+  store_->Maintain(0);
+  DropFirst(4);
+  const DiskSpace space = disk_.Space("/srv").value();
+  disk_.SetCapacity("/srv", space.total_bytes - space.free_bytes);
+  Settle();
+  ExpectWithinBound();
+}
+
 TEST_P(SimulatedDeadBytesTest, ADamagedChunkKeepsOnlyItsOwnSegment) {
   Open();
   LoadSegments(3);
