@@ -4,8 +4,3 @@ modules:
 lint:
   use:
     - STANDARD
-breaking:
-  use:
-    - FILE
-  except:
-    - FILE_SAME_GO_PACKAGE  # releases up to 0.7.0 have none
