@@ -46,9 +46,11 @@ class EarlyRemovalTest(cluster.ClusterTest):
                 self.assertEqual(answer.status, 200, answer)
 
     def read(self, member, bucket="events", first=None):
-        """The numbers of the events, and the edge that the warning names."""
+        """The numbers of the events, and the edge that the warning names. A read from `first` on
+        is strict. Before the edge, a strict read fails at a listed chunk that was removed."""
         with member.client() as client:
-            answer = client.get("/v1/events", bucket=bucket, from_=first or self.first, strict=1)
+            answer = client.get("/v1/events", bucket=bucket, from_=first or self.first,
+                                strict=int(first is not None))
         self.assertEqual(answer.status, 200, answer)
         named = re.search(WARNING.format(bucket), answer.headers.get("X-Carillon-Warning", ""))
         edge = named and int(datetime.datetime.fromisoformat(named[1] + "+00:00").timestamp())
