@@ -29,12 +29,21 @@ def await_merges(members):
                        "the merges end", 180)
 
 
+def progress_bytes(member):
+    """Of the records in the segments of followers' progress."""
+    return sum(len(path.read_bytes().rstrip(b"\0"))
+               for path in pathlib.Path(member.directory).glob("segments/*.seg")
+               if b", ttl class 32," in programs.run_cli("segment", "dump", path).stdout)
+
+
 def check_space(members):
-    """The bound does not hold for segments that expire within a day."""
+    """The bound does not hold for segments that expire within a day. Replaced progress is beside
+    it too: it stays for two days, so that all replicas learn of its removal."""
     def excesses():
         for member in members:
             held, live = segment_bytes(member), member.metric("carillon_segment_live_bytes")
-            if held > 1.5 * live + SPARE_BYTES + HEADER_BYTES * member.metric("carillon_segments"):
+            bound = 1.5 * live + SPARE_BYTES + HEADER_BYTES * member.metric("carillon_segments")
+            if held > bound and held > bound + progress_bytes(member):
                 yield f"{member.name} holds {held} bytes for {live} live bytes"
 
     await_merges(members)
