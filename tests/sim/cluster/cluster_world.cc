@@ -350,8 +350,9 @@ void ClusterWorld::CheckDropped(const ClusterNode& by, PartitionId partition,
   }
   for (std::size_t i = 0; i < refs.size(); ++i) {
     const bool one_is_enough = shared_.settings.rule_changes || shared_.has_lost_segments;
-    const bool is_narrow = refs[i].bucket == kSimBucketOfOne || refs[i].bucket == kSimBucketOfTwo;
-    const std::size_t wanted = one_is_enough || is_narrow ? 1 : 2;  // their w is 1
+    const BucketProperties* const bucket = shared_.ring.newest()->FindBucket(refs[i].bucket);
+    const bool has_one_ack = bucket != nullptr && bucket->AcksWanted() == 1;
+    const std::size_t wanted = one_is_enough || has_one_ack ? 1 : 2;
     if (copies[i] >= wanted) continue;
     const Epoch whole = EdgesOf(*shared_.ring.newest(), refs[i].bucket, now).whole;
     if (copies[i] + ExpiredRivals(nodes_, refs[i], chunks[i], whole) >= wanted) continue;
@@ -439,6 +440,7 @@ void ClusterWorld::ComeToRest() {
 
 // I23: deletions reach the copies that cannot be dropped yet.
 void ClusterWorld::CheckSurplusCopies() {
+  shared_.loses_offers = true;  // the end of the storm has reset it
   RunFor(kOpenRemovals);
   std::string missed;
   for (std::uint64_t second = 0; second < kCalmSeconds && !IsOver(); ++second) {
