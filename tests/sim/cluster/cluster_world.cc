@@ -23,6 +23,7 @@ constexpr std::uint64_t kClaimRest = 120 * kSecond;
 constexpr std::uint64_t kLossRest = 70 * kSecond;  // a period of slow_anti_entropy, and the pulls
 // Removals that were stopped half-way are finished by then (RemovalUpkeep).
 constexpr std::uint64_t kOpenRemovals = 60 * kSecond;
+constexpr int kLastingRestSeconds = 12;  // longer than a round of anti-entropy
 
 // Each partition where a plan for members that have nothing yet would put it.
 ClusterState PlacedFairly(ClusterState state) {
@@ -453,6 +454,12 @@ void ClusterWorld::CheckSurplusCopies() {
 }
 
 void ClusterWorld::CheckReplicas() {
+  // A cluster that copies and drops a bucket again and again also looks right at some moments.
+  for (int second = 0; shared_.settings.all_sizes && second < kLastingRestSeconds; ++second) {
+    RunFor(kSecond);
+    const std::string unrest = ReplicaChecker(shared_.ring.newest().state.get(), &nodes_).Unrest();
+    if (!unrest.empty()) return shared_.Complain("I13: the rest does not last: " + unrest);
+  }
   const ReplicaChecker checker(shared_.ring.newest().state.get(), &nodes_);
   for (std::string& wrong : checker.Check(workload_->history())) shared_.Complain(std::move(wrong));
   rivals_->CheckAll(*shared_.ring.newest());
