@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/model/problem_table.h"
+
 namespace carillon {
 namespace {
 
@@ -67,7 +69,8 @@ TEST(TopReportTest, EndsWithTheLargestKindsOfWork) {
 
 TEST(TopReportTest, BeginsWithWhatIsWrong) {
   TopView view = SampleView();
-  view.problems = {{.kind = "away", .text = "n2 is dead", .next = "carillon ring replace n2 NEW"}};
+  view.problems = {
+      {.kind = KnownKind("away"), .text = "n2 is dead", .next = "carillon ring replace n2 NEW"}};
   EXPECT_THAT(TopText(view, {}), testing::StartsWith("warning: n2 is dead; next: "));
   EXPECT_THAT(TopJson(view), HasSubstr("n2 is dead"));
 }
