@@ -96,7 +96,8 @@ TEST(ClusterProblemsTest, NamesWhatNodesThatAreDownCost) {
          s.state.buckets["single"] = {.n_val = 1};
          s.Kill(2);
        },
-       {"critical reads_fail single", "warning away of n30", "warning replicas_down"}},
+       {"critical reads_fail single", "warning away of n30", "warning replicas_down single",
+        "warning replicas_down events,rollups"}},
       {"w 3 needs all three, and w 1 needs all three to read",
        3,
        [](Situation& s) {
