@@ -77,12 +77,14 @@ class ReplicasTest(ReplicasCase):
         first, _, third = self.make_cluster(3)
         self.create({"one": 1})
         third.kill()
-        self.wait_until(lambda: b"down to 0 of 1 replicas: stop no other node (bucket one)"
-                        in first.cli("ring", "status").stdout, "the status names the bucket")
+        self.wait_until(lambda: any(one["health"] == "dead" for one in first.view()["members"]),
+                        "the node is dead")
+        self.assertIn(b"down to 0 of 1 replicas: stop no other node (bucket one)",
+                      first.cli("ring", "status").stdout)
         first.node.output("bucket", "set", "one", "--n-val", 3)
         self.assertIn(b"down to 0 of 1 replicas", first.cli("ring", "status").stdout)
         self.assertIn(b"keeps one copy", first.cli("bucket", "set", "one", "--n-val", 1).stderr)
-        self.wait_until(lambda: first.cli("ring", "remove", "node3").returncode == 0, "it is dead")
+        first.node.output("ring", "remove", "node3")
         self.assertIn(b"bucket one: 0 of the 1 replicas",
                       self.assert_done(first.cli("ring", "plan"), 1).stderr)
         self.assertIn(b"data may be lost: bucket one",
