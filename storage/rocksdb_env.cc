@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/process/work.h"
 #include "storage/disk_watchdog.h"
 
 namespace carillon {
@@ -83,11 +84,20 @@ class WatchedIndexFiles final : public rocksdb::FileSystemWrapper {
   }
 };
 
+rocksdb::Env* NewWatchedEnv() {
+  rocksdb::Env* const env =
+      rocksdb::NewCompositeEnv(std::make_shared<WatchedIndexFiles>()).release();
+  env->SetBackgroundThreads(1, rocksdb::Env::Priority::HIGH);
+  env->SetBackgroundThreads(1, rocksdb::Env::Priority::LOW);
+  env->Schedule([](void*) { ClassifyThread(WorkKind::kCompaction, "rocksdb:low"); }, nullptr,
+                rocksdb::Env::Priority::LOW);
+  return env;
+}
+
 }  // namespace
 
 rocksdb::Env* WatchedRocksdbEnv() {
-  static rocksdb::Env* const env =
-      rocksdb::NewCompositeEnv(std::make_shared<WatchedIndexFiles>()).release();
+  static rocksdb::Env* const env = NewWatchedEnv();
   return env;
 }
 

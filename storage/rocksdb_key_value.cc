@@ -265,6 +265,10 @@ class RocksdbFactory final : public KeyValueFactory {
     family_options_.write_buffer_size = options.write_buffer_bytes / 2;
     // Expiry may ask for a flush while another runs: with two buffers that would stop all writes.
     family_options_.max_write_buffer_number = 3;
+    // Compaction is bulk work, so it can fall behind for minutes. Writes do not wait for it until
+    // lookups in the unmerged tables cost more than the writes themselves.
+    family_options_.level0_slowdown_writes_trigger = 200;
+    family_options_.level0_stop_writes_trigger = 1000;
     // New keys are the rule: that one is new is found out without a search.
     family_options_.memtable_whole_key_filtering = true;
     family_options_.memtable_prefix_bloom_size_ratio = 0.02;

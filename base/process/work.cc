@@ -40,6 +40,7 @@ constexpr std::array<WorkRule, kWorkKinds> kWorkRules = {{
     {.name = "history", .is_bulk = true},
     {.name = "jobs", .is_bulk = true},
     {.name = "repair", .is_bulk = true},
+    {.name = "index", .is_bulk = true},
     {.name = "scrub", .is_bulk = true},
 }};
 
@@ -94,7 +95,7 @@ class WorkLedger {
     return kinds;
   }
 
-  // `index`: the CPU time of RocksDB's threads. Requests get the time that no other kind has.
+  // `index`: the CPU time of RocksDB's threads without a kind. Requests get all remaining time.
   std::map<WorkKind, Duration> Totals(Duration index) {
     const std::lock_guard lock(mutex_);
     Duration rest = ReadCpuClock(CLOCK_PROCESS_CPUTIME_ID);

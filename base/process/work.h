@@ -18,7 +18,7 @@ enum class WorkKind : std::uint8_t {
   kRequests,   // sockets, TLS, and the core; also every thread without a kind, such as gRPC's
   kWrites,     // posted events, and the disks' logs
   kReads,      // recent seconds, and the checks of commits
-  kIndex,      // RocksDB's own threads
+  kIndex,      // RocksDB's flushes
   kFollowers,  // views, hooks, consumer groups, and alerts
   kUpkeep,     // gossip, expiry, and health
   // Bulk.
@@ -29,6 +29,7 @@ enum class WorkKind : std::uint8_t {
   kHistory,        // older chunks
   kJobs,           // deletions and bucket removals
   kRepair,         // comparisons of replicas, and surveys of the store
+  kCompaction,     // of the index
   kScrub,
 };
 inline constexpr std::size_t kWorkKinds = static_cast<std::size_t>(WorkKind::kScrub) + 1;

@@ -4,11 +4,14 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <future>
 #include <map>
 
+#include "base/process/work.h"
 #include "base/random.h"
 #include "storage/digest.h"
 #include "storage/memory_key_value.h"
+#include "storage/rocksdb_env.h"
 #include "storage/rocksdb_key_value.h"
 #include "tests/unit/storage/store_fixture.h"
 
@@ -332,6 +335,36 @@ TEST(RocksdbKeyValueTest, ADamagedTableIsDataLoss) {
   EXPECT_EQ(factory->Open(directory).status().code(), StatusCode::kDataLoss);
   ASSERT_TRUE(factory->Destroy(directory).ok());
   EXPECT_TRUE(factory->Open(directory).ok());
+}
+
+TEST(RocksdbKeyValueTest, CompactionIsBulkWorkForWhichWritesDoNotWait) {
+  const TemporaryDirectory temporary;
+  const auto factory = NewRocksdbFactory({.cache_bytes = 4 << 20, .write_buffer_bytes = 1 << 20});
+  const auto store = factory->Open(temporary.path());
+  ASSERT_TRUE(store.ok());
+  struct Starvation {
+    std::promise<bool> is_bulk;
+    std::promise<void> end;
+  };
+  auto* const starvation = new Starvation();
+  std::future<bool> is_bulk = starvation->is_bulk.get_future();
+  WatchedRocksdbEnv()->Schedule(
+      [](void* argument) {
+        const std::unique_ptr<Starvation> own(static_cast<Starvation*>(argument));
+        const std::future<void> end = own->end.get_future();
+        own->is_bulk.set_value(IsBulkThread());
+        end.wait();
+      },
+      starvation, rocksdb::Env::Priority::LOW);
+  EXPECT_TRUE(is_bulk.get());
+  for (int n = 0; n < 50; ++n) {  // RocksDB's default stops writes at 36 tables
+    KeyValueBatch batch;
+    batch.Put(Family::kChunks, "key", std::to_string(n));
+    EXPECT_TRUE((*store)->Write(batch).ok());
+    EXPECT_TRUE((*store)->Flush().ok());
+  }
+  std::promise<void>(std::move(starvation->end)).set_value();
+  EXPECT_EQ((*store)->Get(Family::kChunks, "key").value(), "49");
 }
 
 }  // namespace
