@@ -26,6 +26,7 @@ struct ColumnBuilder::Survey {
   std::uint64_t recent_from = 0;               // the first second that counts as recent
   std::shared_ptr<const HourColumns> columns;  // before the list; null: there were none
   std::vector<sql::FieldPath> used;
+  ColumnDemand demand = ColumnDemand::kOfHour;
   bool makes_search_parts = false;
   bool makes_log_columns = false;                                    // with all fields
   std::map<const OpenColumnFile::Block*, std::uint64_t> found = {};  // its chunks that are ours
@@ -34,6 +35,7 @@ struct ColumnBuilder::Survey {
   std::uint64_t recent_seconds = 0;
   std::uint64_t recent_raw_bytes = 0;  // of our chunks
   std::uint64_t raw_bytes = 0;         // the same in all listed seconds
+  EpochRange seconds = {};             // from the first to the last listed one
   bool rebuilds_all = false;           // to add the fields that are not in use
   Digest ours = {};                    // all chunks that this node computes
   std::uint64_t listed = 0;            // chunks of all nodes
@@ -42,6 +44,10 @@ struct ColumnBuilder::Survey {
 
   void AddMissing(const sql::ColumnBlock& block) {
     for (const auto& chunk : block.chunks) missing.push_back(block.InfoOf(chunk));
+  }
+
+  bool IsUnwanted() const {
+    return AwaitsUse(demand, raw_bytes, seconds.limit.value() - seconds.first.value());
   }
 
   // Whether no chunk of the block is removed, has expired, or has gone to another node.
@@ -60,6 +66,19 @@ struct ColumnBuilder::Survey {
     return numbers;
   }
 };
+
+namespace {
+
+// `goal`: of the look. `has_fields`: some are in use or pinned.
+ColumnDemand DemandOf(const ColumnUpkeep::Step& step, ColumnGoal goal, bool has_fields,
+                      bool has_files) {
+  if (goal == ColumnGoal::kCheck) return ColumnDemand::kOfHour;  // it builds nothing
+  if (!has_fields) return ColumnDemand::kNone;
+  const bool is_wanted = goal != ColumnGoal::kClose || step.is_wanted || has_files;
+  return is_wanted ? ColumnDemand::kOfHour : ColumnDemand::kOfBucket;
+}
+
+}  // namespace
 
 // The missing chunks that one thread makes into blocks.
 struct ColumnBuilder::Slice {
@@ -146,6 +165,7 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
   if (goal == ColumnGoal::kCheck && survey.columns == nullptr) {
     return ColumnUpkeep::Look{.result = Looked::kNeedsNone};
   }
+  survey.demand = DemandOf(step, goal, !survey.used.empty(), survey.columns != nullptr);
   std::optional<ColumnStamp> stamp;
   std::uint64_t expires_at = 0;
   if (goal >= ColumnGoal::kComplete) {
@@ -167,25 +187,42 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
     return EpochsOfHour(one.first.hour).limit.value() + ColumnUpkeep::kDelay <= now ||
            (stamp && one.first == hour);
   });
-  RETURN_IF_ERROR(List(owners, &survey));
-  const bool is_busy = goal == ColumnGoal::kExtend && !survey.used.empty() &&
-                       IsBusy(survey.recent_raw_bytes, survey.recent_seconds, step.is_busy);
-  survey.is_busy = survey.is_busy || is_busy;
-  survey.rebuilds_all = step.adds_other_fields && AffordsAllFieldsOfHour(survey.raw_bytes);
+  const Status list_status = List(owners, &survey);
+  if (survey.IsUnwanted()) {
+    // The newest seconds may be a burst. The next look at the whole hour decides.
+    if (step.from != 0) return ColumnUpkeep::Look{.result = Looked::kKept};
+    files_->Remove(hour);
+    return ColumnUpkeep::Look{.result = Looked::kAwaitsUse};
+  }
+  RETURN_IF_ERROR(list_status);
+  return Update(step, stamp, expires_at, &survey);
+}
+
+// The part of LookAt that follows the list.
+StatusOr<ColumnUpkeep::Look> ColumnBuilder::Update(const ColumnUpkeep::Step& step,
+                                                   std::optional<ColumnStamp> stamp,
+                                                   std::uint64_t expires_at, Survey* survey) {
+  using Looked = ColumnUpkeep::Looked;
+  const HourName& hour = step.hour;
+  const ColumnGoal goal = survey->goal;
+  const bool is_busy = goal == ColumnGoal::kExtend && !survey->used.empty() &&
+                       IsBusy(survey->recent_raw_bytes, survey->recent_seconds, step.is_busy);
+  survey->is_busy = survey->is_busy || is_busy;
+  survey->rebuilds_all = step.adds_other_fields && AffordsAllFieldsOfHour(survey->raw_bytes);
   if (stamp && stamp->listed) {
     // Otherwise two members could have the same token for lists before and after a commit.
     const StatusOr<HoursAnswer> after = buckets_->ListTokens(hour.bucket, EpochsOfHour(hour.hour));
     const HourTokens unchanged = {{hour.hour, stamp->listed->token}};
     if (!after.ok() || after->tokens != unchanged) stamp->listed.reset();
   }
-  if (const ColumnFiles::Numbers outdated = survey.Outdated(); !outdated.empty()) {
+  if (const ColumnFiles::Numbers outdated = survey->Outdated(); !outdated.empty()) {
     files_->Remove(hour, outdated);
-    (void)KeepIntactBlocks(survey, outdated);  // best effort: a later look builds what is missing
-    return ColumnUpkeep::Look{.result = Looked::kRemoved, .listed_chunks = survey.listed};
+    (void)KeepIntactBlocks(*survey, outdated);  // best effort: a later look builds what is missing
+    return ColumnUpkeep::Look{.result = Looked::kRemoved, .listed_chunks = survey->listed};
   }
-  RETURN_IF_ERROR(Write(goal, stamp, &survey));
+  RETURN_IF_ERROR(Write(goal, stamp, survey));
   return ColumnUpkeep::Look{.result = files_->Find(hour) ? Looked::kKept : Looked::kNeedsNone,
-                            .listed_chunks = survey.listed,
+                            .listed_chunks = survey->listed,
                             .is_busy = is_busy,
                             .expires_at = expires_at};
 }
@@ -232,6 +269,8 @@ Status ColumnBuilder::List(const ChunkOwners& owners, Survey* survey) {
     if (*threads_.stopping) return Cancelled("the node is shutting down");
     survey->is_certain = survey->is_certain && !page.partial && page.unconfirmed.empty();
     for (const Second& second : page.seconds) {
+      if (survey->listed == 0) survey->seconds.first = second.epoch;
+      survey->seconds.limit = Epoch(second.epoch.value() + 1);
       survey->listed += second.chunks.size();
       const bool is_recent = second.epoch.value() >= survey->recent_from;
       survey->recent_seconds += is_recent ? 1 : 0;
@@ -242,7 +281,10 @@ Status ColumnBuilder::List(const ChunkOwners& owners, Survey* survey) {
         RETURN_IF_ERROR(Sort(chunk, survey));
       }
     }
-    return OkStatus();
+    // Before Sort builds a file, and once no later second can change the verdict.
+    const bool is_enough =
+        survey->missing.size() >= kMaxMissing / 2 || !AffordsAllFieldsOfHour(survey->raw_bytes);
+    return is_enough && survey->IsUnwanted() ? Cancelled("the hour awaits use") : OkStatus();
   };
   EpochRange seconds = EpochsOfHour(survey->hour.hour);
   seconds.first = std::max(seconds.first, Epoch(survey->from));
@@ -421,7 +463,9 @@ StatusOr<Bytes> ColumnBuilder::ReadEvents(const std::string& bucket, const Chunk
 // Makes blocks of the missing chunks. Queries read the events of those that it leaves out.
 Status ColumnBuilder::AddChunks(const ColumnPlan& plan, Survey* survey, Output* output) {
   std::ranges::sort(survey->missing, {}, &ChunkInfo::key);
-  const bool has_all_fields = !survey->is_busy && AffordsAllFields(survey->missing, survey->goal);
+  // Blocks without any field would serve nobody. AwaitsUse has found that the hour affords all.
+  const bool has_all_fields =
+      survey->used.empty() || (!survey->is_busy && AffordsAllFields(survey->missing, survey->goal));
   std::vector<sql::FieldPath> used = survey->used;
   if (!AffordsSearch(survey->missing)) std::erase(used, sql::FieldPath());
   // The dashboard asks for these when it opens. The other two would take 36 bytes an event.

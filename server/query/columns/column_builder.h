@@ -50,6 +50,9 @@ class ColumnBuilder {
   struct Slice;
   class Output;
 
+  StatusOr<ColumnUpkeep::Look> Update(const ColumnUpkeep::Step& step,
+                                      std::optional<ColumnStamp> stamp, std::uint64_t expires_at,
+                                      Survey* survey);
   StatusOr<std::optional<ColumnStamp::Listed>> BeginStamp(const HourName& hour,
                                                           const ChunkOwners& owners,
                                                           std::uint64_t expires_at) const;

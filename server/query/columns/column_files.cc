@@ -228,6 +228,16 @@ std::set<HourName> ColumnFiles::TakeOutdated() {
   return std::exchange(outdated_, {});
 }
 
+void ColumnFiles::ReportRead(const HourName& hour) {
+  const std::scoped_lock lock(mutex_);
+  read_.insert(hour);
+}
+
+std::set<HourName> ColumnFiles::TakeRead() {
+  const std::scoped_lock lock(mutex_);
+  return std::exchange(read_, {});
+}
+
 std::map<HourName, std::uint64_t> ColumnFiles::List() const {
   const std::lock_guard lock(mutex_);
   std::map<HourName, std::uint64_t> sizes;

@@ -58,6 +58,10 @@ class ColumnFiles {
   // Returns the hours whose column files need an update: since the last call, a query found them
   // outdated or without a needed column, or they were found damaged or were all removed.
   std::set<HourName> TakeOutdated();
+  // Notes that a query has read fields from events of the hour that are in no column file.
+  void ReportRead(const HourName& hour);
+  // The hours of ReportRead since the last call.
+  std::set<HourName> TakeRead();
 
   // The event fields that recent queries have read. After a start, they are those that
   // SaveUsedFields last wrote.
@@ -130,6 +134,7 @@ class ColumnFiles {
   std::map<HourName, Files> known_;
   std::list<Entry> open_;  // the last used first
   std::set<HourName> outdated_;
+  std::set<HourName> read_;
   HourName checked_;  // last, by ForgetLost
 };
 

@@ -97,7 +97,8 @@ void ColumnKeeper::Tidy() {
 void ColumnKeeper::ReadHours() {
   const Instant began = parts_.clock->Now();
   const StoreStats stats = store_->stats();  // before the hours are read
-  const StateVersion version = parts_.node->state()->version;
+  const SharedState state = parts_.node->state();
+  const StateVersion version = state->version;
   const bool is_due =
       stats.appended_bytes != written_ || version != version_ || Now() >= hours_valid_until_;
   if (knows_hours_ && (!is_due || began < rests_until_)) return;
@@ -109,6 +110,9 @@ void ColumnKeeper::ReadHours() {
   written_ = stats.appended_bytes;
   if (std::exchange(version_, version) != version) upkeep_.HandleRingChange();
   upkeep_.HandleHours(*hours, Now(), parts_.store->IsUpgraded());
+  for (const auto& [name, bucket] : state->buckets) {
+    if (!bucket.pinned_fields.empty()) upkeep_.HandleUse(name, std::nullopt, Now());
+  }
   for (const auto& [bucket, chunks] : stats.removed_chunks) {
     if (std::exchange(removed_[bucket], chunks) != chunks) upkeep_.HandleRemoval(bucket);
   }
@@ -214,6 +218,9 @@ bool ColumnKeeper::KeepNext() {
     idle_until_ = 0;
   }
   const std::uint64_t now = Now();
+  for (const HourName& hour : files_->TakeRead()) {
+    if (upkeep_.HandleUse(hour.bucket, hour.hour, now)) idle_until_ = 0;
+  }
   if (now < idle_until_) return false;  // what follows walks all hours
   const std::uint64_t room = files_->RoomFor(options_.percent, options_.min_free);
   const auto files = files_->List();

@@ -11,6 +11,7 @@ namespace {
 constexpr std::uint64_t kRawBytesPerSecond = 8'000'000;  // for all fields
 constexpr std::uint64_t kBusyRawBytesPerSecond = 2'000'000;
 constexpr std::uint64_t kSearchedRawBytesPerSecond = 64'000'000;
+constexpr std::uint64_t kLeastSeconds = 15;  // between two looks at an hour
 
 std::uint64_t RawBytesOfChunks(std::span<const ChunkInfo> chunks) {
   std::uint64_t raw_bytes = 0;
@@ -88,7 +89,6 @@ std::optional<ColumnPlan> PlanColumnFile(const std::vector<ColumnAmount>& files,
 }
 
 bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal) {
-  constexpr std::uint64_t kLeastSeconds = 15;  // between two looks at an hour
   if (chunks.empty()) return true;
   const std::uint64_t seconds =
       goal == ColumnGoal::kClose ? kHourSeconds : std::max(SecondsSpannedBy(chunks), kLeastSeconds);
@@ -97,6 +97,12 @@ bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal) {
 
 bool AffordsAllFieldsOfHour(std::uint64_t raw_bytes) {
   return raw_bytes <= kHourSeconds * kRawBytesPerSecond;
+}
+
+bool AwaitsUse(ColumnDemand demand, std::uint64_t raw_bytes, std::uint64_t seconds) {
+  if (demand == ColumnDemand::kOfHour) return false;
+  if (demand == ColumnDemand::kOfBucket) return !AffordsAllFieldsOfHour(raw_bytes);
+  return raw_bytes > std::max(seconds, kLeastSeconds) * kRawBytesPerSecond;
 }
 
 bool AffordsSearch(std::span<const ChunkInfo> chunks) {

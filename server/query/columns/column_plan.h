@@ -75,6 +75,16 @@ bool AffordsAllFields(std::span<const ChunkInfo> chunks, ColumnGoal goal);
 // The same for a whole hour, of which the node is the primary for `raw_bytes` of events.
 bool AffordsAllFieldsOfHour(std::uint64_t raw_bytes);
 
+// Who would read the column files of an hour.
+enum class ColumnDemand : std::uint8_t {
+  kNone,      // no field of the bucket is in use
+  kOfBucket,  // fields are in use, but the hour is over, has no files, and no query has read it
+  kOfHour,
+};
+// Whether an hour gets no column files, because all fields would cost too much and nobody waits for
+// single ones. The node is the primary for `raw_bytes` of its events, which span `seconds`.
+bool AwaitsUse(ColumnDemand demand, std::uint64_t raw_bytes, std::uint64_t seconds);
+
 // Whether new blocks of `chunks` get all fields because people search the whole event. They do if
 // that costs at most about half a core. Otherwise only the blocks that a search reads get them, so
 // that the other fields in use do not fall behind. Requires: the chunks are ordered by key.

@@ -57,6 +57,26 @@ void ColumnUpkeep::HandleOutdated(const HourName& hour) {
   known->second.needs_whole_look = true;
 }
 
+void ColumnUpkeep::Known::StopAwaiting(std::uint64_t now) {
+  awaits_use = false;
+  looked_at.reset();
+  waits_since = now;
+}
+
+bool ColumnUpkeep::HandleUse(const std::string& bucket, std::optional<std::uint64_t> hour,
+                             std::uint64_t now) {
+  bool has_awaited = false;
+  for (auto at = hours_.lower_bound({.bucket = bucket, .hour = 0});
+       at != hours_.end() && at->first.bucket == bucket; ++at) {
+    auto& [name, known] = *at;
+    if (hour && name.hour != *hour && IsOver(name, now)) continue;
+    known.is_wanted = true;
+    has_awaited = has_awaited || known.awaits_use;
+    if (known.awaits_use) known.StopAwaiting(now);
+  }
+  return has_awaited;
+}
+
 void ColumnUpkeep::HandleRingChange() {
   if (running_) running_->is_outdated = true;
   for (auto& [hour, known] : hours_) known.needs_whole_look = true;
@@ -96,7 +116,10 @@ std::optional<ColumnGoal> ColumnUpkeep::GoalOf(const HourName& hour, const Known
 // nullopt: no look is due.
 std::optional<ColumnUpkeep::Step> ColumnUpkeep::LookAt(const HourName& hour, const Known& known,
                                                        bool has_files, std::uint64_t now) const {
-  Step step{.hour = hour, .goal = ColumnGoal::kExtend};
+  if (known.awaits_use && (!IsOver(hour, now) || known.reached == ColumnGoal::kClose)) {
+    return std::nullopt;
+  }
+  Step step{.hour = hour, .goal = ColumnGoal::kExtend, .is_wanted = known.is_wanted};
   if (known.expiry_look_at) {
     if (*known.expiry_look_at > now || !IsOver(hour, now)) return std::nullopt;
     step.goal = ColumnGoal::kClose;
@@ -189,7 +212,8 @@ std::optional<std::uint64_t> ColumnUpkeep::WaitingSince(std::uint64_t now) const
   std::optional<std::uint64_t> since;
   for (const auto& [hour, known] : hours_) {
     const bool gets_files = has_room_ && hour.hour >= first_ && (may_grow_ || IsOver(hour, now));
-    if (!gets_files || known.expiry_look_at || known.looked_at == known.state) continue;
+    if (!gets_files || known.awaits_use || known.expiry_look_at) continue;
+    if (known.looked_at == known.state) continue;
     const std::uint64_t due = may_grow_ ? 0 : (hour.hour + 1) * kHourSeconds;
     since = std::min(since.value_or(now), std::max(known.waits_since, due));
   }
@@ -214,7 +238,8 @@ void ColumnUpkeep::HandleLooked(const Step& step, const Digest& state, const Loo
   if (found == hours_.end()) return;
   Known& known = found->second;
   known.waits_since = began;
-  known.needs_none = look.result == Looked::kNeedsNone;
+  known.awaits_use = look.result == Looked::kAwaitsUse;
+  known.needs_none = look.result == Looked::kNeedsNone || known.awaits_use;
   const bool is_reached = look.result == Looked::kKept || look.result == Looked::kNeedsNone;
   known.fresh_since = is_reached ? began : 0;
   if (!is_reached || !step.is_fresh) known.looked_since = known.fresh_since;
@@ -231,6 +256,14 @@ void ColumnUpkeep::HandleLooked(const Step& step, const Digest& state, const Loo
     return;
   }
   known.expiry_look_at.reset();
+  if (known.awaits_use) {
+    known.reached = step.goal;
+    known.needs_whole_look = true;
+    // A query may have come during the look.
+    if (known.is_wanted && !step.is_wanted) return known.StopAwaiting(began);
+    known.is_wanted = false;
+    return;
+  }
   if (look.result == Looked::kFailed) {
     known.rests_until = missed.has_removals ? 0 : began + kLongRest;
     known.looked_at.reset();

@@ -26,6 +26,9 @@ namespace carillon {
 // * Listing a whole growing hour needs a reason: a removal, a ring change, or a query that found
 //   late chunks without columns. Growth by an eighth is a reason too, but not in a busy hour, where
 //   the list would delay the fresh looks by many seconds.
+// * An hour that *awaits use* (AwaitsUse) has no files, and is no lag. It gets one more look when
+// it
+//   is over, and otherwise none until HandleUse.
 // * Hours whose files may hold removed chunks come first, and then the newest hours. If space runs
 //   out, the files of the oldest hours are removed.
 // * An hour's files are removed as soon as any of the node's data of that hour expires. The hour is
@@ -43,6 +46,7 @@ class ColumnUpkeep {
     std::uint64_t from = 0;  // the first second to list, only with kExtend; 0: the whole hour
     bool is_busy = false;    // as the last look found
     bool is_fresh = false;
+    bool is_wanted = false;  // HandleUse has named the hour
     bool purges = false;  // the hour has files, and has changed since chunks may have been removed
     std::uint64_t must_outlast = 0;  // no files if an entry expires by this second
     bool adds_other_fields =
@@ -78,6 +82,10 @@ class ColumnUpkeep {
   // that they were built from (ColumnStamp) did not match, which writes on other nodes also cause,
   // or the files lacked late chunks.
   void HandleOutdated(const HourName& hour);
+  // Records that a query has read fields of the events of `hour` at `now`. The bucket's hours that
+  // are not over are then wanted too. nullopt: all hours are, because the bucket has pinned fields.
+  // True: an hour has awaited this.
+  bool HandleUse(const std::string& bucket, std::optional<std::uint64_t> hour, std::uint64_t now);
   // Records a ring change, after which this node may be the primary of different chunks.
   void HandleRingChange();
 
@@ -101,6 +109,7 @@ class ColumnUpkeep {
   enum class Looked : std::uint8_t {
     kKept,       // the goal is reached
     kNeedsNone,  // columns would save nothing
+    kAwaitsUse,  // columns would cost much, and have no reader
     kRemoved,    // files had removed chunks; they are rebuilt when the hour is quiet
     kExpiring,   // an entry expires too soon, so the hour has no files
     kFailed,     // it is looked at again after a long rest
@@ -149,6 +158,10 @@ class ColumnUpkeep {
     bool may_have_removed = true;     // the files may hold removed chunks
     bool needs_whole_look = true;     // also while the hour is busy
     bool needs_none = false;
+    bool awaits_use = false;
+    bool is_wanted = false;  // since it last began to await use
+
+    void StopAwaiting(std::uint64_t now);
   };
   // The hour whose column files are being updated in the background, and whether chunks were
   // removed or the files became outdated since that update began. The update may miss such changes.

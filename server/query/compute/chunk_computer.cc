@@ -131,6 +131,15 @@ class ChunkComputer::Job {
     computer_->columns_->used_fields()->Note(task_.bucket, paths,
                                              WallSeconds(SystemClock().WallNow()));
     are_fields_noted_ = paths.size() <= UsedFields::kMaxFields;
+    if (paths.empty()) return;
+    std::set<std::uint64_t> hours;
+    for (const ComputePiece& piece : pieces_) {
+      if (piece.block != nullptr || piece.places.empty()) continue;
+      hours.insert(task_.chunks[piece.places.front()].key.epoch.value() / kHourSeconds);
+    }
+    for (const std::uint64_t hour : hours) {
+      computer_->columns_->ReportRead({.bucket = task_.bucket, .hour = hour});
+    }
   }
 
   // Asks for a block to get the query's fields, or the text of its tiny chunks, unless its filters

@@ -249,6 +249,32 @@ class ColumnsTest(support.NodeTest):
         self.assert_done(self.node.cli("bucket", "set", "events", "--columns", "on"))
         self.await_new_file()
 
+    def test_a_busy_bucket_is_not_parsed_until_a_field_is_in_use(self):
+        def metric(name):
+            with self.node.client() as client:
+                return client.metric(name)
+
+        def has_files(bucket):
+            return glob.glob(f"{self.directory}/columns/{bucket}-*.columns")
+
+        self.serve(10)
+        line = json.dumps({"timestamp": self.first, "type": "WEB", "n": 1, "text": "a, " * 7000})
+        for bucket in ("queried", "pinned"):
+            self.assert_done(self.node.cli("bucket", "create", bucket))
+            self.assert_done(self.node.cli("--bucket", bucket, "load", "-",
+                                           stdin=f"{line}\n".encode() * 6500))
+        self.load(range(1000))
+        self.await_new_file()
+        self.wait_until(lambda: metric("carillon_column_lag_seconds") == 0, "nothing lags", 120)
+        self.assertEqual(has_files("queried") + has_files("pinned"), [])
+
+        self.assertEqual(self.query(f"SELECT sum(n) FROM queried WHERE epoch >= {self.first}")
+                         ["rows"], [[6500]])
+        self.wait_until(lambda: has_files("queried"), "a query brings files", 120)
+        self.assertEqual(has_files("pinned"), [])
+        self.assert_done(self.node.cli("bucket", "set", "pinned", "--pinned-fields", "n"))
+        self.wait_until(lambda: has_files("pinned"), "a pin brings files", 120)
+
     def test_an_hour_that_has_begun_to_expire_gets_no_file(self):
         self.serve(10)
         ttl = int(time.time()) - self.first - 60

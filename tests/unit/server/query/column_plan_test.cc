@@ -108,5 +108,14 @@ TEST(ColumnPlanTest, MakesBlocksOfEqualSize) {
   EXPECT_EQ(plan.value_or(ColumnPlan()).block_events, 35'000u);
 }
 
+TEST(ColumnDemandTest, AnHourThatCannotAffordAllFieldsAwaitsAReader) {
+  EXPECT_FALSE(AwaitsUse(ColumnDemand::kNone, 100'000'000, 1));
+  EXPECT_FALSE(AwaitsUse(ColumnDemand::kNone, 600 * 5'000'000ULL, 600));
+  EXPECT_TRUE(AwaitsUse(ColumnDemand::kNone, 60 * 50'000'000ULL, 60));
+  EXPECT_FALSE(AwaitsUse(ColumnDemand::kOfBucket, 60 * 50'000'000ULL, 60));
+  EXPECT_TRUE(AwaitsUse(ColumnDemand::kOfBucket, 3600 * 50'000'000ULL, 3600));
+  EXPECT_FALSE(AwaitsUse(ColumnDemand::kOfHour, 3600 * 50'000'000ULL, 3600));
+}
+
 }  // namespace
 }  // namespace carillon

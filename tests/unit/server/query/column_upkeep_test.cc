@@ -355,5 +355,62 @@ TEST_F(ColumnUpkeepTest, GivesUpTheOldestForWantOfRoomAndDoesNotMakeItAgain) {
   EXPECT_EQ(Do(kNow + 100), "nothing");
 }
 
+class AwaitedUseTest : public ColumnUpkeepTest {
+ protected:
+  // Takes all due steps as a builder does that finds no reader, and returns their number.
+  int AwaitUse(std::uint64_t now) {
+    int looks = 0;
+    while (const auto step = upkeep_.Next(files_, room_, now)) {
+      upkeep_.HandleLooked(*step, upkeep_.StateOf(step->hour), {.result = Looked::kAwaitsUse}, now);
+      if (++looks > 10) break;
+    }
+    return looks;
+  }
+  void Grow(std::uint64_t now) {
+    upkeep_.HandleHours(
+        {{NameOfHour(997), State(1)}, {NameOfHour(998), State(1)}, {NameOfHour(1000), State(now)}},
+        now);
+  }
+};
+
+TEST_F(AwaitedUseTest, SuchAnHourIsNoLagAndGetsOneMoreLookWhenItIsOver) {
+  Grow(kNow);
+  EXPECT_EQ(AwaitUse(kNow + 5), 3);
+  for (std::uint64_t now = kNow + 10; now < kNow + kHourSeconds; now += 50) {
+    Grow(now);
+    upkeep_.HandleRingChange();
+    upkeep_.HandleRemoval("events");
+    EXPECT_EQ(AwaitUse(now), 0);
+    EXPECT_EQ(upkeep_.WaitingSince(now), std::nullopt);
+  }
+  EXPECT_EQ(AwaitUse(kNow + kHourSeconds + ColumnUpkeep::kDelay), 1);
+  EXPECT_EQ(AwaitUse(kNow + (5 * kHourSeconds)), 0);
+  room_ = 0;
+  EXPECT_EQ(Do(kNow + (5 * kHourSeconds)), "nothing");
+  EXPECT_EQ(upkeep_.CountWithoutRoom(), 0U);
+}
+
+TEST_F(AwaitedUseTest, AQueryWakesItsOwnHourAndTheGrowingOneAndAPinWakesAll) {
+  Grow(kNow);
+  EXPECT_EQ(AwaitUse(kNow + 5), 3);
+  Grow(kNow + 100);
+  EXPECT_FALSE(upkeep_.HandleUse("other", 997, kNow + 100));
+  EXPECT_TRUE(upkeep_.HandleUse("events", 997, kNow + 100));
+  EXPECT_EQ(upkeep_.WaitingSince(kNow + 100), kNow + 100);
+  EXPECT_EQ(Do(kNow + 100), "extend 1000");
+  EXPECT_EQ(Do(kNow + 100), "make 997");
+  EXPECT_EQ(Do(kNow + 100), "nothing");
+  EXPECT_TRUE(upkeep_.HandleUse("events", std::nullopt, kNow + 100));
+  EXPECT_EQ(Do(kNow + 100), "make 998");
+}
+
+TEST_F(AwaitedUseTest, AQueryDuringTheLookIsNotLost) {
+  upkeep_.HandleHours({{NameOfHour(1000), State(1)}}, kNow);
+  const auto step = upkeep_.Next(files_, room_, kNow);
+  EXPECT_FALSE(upkeep_.HandleUse("events", 1000, kNow));
+  upkeep_.HandleLooked(step.value(), State(1), {.result = Looked::kAwaitsUse}, kNow);
+  EXPECT_EQ(Do(kNow + 1), "extend 1000");
+}
+
 }  // namespace
 }  // namespace carillon
