@@ -33,6 +33,7 @@ Input BlobWrite::NextCall(RequestId request) const {
   if (step_ == Step::kPut || step_ == Step::kPutRival) {
     const bool is_own = step_ == Step::kPut;
     const std::uint32_t crc = is_own ? blob_.chunk.info.value_crc : Crc32c(rival_.view());
+    const PutTurns turns = !is_own || HasSmallNumber() ? PutTurns::kAlways : PutTurns::kIfTieLasts;
     return PutChunkInput{.request = request,
                          .route = {},
                          .bucket = blob_.bucket,
@@ -40,7 +41,7 @@ Input BlobWrite::NextCall(RequestId request) const {
                          .value = Rope(is_own ? blob_.chunk.value : rival_),
                          .value_crc = crc,
                          .computed_crc = crc,
-                         .in_turn = !is_own || HasSmallNumber()};
+                         .turns = turns};
   }
   if (step_ == Step::kList) {
     return ListSecondsInput{

@@ -55,6 +55,13 @@ struct ChunkFilter {  // empty: everything
 
 // --- What clients ask. Strings are as they came: the node checks them.
 
+// When a put asks the replicas in turn (ReplicaWrites), because another writer may put the same key
+// at once.
+enum class PutTurns : std::uint8_t {
+  kNever,
+  kIfTieLasts,  // while a replica is down, and the others suffice
+  kAlways,
+};
 struct PutChunkInput {
   RequestId request;
   Route route;
@@ -65,8 +72,7 @@ struct PutChunkInput {
   std::uint32_t computed_crc = 0;
   // It replaces a chunk of the same second. From kLevel5 on, that second may be hidden.
   bool is_successor = false;
-  // Another writer may put the same key at once: the replicas are asked in turn (ReplicaWrites).
-  bool in_turn = false;
+  PutTurns turns = PutTurns::kNever;
 };
 struct CommitInput {
   RequestId request;

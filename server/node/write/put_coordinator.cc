@@ -69,7 +69,7 @@ void PutCoordinator::Write(Outbox* out) {
                            .value_crc = input_.value_crc,
                            .ttl_seconds = ttl,
                            .sync = bucket.sync},
-                input_.bucket, out, input_.in_turn);
+                input_.bucket, out, input_.turns);
   Conclude(out);
 }
 

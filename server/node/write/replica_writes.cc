@@ -24,7 +24,7 @@ const StorePlace& PlaceOf(const ReplicaWrite& message) {
 }  // namespace
 
 void ReplicaWrites::Start(ReplicaWrite message, const std::string& bucket, Outbox* out,
-                          bool in_turn) {
+                          PutTurns turns) {
   const Scene& scene = out->scene();
   const ClusterState& state = *scene.state;
   *this = ReplicaWrites();
@@ -51,7 +51,13 @@ void ReplicaWrites::Start(ReplicaWrite message, const std::string& bucket, Outbo
   fallback_at_ = scene.time.now + kFallbackAfter;
   give_up_at_ = scene.time.now + kGiveUpAfter;
   for (const MemberIndex home : members) slots_.push_back({.home = home});
-  in_turn_ = in_turn;
+  const auto is_up = [&](MemberIndex home) { return scene.IsUp(home); };
+  const auto needs_no_fallback = [&](const Quorum& quorum) {
+    return std::ranges::count_if(quorum.homes, is_up) >= quorum.wanted;
+  };
+  in_turn_ = turns == PutTurns::kAlways ||
+             (turns == PutTurns::kIfTieLasts && !std::ranges::all_of(members, is_up) &&
+              std::ranges::all_of(quorums_, needs_no_fallback));
   if (in_turn_) {
     for (Slot& slot : slots_) {
       slot.queued = scene.IsUp(slot.home);

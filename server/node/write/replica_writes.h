@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "ring/placement/preference_list.h"
+#include "server/node/protocol/input.h"
 #include "server/node/protocol/outbox.h"
 
 namespace carillon {
@@ -45,7 +46,8 @@ class ReplicaWrites {
   // Asks every home. `message`'s place and bucket decide which they are. Call once, first; again
   // only to begin anew under a newer cluster state.
   // Requires: the bucket exists.
-  void Start(ReplicaWrite message, const std::string& bucket, Outbox* out, bool in_turn = false);
+  void Start(ReplicaWrite message, const std::string& bucket, Outbox* out,
+             PutTurns turns = PutTurns::kNever);
 
   // A replica's word; one of an unknown operation changes nothing.
   void Handle(const WriteDone& done, Outbox* out);

@@ -108,12 +108,15 @@ class LoggerWorld {
   }
 
   void BeginRound(std::uint64_t round) {
+    // Loggers have copied one large number. By now all nodes know that the victim is down.
+    const bool shares_large = !shared_->settings.crashes && n_val_ == 3 && round + 5 >= kRounds;
+    const std::uint64_t shared_number = shares_large ? std::uint64_t{1} << 32 : 0;
     for (int logger = 0; logger < 4; ++logger) {
       const ChunkKey key{.epoch = Epoch(MachineClock::kWallBegin.count() + round),
                          .dc = "1",
                          .cell = "c",
                          .type = "WEB",
-                         .number = logger == 0 ? std::uint64_t{1} << 40 : 0};
+                         .number = logger == 0 ? std::uint64_t{1} << 40 : shared_number};
       const Bytes lines = fmt::format("{{\"n\":{}}}\n", blobs_.size());
       blobs_.push_back({.chunk = *ChunkOfBlob(key, lines, {}, 1000), .has_own_key = logger == 0});
       SendWithin(shared_->random.OneIn(4) ? 3 * kSecond : 2 * kMillisecond, &blobs_.back());
@@ -133,7 +136,7 @@ class LoggerWorld {
     const RequestId request = attempt->node->NewRequest();
     Input call = attempt->write.NextCall(request);
     auto* const put = std::get_if<PutChunkInput>(&call);
-    if (put != nullptr && puts_at_once_) put->in_turn = false;
+    if (put != nullptr && puts_at_once_) put->turns = PutTurns::kNever;
     if (!std::holds_alternative<GetChunksInput>(call)) {
       return attempt->node->Ask(request, std::move(call), [this, attempt](const Answer& answer) {
         Handle(attempt, answer, {});
