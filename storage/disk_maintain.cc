@@ -166,12 +166,17 @@ Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
        id = segments_.NextSealed(SegmentId(id->value() + 1))) {
     const auto opened = segments_.Open(*id);
     if (!opened.ok()) continue;  // it has been told
-    const auto& reader = *opened;
+    const auto file = options_.files->OpenUncached(directory_.SegmentPath(*id));
+    if (file.status().code() == StatusCode::kNotFound) continue;  // removed meanwhile
+    if (!file.ok()) {
+      *at = {SegmentId(id->value() + 1), 0};
+      return file.status();
+    }
     const std::uint64_t from = std::max(kSegmentHeaderBytes, *id == at->segment ? at->offset : 0);
     std::unique_lock lock(scrub_mutex_);
     const bool has_dead_chunks = with_dead_chunks_.contains(*id);
     lock.unlock();
-    SegmentScanner scanner(&reader->file(), reader->header(), from, /*read_values=*/true);
+    SegmentScanner scanner = SegmentScanner::ForScrub(file->get(), (*opened)->header(), from);
     while (true) {
       const auto next = scanner.Next();
       if (!next.ok()) {
@@ -216,14 +221,13 @@ std::optional<Bytes> Disk::IndexKeyOf(const ScanItem& item) const {
 // Finds the bytes that a removal has missed: in an older record of the chunk, after a power cut, or
 // because an earlier release erased only whole blocks.
 void Disk::EraseIfRemoved(const ScanItem& item, SegmentId segment) {
-  if (item.is_erased || item.header.value_bytes == 0 || punch_has_failed_) return;
+  // A value that was stored as zeros would be found in every round.
+  if (item.is_zeros || item.header.value_bytes == 0 || punch_has_failed_) return;
   const std::shared_lock lock = LockIndex();
   const std::optional<Bytes> key = IndexKeyOf(item);
   if (!key || !closed_.ok()) return;
   const auto entry = index_->FindChunk(*key).value_or(std::nullopt);
   if (!entry || !entry->IsRemoval() || entry->sequence < item.header.sequence) return;
-  // A value that was stored as zeros would be found in every round.
-  if (item.value_status.ok() && item.value.find_first_not_of('\0') == Bytes::npos) return;
   const std::scoped_lock queueing(unpunched_mutex_);
   unpunched_.push_back({.segment = segment,
                         .offset = item.offset,

@@ -279,7 +279,7 @@ Disk::PlannedWrite Disk::Plan(std::span<const WriteRequest> requests,
 
 void Disk::PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* overlay,
                    PlannedWrite* plan, WriteOutcome* outcome) const {
-  const auto& [chunk, commit, claims] = request;
+  const auto& [chunk, commit, claims, is_unread] = request;
   CHECK(chunk.has_value() + commit.has_value() + claims.has_value() == 1);
   // What will be refused for want of space must not look stored to those after it.
   const bool full = space_.full() && !OnlyRemoves(request) && !plan->leaving;
@@ -324,6 +324,7 @@ void Disk::PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* 
     item.request = place;
     if (chunk) {
       of_class.records.push_back(ChunkRecord(*chunk, item.expire_at));
+      of_class.records.back().is_unread = is_unread;
     } else {
       plan->values.push_back(std::make_unique<Rope>(commit ? EncodeCommitValue(commit->commit)
                                                            : ClaimsValueOf(*claims, item)));

@@ -22,6 +22,9 @@
 // free). Paths are absolute, parts joined with '/'.
 namespace carillon {
 
+// Reads and writes that bypass the page cache cover whole units of this size. No page is larger.
+inline constexpr std::size_t kUncachedUnitBytes = std::size_t{64} << 10;
+
 // A file being written. Threads: one caller at a time.
 class WritableFile {
  public:
@@ -30,6 +33,13 @@ class WritableFile {
   // Writes `pieces`, one after the other, at `offset`. After an error any part of the range may
   // have been written. Cost: one pwritev for up to 1,024 pieces.
   virtual Status WriteAt(std::uint64_t offset, std::span<const ByteSpan> pieces) = 0;
+  // As WriteAt, for bytes of which nobody will read the first `unread_bytes` soon. If those are
+  // many and the file system can do it, they take no page cache, and the call waits for the disk.
+  // They still need a Sync. No byte outside the range is written again.
+  virtual Status WriteUncachedAt(std::uint64_t offset, std::span<const ByteSpan> pieces,
+                                 std::uint64_t /*unread_bytes*/) {
+    return WriteAt(offset, pieces);
+  }
   // Makes written bytes and the file's size survive a crash. After an error the state of unsynced
   // bytes is unknown and a second Sync proves nothing: the caller must stop.
   virtual Status Sync() = 0;
@@ -83,6 +93,11 @@ class FileSystem {
   virtual StatusOr<std::unique_ptr<WritableFile>> Create(const std::string& path) = 0;
   virtual StatusOr<std::unique_ptr<WritableFile>> OpenWritable(const std::string& path) = 0;
   virtual StatusOr<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) = 0;
+  // As OpenReadable, for one pass over a file: reads leave nothing in the page cache. The offset,
+  // the size, and the address of each read must be multiples of kUncachedUnitBytes.
+  virtual StatusOr<std::unique_ptr<ReadableFile>> OpenUncached(const std::string& path) {
+    return OpenReadable(path);
+  }
   // Replaces `to` if it is there.
   virtual Status Rename(const std::string& from, const std::string& to) = 0;
   virtual Status Remove(const std::string& path) = 0;

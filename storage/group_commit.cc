@@ -1,5 +1,6 @@
 #include "storage/group_commit.h"
 
+#include <algorithm>
 #include <chrono>
 #include <deque>
 #include <optional>
@@ -96,17 +97,24 @@ class GroupCommit::Worker {
     wake_.wait_until(lock, until,
                      [this] { return !requests_.empty() || !work_.empty() || stopping_; });
     batch.work.swap(work_);
+    std::size_t count = 0;
     std::size_t bytes = 0;
-    while (!requests_.empty() && batch.requests.size() < limits_.batch_requests &&
+    while (count < std::min(requests_.size(), limits_.batch_requests) &&
            bytes < limits_.batch_bytes) {
-      const std::size_t size = BytesOf(requests_.front());
-      bytes += size;
-      queued_bytes_ -= size;
-      batch.requests.push_back(std::move(requests_.front()));
-      batch.callbacks.push_back(std::move(callbacks_.front()));
-      requests_.pop_front();
-      callbacks_.pop_front();
+      bytes += BytesOf(requests_[count++]);
     }
+    queued_bytes_ -= bytes;
+    batch.requests.reserve(count);
+    batch.callbacks.reserve(count);
+    for (const bool is_unread : {true, false}) {
+      for (std::size_t i = 0; i < count; ++i) {
+        if (requests_[i].is_unread != is_unread) continue;
+        batch.requests.push_back(std::move(requests_[i]));
+        batch.callbacks.push_back(std::move(callbacks_[i]));
+      }
+    }
+    requests_.erase(requests_.begin(), requests_.begin() + static_cast<std::ptrdiff_t>(count));
+    callbacks_.erase(callbacks_.begin(), callbacks_.begin() + static_cast<std::ptrdiff_t>(count));
     INVARIANT(requests_.size() == callbacks_.size());
     INVARIANT(requests_.empty() == (queued_bytes_ == 0));
     batch.stop = stopping_ && requests_.empty();

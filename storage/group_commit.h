@@ -21,6 +21,7 @@ struct DiskLoad {
 
 // One thread a disk: takes all writes that wait, hands them to the store in one batch, calls back.
 // While a batch is being synced the next one gathers; when nothing waits, a write goes at once.
+// The unread chunks of a batch (WriteRequest::is_unread) go first; the order is otherwise kept.
 // Once a second it calls Store::Maintain.
 //
 // Threads: Submit from any. Callbacks run on the disk's thread and must not block.

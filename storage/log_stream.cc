@@ -189,7 +189,11 @@ StatusOr<std::vector<RecordLocation>> LogStream::Append(std::span<RecordToAppend
   }
   INVARIANT(size_ + layout.bytes() == offset);          // the locations describe what is written
   INVARIANT(offset + kSealReserveBytes <= allocated_);  // a full disk still takes the seal
-  if (const Status status = file_->WriteAt(size_, layout.pieces()); !status.ok()) {
+  const auto unread = static_cast<std::size_t>(
+      std::ranges::find(records, false, &RecordToAppend::is_unread) - records.begin());
+  const std::uint64_t unread_end = unread < records.size() ? locations[unread].offset : offset;
+  if (const Status status = file_->WriteUncachedAt(size_, layout.pieces(), unread_end - size_);
+      !status.ok()) {
     GiveUp();
     return status;
   }

@@ -18,6 +18,7 @@ struct RecordToAppend {
   RecordHeader header;  // sequence and value_crc are filled in: the former here
   Bytes key;
   const Rope* value = nullptr;  // lives until Append returns
+  bool is_unread = false;       // as in WriteRequest
 };
 
 // What the streams of a disk share. One caller at a time.
@@ -48,7 +49,8 @@ class LogStream {
   void Resume(const SegmentEntry& entry, std::unique_ptr<WritableFile> file, std::uint64_t salt,
               std::uint64_t bytes);
 
-  // Writes `records` in one piece and returns where each lies. Not yet synced.
+  // Writes `records` in one piece and returns where each lies. Not yet synced. The unread records
+  // before the first other one bypass the page cache.
   // RESOURCE_EXHAUSTED: no space, nothing was written. UNAVAILABLE: the disk failed; what was
   // written is cut off again and the segment given up.
   StatusOr<std::vector<RecordLocation>> Append(std::span<RecordToAppend> records,

@@ -8,10 +8,13 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <system_error>
+#include <vector>
 
 #include "base/check.h"
+#include "storage/aligned_buffer.h"
 #include "storage/disk_watchdog.h"
 #include "storage/file_system.h"
 
@@ -52,24 +55,55 @@ class Descriptor {
   int fd_;
 };
 
+// The bytes [first, limit) of `pieces`.
+std::vector<ByteSpan> SliceOfPieces(std::span<const ByteSpan> pieces, std::uint64_t first,
+                                    std::uint64_t limit) {
+  std::vector<ByteSpan> slice;
+  std::uint64_t at = 0;
+  for (const ByteSpan piece : pieces) {
+    const std::uint64_t begin = std::max(at, first);
+    const std::uint64_t end = std::min<std::uint64_t>(at + piece.size(), limit);
+    if (begin < end) slice.push_back(piece.substr(begin - at, end - begin));
+    at += piece.size();
+  }
+  return slice;
+}
+
+// False: the file system refuses.
+bool SetDirect(int fd, bool is_direct) {
+  return ::fcntl(fd, F_SETFL, is_direct ? O_DIRECT : 0) == 0;
+}
+
 class PosixWritableFile final : public WritableFile {
  public:
   PosixWritableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
 
   Status WriteAt(std::uint64_t offset, std::span<const ByteSpan> pieces) override {
     const WatchedCall call("write", path_);
-    std::array<iovec, 1024> vectors;
-    std::size_t next = 0;
-    while (next < pieces.size()) {
-      const std::size_t count = std::min(pieces.size() - next, vectors.size());
-      for (std::size_t i = 0; i < count; ++i) {
-        const ByteSpan piece = pieces[next + i];
-        vectors[i] = {const_cast<char*>(piece.data()), piece.size()};
-      }
-      RETURN_IF_ERROR(WriteVectors(std::span(vectors.data(), count), &offset));
-      next += count;
+    const int error = WritePieces(offset, pieces);
+    return error == 0 ? OkStatus() : ErrnoStatus("write", path_, error);
+  }
+
+  // Only whole pages are written directly. The partial pages at both ends go through the page
+  // cache, so the kernel merges them with earlier records and with holes, as for any other write.
+  Status WriteUncachedAt(std::uint64_t offset, std::span<const ByteSpan> pieces,
+                         std::uint64_t unread_bytes) override {
+    // Below this, the further request to the disk costs more than the pages.
+    constexpr std::uint64_t kLeastDirectBytes = 96 << 10;
+    static const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+    const std::uint64_t first = (offset + page - 1) / page * page;
+    const std::uint64_t limit = (offset + unread_bytes) / page * page;
+    if (!can_write_directly_ || limit < first + kLeastDirectBytes) return WriteAt(offset, pieces);
+    const WatchedCall call("write", path_);
+    int error = WriteDirectly(first, SliceOfPieces(pieces, first - offset, limit - offset));
+    if (error == EINVAL) {  // no O_DIRECT, or not with this alignment
+      can_write_directly_ = false;
+      error = WritePieces(offset, pieces);
+    } else {
+      if (error == 0) error = WritePieces(offset, SliceOfPieces(pieces, 0, first - offset));
+      if (error == 0) error = WritePieces(limit, SliceOfPieces(pieces, limit - offset, UINT64_MAX));
     }
-    return OkStatus();
+    return error == 0 ? OkStatus() : ErrnoStatus("write", path_, error);
   }
 
   Status Sync() override {
@@ -117,13 +151,49 @@ class PosixWritableFile final : public WritableFile {
   }
 
  private:
+  // These three return 0, or an errno.
+  int WritePieces(std::uint64_t offset, std::span<const ByteSpan> pieces) {
+    std::array<iovec, 1024> vectors;
+    for (std::size_t next = 0; next < pieces.size(); next += vectors.size()) {
+      const std::size_t count = std::min(pieces.size() - next, vectors.size());
+      for (std::size_t i = 0; i < count; ++i) {
+        const ByteSpan piece = pieces[next + i];
+        vectors[i] = {const_cast<char*>(piece.data()), piece.size()};
+      }
+      if (const int error = WriteVectors(std::span(vectors.data(), count), &offset)) return error;
+    }
+    return 0;
+  }
+
+  // Requires: `offset` and the size of all pieces together are multiples of the page size.
+  int WriteDirectly(std::uint64_t offset, std::span<const ByteSpan> pieces) {
+    thread_local AlignedBuffer stage(std::size_t{2} << 20);
+    if (!SetDirect(fd_.get(), true)) return EINVAL;
+    int error = 0;
+    std::size_t filled = 0;
+    const auto write_stage = [&] {
+      iovec vector{.iov_base = stage.data(), .iov_len = std::exchange(filled, 0)};
+      if (error == 0) error = WriteVectors({&vector, 1}, &offset);
+    };
+    for (ByteSpan piece : pieces) {
+      while (!piece.empty()) {
+        if (filled == stage.size()) write_stage();
+        const std::size_t copied = piece.copy(stage.data() + filled, stage.size() - filled);
+        filled += copied;
+        piece.remove_prefix(copied);
+      }
+    }
+    write_stage();
+    return SetDirect(fd_.get(), false) ? error : EIO;
+  }
+
   // Writes all of `vectors` at `*offset` and moves it on; goes on after short writes.
-  Status WriteVectors(std::span<iovec> vectors, std::uint64_t* offset) {
+  int WriteVectors(std::span<iovec> vectors, std::uint64_t* offset) {
     while (!vectors.empty()) {
       const ssize_t written = ::pwritev(fd_.get(), vectors.data(), static_cast<int>(vectors.size()),
                                         static_cast<off_t>(*offset));
       if (written < 0 && errno == EINTR) continue;
-      if (written < 0) return ErrnoStatus("write", path_, errno);
+      if (written < 0) return errno;
       *offset += static_cast<std::uint64_t>(written);
       auto left = static_cast<std::size_t>(written);
       while (!vectors.empty() && left >= vectors.front().iov_len) {
@@ -133,16 +203,17 @@ class PosixWritableFile final : public WritableFile {
       if (vectors.empty()) break;
       vectors.front().iov_base = static_cast<char*>(vectors.front().iov_base) + left;
       vectors.front().iov_len -= left;
-      if (written == 0) return Unavailable("write {}: the system call wrote 0 bytes", path_);
+      if (written == 0) return EIO;
     }
-    return OkStatus();
+    return 0;
   }
 
   Descriptor fd_;
   const std::string path_;
+  bool can_write_directly_ = true;
 };
 
-class PosixReadableFile final : public ReadableFile {
+class PosixReadableFile : public ReadableFile {
  public:
   PosixReadableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
 
@@ -182,9 +253,41 @@ class PosixReadableFile final : public ReadableFile {
     (void)::posix_fadvise(fd_.get(), 0, 0, POSIX_FADV_DONTNEED);  // advice: nothing depends on it
   }
 
+ protected:
+  int fd() const { return fd_.get(); }
+  const std::string& path() const { return path_; }
+
  private:
   Descriptor fd_;
   const std::string path_;
+};
+
+// Reads with O_DIRECT. Where the file system refuses that, it drops the pages that it has read.
+class PosixUncachedFile final : public PosixReadableFile {
+ public:
+  PosixUncachedFile(int fd, std::string path)
+      : PosixReadableFile(fd, std::move(path)), is_direct_(SetDirect(fd, true)) {}
+
+  StatusOr<std::size_t> ReadAt(std::uint64_t offset, std::size_t size, char* out) const override {
+    if (is_direct_) {
+      const WatchedCall call("read", path());
+      const ssize_t got = ::pread(fd(), out, size, static_cast<off_t>(offset));
+      const auto end = offset + static_cast<std::uint64_t>(got);
+      if (got >= 0 && (end == offset + size || end >= Size().value_or(UINT64_MAX))) {
+        return static_cast<std::size_t>(got);
+      }
+      // The ordinary read reports the error, if there is one.
+      is_direct_ = false;
+      (void)SetDirect(fd(), false);
+    }
+    const StatusOr<std::size_t> got = PosixReadableFile::ReadAt(offset, size, out);
+    (void)::posix_fadvise(fd(), static_cast<off_t>(offset), static_cast<off_t>(size),
+                          POSIX_FADV_DONTNEED);  // advice: nothing depends on it
+    return got;
+  }
+
+ private:
+  mutable std::atomic<bool> is_direct_;
 };
 
 class PosixFileLock final : public FileLock {
@@ -217,6 +320,11 @@ class PosixFileSystem final : public FileSystem {
   StatusOr<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override {
     ASSIGN_OR_RETURN(const int fd, Open(path, O_RDONLY));
     return std::make_unique<PosixReadableFile>(fd, path);
+  }
+
+  StatusOr<std::unique_ptr<ReadableFile>> OpenUncached(const std::string& path) override {
+    ASSIGN_OR_RETURN(const int fd, Open(path, O_RDONLY));
+    return std::make_unique<PosixUncachedFile>(fd, path);
   }
 
   Status Rename(const std::string& from, const std::string& to) override {

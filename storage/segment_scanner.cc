@@ -23,20 +23,29 @@ SegmentScanner::SegmentScanner(const ReadableFile* file, const SegmentHeader& se
       at_(from),
       ahead_(read_values ? kWindowBytes : kLeastWindowBytes) {}
 
+SegmentScanner SegmentScanner::ForScrub(const ReadableFile* file, const SegmentHeader& segment,
+                                        std::uint64_t from) {
+  SegmentScanner scanner(file, segment, from, /*read_values=*/true);
+  scanner.is_scrub_ = true;
+  return scanner;
+}
+
 // Up to `size` bytes at `offset`, fewer only at the end of the file. Valid until the next call.
 StatusOr<ByteSpan> SegmentScanner::Window(std::uint64_t offset, std::size_t size) {
-  const bool held = offset >= window_at_ && offset + size <= window_at_ + window_.size();
-  if (!held) {
-    const std::uint64_t left = offset < *file_bytes_ ? *file_bytes_ - offset : 0;
-    const std::size_t want =
-        static_cast<std::size_t>(std::min<std::uint64_t>(left, std::max(size, ahead_)));
+  if (offset >= *file_bytes_) return ByteSpan();
+  const std::uint64_t limit = std::min(offset + size, *file_bytes_);
+  if (offset < window_at_ || limit > window_at_ + window_.size()) {
+    const std::uint64_t unit = is_scrub_ ? kUncachedUnitBytes : 1;
+    const std::uint64_t end = std::min(offset + std::max(size, ahead_), *file_bytes_);
     ahead_ = std::min(2 * ahead_, kWindowBytes);
-    window_.resize(want);
-    window_at_ = offset;
-    ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(offset, want, window_.data()));
-    window_.resize(got);
+    window_ = {};
+    window_at_ = offset / unit * unit;
+    const auto want = static_cast<std::size_t>((end - window_at_ + unit - 1) / unit * unit);
+    if (want > buffer_.size()) buffer_ = AlignedBuffer(want + (2 * unit));
+    ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(window_at_, want, buffer_.data()));
+    window_ = {buffer_.data(), got};
   }
-  return ByteSpan(window_).substr(offset - window_at_).substr(0, size);
+  return window_.substr(std::min<std::uint64_t>(offset - window_at_, window_.size()), size);
 }
 
 StatusOr<std::optional<ScanItem>> SegmentScanner::ReadRecord(std::uint64_t offset) {
@@ -60,14 +69,15 @@ StatusOr<std::optional<ScanItem>> SegmentScanner::ReadRecord(std::uint64_t offse
   }
   const std::uint64_t value_at = offset + kRecordHeaderBytes + head->key_bytes;
   ASSIGN_OR_RETURN(const ByteSpan value, Window(value_at, head->value_bytes));
+  item.is_zeros = value.find_first_not_of('\0') == ByteSpan::npos;
   if (value.size() < head->value_bytes) {
     item.value_status = DataLoss("the record is truncated: value cut off after {} of {} bytes",
                                  value.size(), head->value_bytes);
   } else if (const std::uint32_t crc = Crc32c(value); crc != head->value_crc) {
     item.value_status =
         DataLoss("damaged record: value crc {:08x}, want {:08x}", crc, head->value_crc);
-    item.is_erased = value.find_first_not_of('\0') == ByteSpan::npos;
-  } else {
+    item.is_erased = item.is_zeros;
+  } else if (!is_scrub_) {
     item.value = Bytes(value);
   }
   return std::optional(std::move(item));

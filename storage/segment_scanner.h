@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/status.h"
+#include "storage/aligned_buffer.h"
 #include "storage/file_system.h"
 #include "storage/segment_format.h"
 
@@ -26,6 +27,7 @@ struct ScanItem {
   Bytes value;              // of a record, when values are read (always for other than chunks)
   Status value_status;      // DATA_LOSS: the value does not match its CRC
   bool is_erased = false;   // such a value has only zeros
+  bool is_zeros = false;    // the value was read and has only zeros, whatever its CRC
   bool clean = false;
   std::string reason;  // of damage, and of an unclean end
 };
@@ -42,6 +44,10 @@ class SegmentScanner {
   // `file` outlives the scanner; the scan begins at `from` (a record's first byte).
   SegmentScanner(const ReadableFile* file, const SegmentHeader& segment, std::uint64_t from,
                  bool read_values);
+  // A scanner that verifies all values, but copies none into its items. `file` may be one of
+  // FileSystem::OpenUncached.
+  static SegmentScanner ForScrub(const ReadableFile* file, const SegmentHeader& segment,
+                                 std::uint64_t from);
 
   // The next item; kEnd comes last and then again and again.
   // UNAVAILABLE: the disk failed to read.
@@ -56,11 +62,13 @@ class SegmentScanner {
   const ReadableFile* file_;
   const SegmentHeader segment_;
   const bool read_values_;
+  bool is_scrub_ = false;
   std::uint64_t at_;
   std::optional<std::uint64_t> file_bytes_;
   std::size_t ahead_;  // how much the next read takes at least
   std::uint64_t window_at_ = 0;
-  Bytes window_;
+  AlignedBuffer buffer_;
+  ByteSpan window_;     // in buffer_
   std::string damage_;  // why the last ReadRecord found none
 };
 

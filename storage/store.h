@@ -106,6 +106,9 @@ struct WriteRequest {  // exactly one of the three
   std::optional<ChunkWrite> chunk;
   std::optional<CommitWrite> commit;
   std::optional<ClaimsWrite> claims;
+  // Nobody is expected to read the chunk soon. Such chunks at the start of a batch take no page
+  // cache, and their write waits for the disk even without a sync.
+  bool is_unread = false;
 };
 // Where it lies on the ring: all of it goes to one disk.
 std::uint16_t PositionOf(const WriteRequest& request);

@@ -9,6 +9,7 @@
 #include "base/process/log.h"
 #include "base/process/work.h"
 #include "server/node/node.h"
+#include "server/node/protocol/candidates.h"
 #include "server/node/read/own_chunk.h"
 #include "server/shell/claim_writes.h"
 #include "server/shell/read_kinds.h"
@@ -210,11 +211,12 @@ std::optional<StreamItem> NodeLoop::ReadDirectly(const GetChunksInput& get) cons
   std::optional<ChunkPlace> place = FindOwnChunk(*state, self_, get.bucket, get.keys[0]);
   if (!place) return std::nullopt;
   std::optional<StoredChunk> chunk = store_->store().ReadChunkAtOnce(
-      {.partition = place->partition, .bucket = get.bucket, .key = std::move(place->key)});
+      {.partition = place->partition, .bucket = get.bucket, .key = place->key});
   const bool is_listed = !get.listed_crcs.empty();
   if (!chunk || chunk->value.size() == 0 || (is_listed && chunk->value_crc != get.listed_crcs[0])) {
     return std::nullopt;
   }
+  NoteRead(*state, get.bucket, *place);
   StreamItem item;
   item.request = get.request;
   item.key = get.keys[0];
@@ -222,6 +224,20 @@ std::optional<StreamItem> NodeLoop::ReadDirectly(const GetChunksInput& get) cons
   item.value = std::move(chunk->value);
   item.value_crc = chunk->value_crc;
   return item;
+}
+
+bool NodeLoop::IsPrimary(const ClusterState& state, PartitionId partition) const {
+  if (partition.value() >= state.placement.size()) return true;  // unknown: during a split
+  const std::vector<MemberIndex> first = ReadHomesOf(state.placement[partition.value()], 1);
+  return first.empty() || first.front() == state.IndexOf(self_);
+}
+
+void NodeLoop::NoteRead(const ClusterState& state, const std::string& bucket,
+                        const ChunkPlace& chunk) const {
+  const bool is_old = IsBulk(KindOfGet(bucket, chunk.key.epoch, WallSeconds(clock_->WallNow())));
+  if (is_old || IsPrimary(state, chunk.partition)) return;
+  const std::scoped_lock lock(copies_mutex_);
+  copies_.NoteRead(bucket);
 }
 
 void NodeLoop::AddCredit(RequestId request, std::uint32_t items) {
@@ -384,8 +400,19 @@ bool NodeLoop::IsCancelled(RequestId stream) {
 }
 
 void NodeLoop::Perform(StoreChunk effect) {
+  constexpr std::size_t kLargeChunkBytes = 16 << 10;
+  // Without a sync, a write must not wait for the disk.
+  const bool may_bypass_cache =
+      effect.value.size() > kLargeChunkBytes && effect.sync == SyncMode::kAlways;
+  bool is_unread = false;
+  if (may_bypass_cache && !IsPrimary(*state_, effect.place.partition)) {
+    const std::scoped_lock lock(copies_mutex_);
+    is_unread = copies_.NoteWrite(effect.bucket, clock_->Now());
+  }
   const OperationId operation = effect.operation;
-  Write(operation, ToWrite(std::move(effect)));
+  WriteRequest request = ToWrite(std::move(effect));
+  request.is_unread = is_unread;
+  Write(operation, std::move(request));
 }
 
 void NodeLoop::Perform(StoreCommit effect) {
@@ -427,6 +454,7 @@ void NodeLoop::Perform(StoreClaims effect) {
 // What is in memory is read by this thread while there are few of them: to wake a thread for it
 // would cost more. Of many, the read threads take a share.
 void NodeLoop::Perform(ReadChunk effect) {
+  NoteRead(*state_, effect.bucket, effect.chunk);
   if (reads_.size() == kMaxReadsAtOnce) return Read(std::move(effect));
   reads_.push_back(std::move(effect));
 }

@@ -23,6 +23,7 @@
 #include "server/shell/node_clock.h"
 #include "server/shell/peer_sink.h"
 #include "server/shell/peer_transport.h"
+#include "server/shell/secondary_copies.h"
 #include "server/shell/store_effects.h"
 #include "server/shell/store_threads.h"
 
@@ -159,6 +160,9 @@ class NodeLoop final : public PeerSink {
   void Publish(bool is_get, bool may_end_serving);
   std::vector<ReadDone> ReadAtOnce(std::vector<ReadChunk> reads);
   std::optional<StreamItem> ReadDirectly(const GetChunksInput& get) const;
+  bool IsPrimary(const ClusterState& state, PartitionId partition) const;
+  void NoteRead(const ClusterState& state, const std::string& bucket,
+                const ChunkPlace& chunk) const;
   void StatTogether();
   void ArmTimer(std::optional<Instant> deadline);
   void DeputyLoop();
@@ -211,6 +215,9 @@ class NodeLoop final : public PeerSink {
 
   std::mutex backfill_mutex_;
   BackfillGate<Posted> backfill_;
+
+  mutable std::mutex copies_mutex_;
+  mutable SecondaryCopies copies_;
 
   std::mutex queue_mutex_;
   std::condition_variable idle_;

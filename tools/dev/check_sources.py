@@ -79,6 +79,7 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
         "base/process/fair_queue", "server/shell/read_kinds", "server/access/slow_writes",
         "server/shell/backfill_gate", "feed/lane_queue", "feed/bucket_watch", "storage/merge_plan",
+        "server/shell/secondary_copies",
         "server/query/run/silence_watch", "server/query/run/time_slices",
         "server/query/counts/block_ranges",
         "server/query/columns/column_upkeep", "server/query/counts/count_block", "server/query/counts/block_counter",

@@ -329,7 +329,8 @@ class Load:
     """Writers and readers, from start to stop."""
 
     def __init__(self, members, history, name, sizes=(2000, 20000), writers=WRITERS,
-                 pause_seconds=PAUSE_SECONDS, operation_seconds=OPERATION_SECONDS):
+                 pause_seconds=PAUSE_SECONDS, operation_seconds=OPERATION_SECONDS,
+                 readers=READERS):
         self.operation_seconds = operation_seconds
         self.members = members
         self.history = history
@@ -341,7 +342,7 @@ class Load:
         self.workers = [Writer(self, number, f"{support.SEED}:{name}:{number}")
                         for number in range(writers)]
         self.workers += [Reader(self, number, f"{support.SEED}:{name}:r{number}")
-                         for number in range(READERS)]
+                         for number in range(readers)]
         for worker in self.workers:
             worker.start()
 

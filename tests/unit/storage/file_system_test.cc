@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/random.h"
+#include "storage/aligned_buffer.h"
 #include "tests/unit/storage/store_fixture.h"
 
 namespace carillon {
@@ -167,6 +169,36 @@ TEST_P(FileSystemTest, ReadWholeFileRefusesMoreThanItsLimit) {
   ASSERT_TRUE(ReplaceFile(files_, root_, "file", "12345").ok());
   EXPECT_EQ(*ReadWholeFile(files_, path_, 5), "12345");
   EXPECT_EQ(ReadWholeFile(files_, path_, 4).status().code(), StatusCode::kResourceExhausted);
+}
+
+TEST_P(FileSystemTest, UncachedWritesChangeOnlyTheirOwnBytes) {
+  Random random(7);
+  const auto file = files_->Create(path_);
+  Bytes expected;
+  for (const std::size_t size : {5, 200'000, 3, 131'072, 5'000'001, 98'304, 700'000}) {
+    Bytes bytes(size, '\0');
+    for (char& byte : bytes) byte = static_cast<char>(1 + random.Below(255));
+    const std::size_t cut = random.Below(size);
+    const std::vector<ByteSpan> pieces = {ByteSpan(bytes).substr(0, cut), "",
+                                          ByteSpan(bytes).substr(cut)};
+    ASSERT_TRUE((*file)->WriteUncachedAt(expected.size(), pieces, size - size % 3000).ok());
+    expected += bytes;
+    // An erasure in the last block, which the next write shares, must last.
+    ASSERT_TRUE((*files_->OpenWritable(path_))->PunchHole(expected.size() - 2, 2).ok());
+    expected.replace(expected.size() - 2, 2, 2, '\0');
+    EXPECT_TRUE(ReadWholeFile(files_, path_, expected.size()).value() == expected) << size;
+  }
+  ASSERT_TRUE((*file)->Sync().ok());
+  const AlignedBuffer buffer(100 * kUncachedUnitBytes);
+  const auto got = (*files_->OpenUncached(path_))->ReadAt(0, buffer.size(), buffer.data());
+  EXPECT_TRUE(ByteSpan(buffer.data(), got.value()) == expected);
+}
+
+TEST_P(FileSystemTest, AnUncachedFileIsReadAlsoWhereDirectReadsFail) {
+  ASSERT_TRUE(ReplaceFile(files_, root_, "file", "0123456789").ok());
+  Bytes bytes(4, ' ');  // without the alignment
+  EXPECT_EQ((*files_->OpenUncached(path_))->ReadAt(3, 4, bytes.data()).value(), 4U);
+  EXPECT_EQ(bytes, "3456");
 }
 
 }  // namespace

@@ -120,6 +120,22 @@ TEST_F(GroupCommitTest, ABatchIsClosedAtItsBytes) {
   EXPECT_EQ(BatchesOf(12, {.batch_bytes = 3 * kQueuedBytes}), 4u);
 }
 
+TEST_F(GroupCommitTest, UnreadChunksGoFirstAndTheOthersKeepTheirOrder) {
+  GroupCommit commit(machine_.store.get());
+  std::vector<std::uint64_t> order;
+  HeldDisk held(&commit, 0);
+  for (std::uint64_t number = 0; number < 6; ++number) {
+    WriteRequest request = Request(number);
+    request.is_unread = number % 3 == 1;
+    commit.Submit(std::move(request),
+                  [&, number](const WriteOutcome&) { order.push_back(number); });
+  }
+  held.Release();
+  commit.Stop();
+  EXPECT_EQ(order, (std::vector<std::uint64_t>{1, 4, 0, 2, 3, 5}));
+  for (const std::uint64_t number : order) EXPECT_TRUE(Read(number).ok());
+}
+
 TEST_F(GroupCommitTest, EveryWriteHearsItsOwnOutcome) {
   GroupCommit commit(machine_.store.get());
   Outcomes outcomes(4);
