@@ -41,8 +41,8 @@ Status CheckMainJobSpace(const SteadyOptions& options) {
   const std::uint64_t copies = options.nodes + std::ranges::count(options.beside, SideLoad::kJoin) +
                                std::ranges::count(options.beside, SideLoad::kBackup);
   const std::uint64_t pasts = copies - options.nodes + (has_past ? 0 : 1);  // the nodes share one
-  return CheckBenchSpace(options.directory, (copies * (expiring + written)) +
-                                                (pasts * options.chunks * kHistoryBytesPerChunk));
+  const std::uint64_t past = options.chunks * (kHistoryBytesPerChunk + kLargePastBytesPerChunk);
+  return CheckBenchSpace(options.directory, (copies * (expiring + written)) + (pasts * past));
 }
 
 // Stops the nodes, and gives them the history in the directory `past`.

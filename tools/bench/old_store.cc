@@ -20,6 +20,7 @@ namespace {
 constexpr std::uint64_t kHistorySegmentSeconds = 30;
 constexpr std::uint64_t kNodeStartSeconds = 6;
 constexpr std::uint64_t kSecondsOfDay = 86'400;
+constexpr std::uint64_t kLargeChunkBytes = 140'000;  // as in the main job at 28 MB/s
 
 // Seconds whose chunks all have one value.
 struct PastSeconds {
@@ -75,13 +76,13 @@ std::vector<WriteRequest> WritesOfSecond(Epoch epoch, const PastSeconds& past, s
 // The stores of all nodes.
 class StoppedStores {
  public:
-  Status Open(const std::vector<std::string>& directories) {
+  Status Open(const std::vector<std::string>& directories, const RocksdbOptions& index = {}) {
     for (const std::string& directory : directories) {
       StoreOptions options;
       options.segment_bytes = std::uint64_t{16} << 30;
       options.allocate_bytes = std::uint64_t{4} << 20;
       options.segment_window_seconds = 0;  // each Maintain closes the segment
-      ASSIGN_OR_RETURN(stores_.emplace_back(), StoppedStore::Open(directory, options));
+      ASSIGN_OR_RETURN(stores_.emplace_back(), StoppedStore::Open(directory, options, index));
     }
     return OkStatus();
   }
@@ -149,20 +150,46 @@ Status TallyAllHours(Store* store) {
 
 // Hours that are written in a minute leave the indexes work that a node does as it goes.
 void AwaitCompactions() {
-  constexpr double kIdleCpuSeconds = 0.02;
+  constexpr double kIdleCpuSeconds = 0.01;
   for (double before = -1; OwnCpuSeconds() - before > kIdleCpuSeconds;) {
     before = OwnCpuSeconds();
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }
 }
 
-Status WriteAndSettle(const PastSeconds& past, const std::vector<std::string>& directories) {
+// Closing a store flushes its index, and abandons the compactions that the flush causes. They run
+// here, so that the next start does not inherit them.
+Status FinishCompactions(const std::vector<std::string>& directories) {
   StoppedStores stores;
   RETURN_IF_ERROR(stores.Open(directories));
-  RETURN_IF_ERROR(stores.Write(past).status());
-  RETURN_IF_ERROR(stores.OnEach(TallyAllHours).status());
   AwaitCompactions();
   return stores.Close();
+}
+
+Status WriteAndSettle(const PastSeconds& past, const std::vector<std::string>& directories) {
+  {
+    StoppedStores stores;
+    RETURN_IF_ERROR(stores.Open(directories));
+    RETURN_IF_ERROR(stores.Write(past).status());
+    RETURN_IF_ERROR(stores.OnEach(TallyAllHours).status());
+    RETURN_IF_ERROR(stores.Close());
+  }
+  return FinishCompactions(directories);
+}
+
+// With large buffers, the index rewrites each key far less often than that of a node does.
+Status WriteInBulk(const PastSeconds& past, const std::string& directory) {
+  if (past.first == past.limit) return OkStatus();
+  RocksdbOptions index;
+  index.cache_bytes = std::uint64_t{256} << 20;
+  index.write_buffer_bytes = std::uint64_t{512} << 20;
+  {
+    StoppedStores stores;
+    RETURN_IF_ERROR(stores.Open({directory}, index));
+    RETURN_IF_ERROR(stores.Write(past).status());
+    RETURN_IF_ERROR(stores.Close());
+  }
+  return FinishCompactions({directory});
 }
 
 Status CloneFiles(const std::filesystem::path& from, const std::filesystem::path& to) {
@@ -198,7 +225,22 @@ Status WritePast(std::uint64_t chunks, const std::string& directory) {
   past.bucket = kPastBucket;
   past.stride = stride;
   past.ttl_seconds = 3650 * kSecondsOfDay;  // it may be kept
-  return WriteAndSettle(past, {directory});
+
+  PastSeconds large = past;
+  large.limit = past.first;
+  large.first -= chunks * kLargePastBytesPerChunk / (kLargeChunkBytes * kSteadyChunksPerSecond);
+  large.stride = 1;
+  large.value = SharedBytes(RandomBytes(kLargeChunkBytes, 1));
+  RETURN_IF_ERROR(WriteInBulk(large, directory));
+
+  // The newest tenth passes through the buffers of a node. It leaves the upper levels of the index
+  // as they are on a running node: filled, and with the newest keys of all partitions.
+  PastSeconds older = past;
+  older.limit = past.first + (seconds * 9 / 10 * stride);
+  RETURN_IF_ERROR(WriteInBulk(older, directory));
+  past.first = older.limit;
+  RETURN_IF_ERROR(WriteAndSettle(past, {directory}));
+  return EvictSegments({directory});
 }
 
 Status ClonePast(const std::string& from, const std::vector<std::string>& directories) {

@@ -36,7 +36,14 @@ StatusOr<OldStore> MakeOldStore(const SteadyOptions& options, const EpochRange& 
 // The bucket with the history of the main job.
 inline constexpr char kPastBucket[] = "past";
 
-// Creates a store in which kPastBucket has `chunks` such chunks, spread over the last eight days.
+// The small chunks of the history fill the index, but a scrub of them is no scrub of a full disk:
+// it checks several hundred times as many records. The oldest segments, where the scrub begins,
+// therefore hold chunks of the main job's size: so many bytes for each small chunk. With 15 million
+// chunks, the scrub reads them for five minutes.
+inline constexpr std::uint64_t kLargePastBytesPerChunk = 800;
+
+// Creates a store in which kPastBucket has `chunks` small chunks, spread over the last eight days,
+// and the large chunks before them. Its index needs no compaction, and nothing expires for years.
 Status WritePast(std::uint64_t chunks, const std::string& directory);
 // Replaces the segments, the index, and the event counts with those of the store `from`. Files that
 // never change become hard links, so all must be on one file system.

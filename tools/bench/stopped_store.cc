@@ -3,12 +3,12 @@
 #include "base/random.h"
 #include "ring/placement/hash_ring.h"
 #include "storage/data_directory.h"
-#include "storage/rocksdb_key_value.h"
 
 namespace carillon {
 
-StatusOr<StoppedStore> StoppedStore::Open(const std::string& directory, StoreOptions options) {
-  StoppedStore stopped{.indexes = NewRocksdbFactory({})};
+StatusOr<StoppedStore> StoppedStore::Open(const std::string& directory, StoreOptions options,
+                                          const RocksdbOptions& index) {
+  StoppedStore stopped{.indexes = NewRocksdbFactory(index)};
   options.files = MachineFileSystem();
   options.indexes = stopped.indexes.get();
   options.clock = &SystemClock();

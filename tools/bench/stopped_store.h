@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "storage/rocksdb_key_value.h"
 #include "storage/store.h"
 
 namespace carillon {
@@ -11,7 +12,8 @@ namespace carillon {
 struct StoppedStore {
   // Opens the store of a stopped node, or creates one. Of `options`, it sets the files, indexes,
   // clock, directories, identity, seed, and min_free.
-  static StatusOr<StoppedStore> Open(const std::string& directory, StoreOptions options = {});
+  static StatusOr<StoppedStore> Open(const std::string& directory, StoreOptions options = {},
+                                     const RocksdbOptions& index = {});
   Store* operator->() const { return store.get(); }
 
   std::unique_ptr<KeyValueFactory> indexes;
