@@ -21,6 +21,7 @@ Status BlobLogger::Put(std::size_t connection, const std::string& path, ByteSpan
       return Unavailable("PUT {}: {}", path,
                          response.status == 0 ? response.error() : response.body);
     }
+    ++repeats_;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,8 @@ class BlobLogger {
   // Sends `values` under the keys of `second`, with a large chunk number, and waits for all
   // answers. One blob seals the second before.
   Status Write(const Commit& second, const std::vector<SharedBytes>& values);
+  // The requests that were sent again so far.
+  std::uint64_t repeats() const { return repeats_; }
 
  private:
   static constexpr std::size_t kConnections = 50;
@@ -28,6 +31,7 @@ class BlobLogger {
 
   const std::vector<std::string> nodes_;
   std::array<CurlClient, kConnections> connections_;
+  std::atomic<std::uint64_t> repeats_ = 0;
 };
 
 }  // namespace carillon

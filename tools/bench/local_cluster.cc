@@ -37,14 +37,17 @@ StatusOr<std::unique_ptr<LocalCluster>> LocalCluster::Start(std::size_t nodes,
                                                             const Options& options) {
   auto cluster = std::unique_ptr<LocalCluster>(new LocalCluster());
   ASSIGN_OR_RETURN(cluster->directory_, TemporaryDirectory::Make(parent));
-  const std::string config = cluster->directory_->path() + "/node.toml";
-  if (!(std::ofstream(config) << options.config << std::flush)) {
-    return Unavailable("cannot write {}", config);
-  }
+  RETURN_IF_ERROR(cluster->SetConfig(options.config));
   cluster->tls_ = options.tls;
   for (std::size_t i = 0; i < nodes; ++i) RETURN_IF_ERROR(cluster->AddNode());
   RETURN_IF_ERROR(AwaitRing(cluster->connection()));
   return cluster;
+}
+
+Status LocalCluster::SetConfig(const std::string& config) const {
+  const std::string path = directory_->path() + "/node.toml";
+  if (!(std::ofstream(path) << config << std::flush)) return Unavailable("cannot write {}", path);
+  return OkStatus();
 }
 
 Status LocalCluster::AddNode() {
@@ -87,7 +90,7 @@ Status LocalCluster::StartNode(std::size_t node, const std::string& listen) {
                                         "--log-level",
                                         "warning"};
   if (node > 0) arguments.insert(arguments.end(), {"--join", endpoints_.front()});
-  if (tls_) arguments.insert(arguments.end(), {"--certs", directory_->path() + "/certs/" + name});
+  if (tls_) arguments.insert(arguments.end(), {"--certs", CertsOf(node)});
   ASSIGN_OR_RETURN(auto started, ChildProcess::Start(arguments, DataOf(node) + ".log"));
   nodes_.push_back(std::move(started));
   return OkStatus();
@@ -101,6 +104,10 @@ ClientOptions LocalCluster::connection() const {
 
 std::string LocalCluster::DataOf(std::size_t node) const {
   return fmt::format("{}/node{}", directory_->path(), node + 1);
+}
+
+std::string LocalCluster::CertsOf(std::size_t node) const {
+  return tls_ ? fmt::format("{}/certs/node{}", directory_->path(), node + 1) : "";
 }
 
 std::vector<std::string> LocalCluster::DataOfAll() const {

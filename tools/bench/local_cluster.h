@@ -27,6 +27,8 @@ class LocalCluster {
   }
   ~LocalCluster();
 
+  // Replaces Options::config from the next start of each node on.
+  Status SetConfig(const std::string& config) const;
   // Stops all nodes and waits for them. Their data stays.
   void Stop();
   // Starts them again on the same ports. Returns the longest time that one took until it served.
@@ -38,6 +40,7 @@ class LocalCluster {
   // The endpoints, and the administrator's certificate if there is TLS.
   ClientOptions connection() const;
   std::string DataOf(std::size_t node) const;
+  std::string CertsOf(std::size_t node) const;  // empty without TLS
   std::vector<std::string> DataOfAll() const;
   std::vector<std::string> HttpAddresses() const;
   std::vector<int> pids() const;

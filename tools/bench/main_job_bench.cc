@@ -5,7 +5,10 @@
 #include <thread>
 #include <utility>
 
+#include "base/contains.h"
+#include "base/model/epoch_set.h"
 #include "storage/file_system.h"
+#include "tools/bench/bare_job.h"
 #include "tools/bench/measurement.h"
 #include "tools/bench/old_store.h"
 #include "tools/bench/side_loads.h"
@@ -22,34 +25,38 @@ std::string KeptPastOf(const SteadyOptions& options) {
 std::uint64_t MainJobSeconds(const SteadyOptions& options) {
   std::uint64_t seconds = 0;
   for (const SideLoad load : options.beside) {
-    seconds += options.seconds + (load == SideLoad::kNothing ? 0 : StockSeconds(options));
+    seconds += options.seconds + (NeedsStock(load) ? StockSeconds(options) : 0);
   }
   return seconds;
 }
 
-// Segments also expire while the nodes start and come to rest.
+// Segments also expire while the nodes start, and while they come to rest before each load.
 std::uint64_t ExpiringSeconds(const SteadyOptions& options) {
-  return options.chunks == 0 ? 0 : MainJobSeconds(options) + StockSeconds(options);
+  return options.chunks == 0
+             ? 0
+             : MainJobSeconds(options) + (options.beside.size() * StockSeconds(options));
 }
 
 Status CheckMainJobSpace(const SteadyOptions& options) {
   const bool has_past = options.keep && MachineFileSystem()->Exists(KeptPastOf(options));
   const std::uint64_t expiring =
       ExpiringSeconds(options) * options.segment_bytes / options.expire_every_seconds;
+  const std::uint64_t bare = options.seconds * std::ranges::count(options.beside, SideLoad::kBare);
   const std::uint64_t written =
-      (MainJobSeconds(options) + SecondsThatLoadsWrite(options)) * options.bytes_per_second;
+      (MainJobSeconds(options) - bare + SecondsThatLoadsWrite(options)) * options.bytes_per_second;
   const std::uint64_t copies = options.nodes + std::ranges::count(options.beside, SideLoad::kJoin) +
                                std::ranges::count(options.beside, SideLoad::kBackup);
-  const std::uint64_t pasts = copies - options.nodes + (has_past ? 0 : 1);  // the nodes share one
+  const std::uint64_t sharing = Contains(options.beside, SideLoad::kJoin) ? 0 : options.nodes;
+  const std::uint64_t pasts = copies - sharing + (has_past ? 0 : 1);
   const std::uint64_t past = options.chunks * (kHistoryBytesPerChunk + kLargePastBytesPerChunk);
   return CheckBenchSpace(options.directory, (copies * (expiring + written)) + (pasts * past));
 }
 
 // Stops the nodes, and gives them the history in the directory `past`.
-Status InstallPast(const std::string& past, LocalCluster* cluster) {
+Status InstallPast(const std::string& past, LocalCluster* cluster, bool copies_segments) {
   RETURN_IF_ERROR(CreateBenchBucket(*cluster, kPastBucket, {.ttl_seconds = 0, .columns = false}));
   cluster->Stop();
-  return ClonePast(past, cluster->DataOfAll());
+  return ClonePast(past, cluster->DataOfAll(), copies_segments);
 }
 
 // Has each node count the history, which it would otherwise do beside the main job.
@@ -79,7 +86,7 @@ Status MakePast(SteadyOptions options, const std::string& past) {
   if (options.chunks <= kQuicklyCountedChunks) return OkStatus();
   options.nodes = 1;
   ASSIGN_OR_RETURN(const auto cluster, StartSteadyCluster(options));
-  RETURN_IF_ERROR(InstallPast(past, cluster.get()));
+  RETURN_IF_ERROR(InstallPast(past, cluster.get(), /*copies_segments=*/false));
   RETURN_IF_ERROR(cluster->Restart().status());
   RETURN_IF_ERROR(CountPast(*cluster, options.chunks));
   std::this_thread::sleep_for(kCountsSavedWithin);
@@ -97,8 +104,18 @@ Status GivePast(const SteadyOptions& options, LocalCluster* cluster) {
     RETURN_IF_ERROR(MakePast(options, made));
     RETURN_IF_ERROR(MachineFileSystem()->Rename(made, past));
   }
-  RETURN_IF_ERROR(InstallPast(past, cluster));
-  return WriteExpiringPast(options, ExpiringSeconds(options), cluster->DataOfAll());
+  return InstallPast(past, cluster, Contains(options.beside, SideLoad::kJoin));
+}
+
+// The first time from `earliest` on at which a load has a third of its seconds left in the hour.
+std::uint64_t StartBeforeEndOfHour(const SteadyOptions& options, std::uint64_t earliest) {
+  const std::uint64_t before = (options.seconds + 2) / 3;
+  return ((((earliest + before) / kHourSeconds) + 1) * kHourSeconds) - before;
+}
+
+void SleepUntilSecond(std::uint64_t second) {
+  ShowBenchProgress("waiting for the end of the hour");
+  std::this_thread::sleep_for(WallTime(std::chrono::seconds(second)) - SystemClock().WallNow());
 }
 
 double LoggedSeconds(const SteadyLoad& job) {
@@ -112,8 +129,7 @@ void AddMainJob(BenchFigures* figures, const SteadyLoad& job, double seconds) {
             static_cast<double>(job.events_written) / seconds);
   AddCalls(figures, "commit", "second committed", job.commits);
   AddCalls(figures, "readable", "second read whole", job.new_reads);
-  AddFigure(figures, "readable_max_ms", "second read whole: longest, ms",
-            job.new_reads.took.max_ms(), 1);
+  AddBacklog(figures, job);
   AddFigure(figures, "timely_percent", "seconds read within 1 s, %",
             100 * static_cast<double>(job.timely_seconds) / LoggedSeconds(job), 1);
 }
@@ -127,7 +143,17 @@ class MainJobRun {
     RETURN_IF_ERROR(CreateBenchBucket(*cluster_, kSteadyBucket, {.columns = !options_.no_columns}));
     if (options_.chunks > 0) RETURN_IF_ERROR(GivePast(options_, cluster_));
     cluster_->Stop();
+    if (options_.crosses_hour) {
+      const std::uint64_t lead = StockSeconds(options_) + 10;  // for the rest of the preparation
+      first_load_ = StartBeforeEndOfHour(options_, WallSeconds(SystemClock().WallNow()) + lead);
+      SleepUntilSecond(first_load_ - lead);
+    }
+    if (options_.chunks > 0) {
+      RETURN_IF_ERROR(
+          WriteExpiringPast(options_, ExpiringSeconds(options_), cluster_->DataOfAll()));
+    }
     RETURN_IF_ERROR(loads_.PrepareStopped());
+    RETURN_IF_ERROR(ScrubAsFullDisk(options_, *cluster_));
     ASSIGN_OR_RETURN(const Duration start, cluster_->Restart());
     AddCount(figures, "history_chunks", "chunks of the history on each node", options_.chunks);
     AddFigure(figures, "start_ms", "start of a node, ms", InMilliseconds(start));
@@ -136,7 +162,14 @@ class MainJobRun {
   }
 
   StatusOr<BenchFigures> Measure(SideLoad load) {
+    if (load == SideLoad::kBare) return MeasureBare();
     BenchFigures figures;
+    if (load == SideLoad::kBlobs) {
+      ASSIGN_OR_RETURN(const double cores, chunks_.MeasureParse());
+      AddFigure(&figures, "parse_cores", "CPU of one decompression and parse, cores", cores, 3);
+    }
+    if (first_load_ != 0) SleepUntilSecond(std::exchange(first_load_, 0));
+    const std::uint64_t hour = WallSeconds(SystemClock().WallNow()) / kHourSeconds;
     ASSIGN_OR_RETURN(const auto meter, NodeMeter::Make(cluster_->connection()));
     ASSIGN_OR_RETURN(const std::vector<NodeUsage> before, meter->Read());
     const auto run = [&] { return loads_.Run(load, &figures); };
@@ -165,6 +198,9 @@ class MainJobRun {
               3);
     AddFigure(&figures, "client_cores", "CPU of all clients, cores",
               cost.client_cpu_seconds / seconds, 2);
+    if (load == SideLoad::kNothing && !options_.idle) alone_cores_ = cost.cpu_seconds() / seconds;
+    AddCount(&figures, "hours_ended", "hours that ended",
+             (WallSeconds(SystemClock().WallNow()) / kHourSeconds) - hour);
     ASSIGN_OR_RETURN(const std::vector<NodeUsage> nodes, meter->ReadSince(before));
     double expired = 0;
     double lag = 0;
@@ -181,12 +217,36 @@ class MainJobRun {
     return figures;
   }
 
+  // Compares the last runs of `nothing` and `bare`, if there were both.
+  void AddBareRatio(BenchFigures* figures) const {
+    if (alone_cores_ == 0 || bare_cores_ == 0) return;
+    AddFigure(figures, "cpu_against_bare", "CPU of nodes and clients / bare",
+              alone_cores_ / bare_cores_, 2);
+  }
+
  private:
+  StatusOr<BenchFigures> MeasureBare() {
+    ASSIGN_OR_RETURN(const BareJobResult job, RunBareJob(options_, cluster_->CertsOf(0)));
+    const auto seconds = static_cast<double>(options_.seconds);
+    bare_cores_ = job.cost.cpu_seconds() / std::max(seconds, job.cost.seconds);
+    BenchFigures figures;
+    AddFigure(&figures, "readable_p50_ms", "second read whole: p50, ms",
+              job.reads.PercentileMs(0.5), 1);
+    AddFigure(&figures, "readable_max_ms", "second read whole: longest, ms", job.reads.max_ms(), 1);
+    AddFigure(&figures, "timely_percent", "seconds read within 1 s, %",
+              100 * static_cast<double>(job.timely_seconds) / seconds, 1);
+    AddFigure(&figures, "cores", "CPU with the clients, cores", bare_cores_, 3);
+    return figures;
+  }
+
   const SteadyOptions& options_;
   LocalCluster* const cluster_;
   const SteadyChunks chunks_;
   SideLoads loads_;
-  double alone_ms_ = 0;  // the readers' median beside nothing
+  double alone_ms_ = 0;     // the readers' median beside nothing
+  double alone_cores_ = 0;  // of the nodes and the clients
+  double bare_cores_ = 0;
+  std::uint64_t first_load_ = 0;  // the second at which it begins; 0: at once
 };
 
 }  // namespace
@@ -211,8 +271,8 @@ StatusOr<BenchFigures> MeasureMainJob(const SteadyOptions& options) {
       figures.push_back(std::move(figure));
     }
   }
-  AddCount(&figures, "peak_memory_mb", "peak memory of a node, MB",
-           PeakMemoryOf(cluster->pids()) / 1'000'000);
+  run.AddBareRatio(&figures);
+  AddPeakMemory(&figures, *cluster);
   return figures;
 }
 

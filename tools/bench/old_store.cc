@@ -192,13 +192,14 @@ Status WriteInBulk(const PastSeconds& past, const std::string& directory) {
   return FinishCompactions({directory});
 }
 
-Status CloneFiles(const std::filesystem::path& from, const std::filesystem::path& to) {
+Status CloneFiles(const std::filesystem::path& from, const std::filesystem::path& to,
+                  bool copies_segments) {
   std::error_code error;
   std::filesystem::remove_all(to, error);  // a file that stays makes its copy fail
   RETURN_IF_ERROR(MachineFileSystem()->MakeDirectory(to));
   ASSIGN_OR_RETURN(const auto names, MachineFileSystem()->List(from));
   for (const std::string& name : names) {
-    if (from.filename() == "segments" || name.ends_with(".sst")) {
+    if ((from.filename() == "segments" && !copies_segments) || name.ends_with(".sst")) {
       std::filesystem::create_hard_link(from / name, to / name, error);
     } else {
       std::filesystem::copy_file(from / name, to / name, error);
@@ -243,11 +244,12 @@ Status WritePast(std::uint64_t chunks, const std::string& directory) {
   return EvictSegments({directory});
 }
 
-Status ClonePast(const std::string& from, const std::vector<std::string>& directories) {
+Status ClonePast(const std::string& from, const std::vector<std::string>& directories,
+                 bool copies_segments) {
   for (const std::string& directory : directories) {
     for (const char* part : {"/segments", "/index", "/counts"}) {
       if (!MachineFileSystem()->Exists(from + part)) continue;
-      RETURN_IF_ERROR(CloneFiles(from + part, directory + part));
+      RETURN_IF_ERROR(CloneFiles(from + part, directory + part, copies_segments));
     }
   }
   return OkStatus();

@@ -46,8 +46,10 @@ inline constexpr std::uint64_t kLargePastBytesPerChunk = 800;
 // and the large chunks before them. Its index needs no compaction, and nothing expires for years.
 Status WritePast(std::uint64_t chunks, const std::string& directory);
 // Replaces the segments, the index, and the event counts with those of the store `from`. Files that
-// never change become hard links, so all must be on one file system.
-Status ClonePast(const std::string& from, const std::vector<std::string>& directories);
+// never change become hard links, so all must be on one file system. A node that hands partitions
+// off punches holes into its segments, and so needs `copies_segments`.
+Status ClonePast(const std::string& from, const std::vector<std::string>& directories,
+                 bool copies_segments);
 // Adds segments to kPastBucket that expire as those of MakeOldStore do, for the next `seconds`.
 Status WriteExpiringPast(const SteadyOptions& options, std::uint64_t seconds,
                          const std::vector<std::string>& directories);

@@ -53,7 +53,8 @@ void WriteSecond(Client* client, const SharedBytes& value, Commit commit, Operat
 }
 
 void WriteSecond(Client* client, const std::vector<SharedBytes>& values, Commit commit,
-                 OperationDone done, const std::function<void(const Status&)>& each_put) {
+                 OperationDone done, const std::function<void(const Status&)>& each_put,
+                 const std::function<void()>& before_put) {
   auto second = std::make_shared<SecondUnderWay>();
   second->commit = std::move(commit);
   second->done = std::move(done);
@@ -73,6 +74,7 @@ void WriteSecond(Client* client, const std::vector<SharedBytes>& values, Commit 
     });
   };
   for (std::size_t i = 0; i < values.size(); ++i) {
+    if (before_put) before_put();
     client->PutChunkAsync(second->commit.bucket, second->commit.chunks[i].key, values[i],
                           chunk_is_put);
   }

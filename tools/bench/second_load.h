@@ -20,9 +20,10 @@ Commit SecondOf(const LoadSpec& spec, Epoch epoch, std::uint32_t crc);
 // bytes of all. `each_put` is called when a put has ended, on a thread of the client.
 void WriteSecond(Client* client, const SharedBytes& value, Commit commit, OperationDone done,
                  const std::function<void(const Status&)>& each_put = {});
-// The same with a value for each chunk.
+// The same with a value for each chunk. `before_put` is called on this thread, and may wait.
 void WriteSecond(Client* client, const std::vector<SharedBytes>& values, Commit commit,
-                 OperationDone done, const std::function<void(const Status&)>& each_put);
+                 OperationDone done, const std::function<void(const Status&)>& each_put,
+                 const std::function<void()>& before_put = {});
 
 struct RangeSize {
   std::uint64_t chunks = 0;

@@ -44,11 +44,16 @@ std::uint64_t StockSeconds(const SteadyOptions& options) {
   return 6 * std::min<std::uint64_t>(options.seconds, 10);
 }
 
+bool NeedsStock(SideLoad load) {
+  return load != SideLoad::kNothing && load != SideLoad::kBlobs && load != SideLoad::kDashboard &&
+         load != SideLoad::kBare;
+}
+
 std::uint64_t SecondsThatLoadsWrite(const SteadyOptions& options) {
   const auto times = [&](SideLoad load) -> std::uint64_t {
     return std::ranges::count(options.beside, load);
   };
-  if (times(SideLoad::kNothing) + times(SideLoad::kBlobs) == options.beside.size()) return 0;
+  if (std::ranges::none_of(options.beside, NeedsStock)) return 0;
   return StockSeconds(options) *
          (1 + times(SideLoad::kDeletion) + (kStocksPerBackfill * times(SideLoad::kBackfill)));
 }
@@ -81,6 +86,12 @@ Status SideLoads::PrepareRunning() {
 Status SideLoads::Run(SideLoad load, BenchFigures* figures) {
   if (load == SideLoad::kNothing || load == SideLoad::kBlobs) {
     std::this_thread::sleep_for(std::chrono::seconds(options_.seconds));
+    return OkStatus();
+  }
+  if (load == SideLoad::kDashboard) {
+    ASSIGN_OR_RETURN(const SteadyLoad dashboard, RunDashboard(options_, cluster_->connection()));
+    AddCalls(figures, "count", "count of 15 minutes", dashboard.counts);
+    AddCalls(figures, "by_field", "top users", dashboard.top_users);
     return OkStatus();
   }
   if (load == SideLoad::kOverload) return FloodWithQueries(options_, *cluster_, stock_, figures);
@@ -130,6 +141,8 @@ Status SideLoads::RunRound(SideLoad load, const BenchClients& clients) {
     case SideLoad::kNothing:
     case SideLoad::kBlobs:
     case SideLoad::kOverload:
+    case SideLoad::kDashboard:
+    case SideLoad::kBare:
       break;  // they have no rounds
   }
   return OkStatus();

@@ -11,6 +11,8 @@ namespace carillon {
 
 // The length of the *stock*: past seconds of the main job, which the loads read and delete.
 std::uint64_t StockSeconds(const SteadyOptions& options);
+// Whether a load needs the stock.
+bool NeedsStock(SideLoad load);
 // The seconds of the main job that options.beside stores, with the stock.
 std::uint64_t SecondsThatLoadsWrite(const SteadyOptions& options);
 

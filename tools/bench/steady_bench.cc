@@ -53,6 +53,7 @@ void AddLoad(BenchFigures* figures, const SteadyLoad& load) {
   AddCalls(figures, "commit", "second committed", load.commits);
   AddCalls(figures, "readable", "second read whole", load.new_reads);
   AddCount(figures, "late_seconds", "seconds read whole after more than 1 s", load.late_seconds);
+  AddBacklog(figures, load);
   AddCalls(figures, "old_read", "older second", load.old_reads);
   AddCalls(figures, "dashboard", "dashboard's count", load.counts);
   AddCalls(figures, "by_field", "dashboard's top users", load.top_users);
@@ -177,6 +178,7 @@ StatusOr<BenchFigures> MeasureSteady(const SteadyOptions& options) {
             100 * static_cast<double>(old.removal_read_bytes) /
                 static_cast<double>(options.segment_bytes),
             2);
+  RETURN_IF_ERROR(ScrubAsFullDisk(options, *cluster));
   ASSIGN_OR_RETURN(const Duration start, cluster->Restart());
   AddFigure(&figures, "start_ms", "start of a node, ms", InMilliseconds(start));
   AddCount(&figures, "start_memory_mb", "memory of a node after the start, MB",
@@ -195,7 +197,7 @@ StatusOr<BenchFigures> MeasureSteady(const SteadyOptions& options) {
   AddLoad(&figures, load);
   AddFigure(&figures, "client_cores", "CPU of all clients, cores",
             watch.Read().client_cpu_seconds / load.seconds, 2);
-  AddCount(&figures, "peak_memory_mb", "peak memory of a node, MB", PeakOfNodes(*cluster));
+  AddPeakMemory(&figures, *cluster);
 
   ShowBenchProgress("counting");
   const bool all_known = load.commits.failed == 0;

@@ -7,6 +7,8 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/ingest/json_document.h"
+#include "base/process/process_usage.h"
 #include "base/random.h"
 #include "tools/bench/steady_bench.h"
 
@@ -128,6 +130,21 @@ std::vector<SharedBytes> SteadyChunks::Fill(std::uint64_t second, Commit* commit
     values.push_back(chunk.value);
   }
   return values;
+}
+
+StatusOr<double> SteadyChunks::MeasureParse() const {
+  const double before = OwnCpuSeconds();
+  JsonDocument document;
+  Status parsed;
+  for (const Chunk& chunk : chunks_) {
+    ASSIGN_OR_RETURN(const Bytes lines, DecodeChunkValue(chunk.value.view()));
+    ForEachEvent(lines, [&](std::string_view event) {
+      parsed.Update(document.Parse(event));
+      return parsed.ok();
+    });
+  }
+  RETURN_IF_ERROR(parsed);
+  return (OwnCpuSeconds() - before) * kSteadyChunksPerSecond / static_cast<double>(chunks_.size());
 }
 
 }  // namespace carillon

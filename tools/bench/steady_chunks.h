@@ -23,6 +23,10 @@ class SteadyChunks {
   // their sizes and CRCs in `commit`. Requires: `commit` comes from SteadySecond.
   std::vector<SharedBytes> Fill(std::uint64_t second, Commit* commit) const;
 
+  // Measures the CPU seconds that one decompression and one parse of a second's chunks take. The
+  // rest of the process must be idle.
+  StatusOr<double> MeasureParse() const;
+
  private:
   struct Chunk {
     ChunkInfo info;  // without a key

@@ -21,8 +21,11 @@ constexpr char kSteadyView[] = "steady_pages";
 constexpr char kFollowedType[] = "T0";
 constexpr std::uint64_t kDashboardEverySeconds = 2;
 constexpr std::uint64_t kPanelEverySeconds = 10;
-// A reader that is so far behind at the end gives up the rest.
-constexpr std::uint64_t kReaderPatienceSeconds = 30;
+// So long after the last second, the logger and the readers give up the rest of their backlog.
+constexpr std::uint64_t kBacklogPatienceSeconds = 120;
+// The logger's next put waits while so much is in flight. These are the limits of SecondWriter.
+constexpr std::uint64_t kLoggerMaxPuts = 64;
+constexpr std::uint64_t kLoggerMaxBytes = std::uint64_t{16} << 20;
 constexpr std::uint64_t kMaxMainJobSeconds = 90'000;
 
 // The dashboard's panels of the last minute. Together they use eight fields.
@@ -59,10 +62,11 @@ class SteadyActors {
         limit_(options.beside.empty() ? options.seconds : kMaxMainJobSeconds),
         seconds_(limit_) {}
 
-  // The logger begins no further second.
+  // The logger writes only the seconds that are over.
   void End() {
     const std::scoped_lock lock(mutex_);
-    limit_ = std::max<std::uint64_t>(begun_, 1);
+    const std::uint64_t now = std::max(WallSeconds(SystemClock().WallNow()), first_.value() + 1);
+    limit_ = std::min<std::uint64_t>(std::max(begun_, now - first_.value()), seconds_.size());
     committed_.notify_all();
   }
 
@@ -79,20 +83,24 @@ class SteadyActors {
       }
       SleepUntil(EndOf(i));
       if (!Begin(i)) break;
+      if (GivesUp()) {
+        NoteCommit(i, DeadlineExceeded("the benchmark's logger is too far behind"), written);
+        continue;
+      }
       if (blobs != nullptr) {
         NoteCommit(i, blobs->Write(commit, values), written);
         continue;
       }
+      const std::uint64_t put_bytes = written.value_bytes / values.size();
       WriteSecond(
           client, values, std::move(commit),
           [this, i, written](const auto& outcome) { NoteCommit(i, outcome.status, written); },
-          [this, i](const Status& status) {
-            const std::scoped_lock lock(mutex_);
-            load_.puts.Add(status, Since(EndOf(i)));
-            if (status.ok()) seconds_[i].puts.Add(Since(EndOf(i)));
-          });
+          [this, i](const Status& status) { NotePut(i, status); },
+          [this, put_bytes] { AwaitRoom(put_bytes); });
     }
     for (std::uint64_t i = 0; i < limit_; ++i) AwaitCommit(i);
+    const std::scoped_lock lock(mutex_);
+    load_.repeated_writes = blobs != nullptr ? blobs->repeats() : client->counters().retries;
   }
 
   void Read(Client* client, std::uint64_t seed) {
@@ -100,7 +108,7 @@ class SteadyActors {
     std::vector<std::uint64_t> committed;
     for (std::uint64_t i = 0; i < limit_; ++i) {
       if (!AwaitCommit(i)) continue;
-      if (SystemClock().WallNow() > EndOf(limit_ + kReaderPatienceSeconds)) {
+      if (GivesUp()) {
         NoteRead(&load_.new_reads,
                  DeadlineExceeded("the benchmark's reader is too far behind the writer"), EndOf(i));
         continue;
@@ -116,9 +124,11 @@ class SteadyActors {
       const std::uint64_t older = committed[random.Below(committed.size())];
       NoteRead(&load_.old_reads, ReadWholeSecond(client, EpochOf(older)), again);
     }
+    const std::scoped_lock lock(mutex_);
+    load_.repeated_reads += client->counters().retries;
   }
 
-  void Watch(Client* client) {
+  void Watch(Client* client, bool has_view) {
     const std::string count = fmt::format(
         "SELECT date_bin('10 s', time) AS t, type, count(*) FROM {} WHERE time > '-15m' "
         "GROUP BY t, type",
@@ -130,7 +140,7 @@ class SteadyActors {
       if (i > 0 && SystemClock().WallNow() > due) continue;  // the last refresh took too long
       SleepUntil(due);
       Ask(client, count, &load_.counts);
-      Ask(client, view, &load_.view_queries);
+      if (has_view) Ask(client, view, &load_.view_queries);
     }
   }
 
@@ -204,6 +214,8 @@ class SteadyActors {
       } else if (second.committed == true && second.reads == options_.readers) {
         ++load_.timely_seconds;
       }
+      const Duration done_after = std::max(second.committed_after, second.read_after);
+      load_.backlog = std::max(load_.backlog, EndOf(i) + done_after - EndOf(limit_ - 1));
       (second.with_expiry ? load_.puts_with_expiry : load_.puts_without_expiry).Merge(second.puts);
     }
     load_.seconds = std::chrono::duration<double>(Since(EndOf(0))).count();
@@ -253,7 +265,32 @@ class SteadyActors {
     const std::scoped_lock lock(mutex_);
     if (i >= limit_) return false;
     begun_ = i + 1;
+    load_.logger_lag = std::max(load_.logger_lag, Since(EndOf(i)));
     return true;
+  }
+
+  bool GivesUp() {
+    if (SystemClock().WallNow() <= EndOf(limit_ + kBacklogPatienceSeconds)) return false;
+    const std::scoped_lock lock(mutex_);
+    load_.backlog_ended = false;
+    return true;
+  }
+
+  // All puts have about `put_bytes`.
+  void AwaitRoom(std::uint64_t put_bytes) {
+    std::unique_lock lock(mutex_);
+    put_ended_.wait(lock, [&] {
+      return puts_in_flight_ < kLoggerMaxPuts && puts_in_flight_ * put_bytes < kLoggerMaxBytes;
+    });
+    ++puts_in_flight_;
+  }
+
+  void NotePut(std::uint64_t i, const Status& status) {
+    const std::scoped_lock lock(mutex_);
+    load_.puts.Add(status, Since(EndOf(i)));
+    if (status.ok()) seconds_[i].puts.Add(Since(EndOf(i)));
+    --puts_in_flight_;
+    put_ended_.notify_one();
   }
 
   void NoteReadable(std::uint64_t i, bool succeeded) {
@@ -287,6 +324,8 @@ class SteadyActors {
   std::condition_variable committed_;
   std::atomic<std::uint64_t> limit_;  // of the seconds; changes under mutex_
   std::uint64_t begun_ = 0;
+  std::condition_variable put_ended_;
+  std::uint64_t puts_in_flight_ = 0;
   std::vector<LoggedSecond> seconds_;
   SteadyLoad load_;
 };
@@ -339,7 +378,7 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
   {
     std::vector<std::jthread> threads;
     threads.emplace_back([&] { actors.Log(clients[0].get(), chunks); });
-    threads.emplace_back([&] { actors.Watch(clients[1].get()); });
+    threads.emplace_back([&] { actors.Watch(clients[1].get(), /*has_view=*/true); });
     threads.emplace_back([&] { actors.Consume(clients[2].get()); });
     threads.emplace_back(
         [&] { actors.WatchPanels(clients[3].get(), kTopUsersPanel, 0, &SteadyLoad::top_users); });
@@ -382,6 +421,21 @@ StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks
   threads.clear();
   clients.clear();  // their callbacks use `actors`
   RETURN_IF_ERROR(status);
+  return actors.Finish();
+}
+
+StatusOr<SteadyLoad> RunDashboard(const SteadyOptions& options, const ClientOptions& connection) {
+  ASSIGN_OR_RETURN(const auto clients, ConnectClients(connection, 2));
+  SteadyOptions alone = options;
+  alone.beside.clear();
+  const std::uint64_t first = WallSeconds(SystemClock().WallNow());
+  SteadyActors actors(alone, Epoch(first));
+  {
+    const std::jthread counts([&] { actors.Watch(clients[0].get(), /*has_view=*/false); });
+    actors.WatchPanels(clients[1].get(), kTopUsersPanel, 0, &SteadyLoad::top_users);
+  }
+  std::this_thread::sleep_for(WallTime(std::chrono::seconds(first + options.seconds)) +
+                              std::chrono::milliseconds(500) - SystemClock().WallNow());
   return actors.Finish();
 }
 

@@ -44,9 +44,14 @@ struct SteadyLoad {
   std::uint64_t events_written = 0;
   std::uint64_t raw_bytes_written = 0;  // before compression
   std::uint64_t bytes_written = 0;
-  std::uint64_t bytes_read = 0;      // by the readers
-  std::uint64_t late_seconds = 0;    // seconds that a reader got more than 1 s after their end
-  std::uint64_t timely_seconds = 0;  // seconds that all readers got within 1 s
+  std::uint64_t bytes_read = 0;       // by the readers
+  std::uint64_t late_seconds = 0;     // seconds that a reader got more than 1 s after their end
+  std::uint64_t timely_seconds = 0;   // seconds that all readers got within 1 s
+  std::uint64_t repeated_writes = 0;  // attempts after the first of a put or a commit
+  std::uint64_t repeated_reads = 0;
+  Duration logger_lag{};      // the longest time from a second's end until its first put
+  Duration backlog{};         // from the end of the last second until its last commit or read
+  bool backlog_ended = true;  // neither the logger nor a reader gave up
   std::uint64_t chunks_consumed = 0;
   std::array<double, 2> column_lag_seconds = {};  // the longest in each half of the run
   double seconds = 0;                             // until the last reader was done
@@ -54,7 +59,7 @@ struct SteadyLoad {
 };
 
 // Runs all of these at once for options.seconds, each with a client of its own:
-//   * a writer that puts 200 chunks at the end of each second, even if earlier puts are pending;
+//   * a writer that puts 200 chunks at the end of each second, and waits as SecondWriter does;
 //   * readers that read each new second, and half a second later a random earlier one;
 //   * a dashboard that counts the last 15 minutes, and queries a view, every two seconds;
 //   * a dashboard that asks for the top users of the last minute, every ten seconds;
@@ -71,6 +76,10 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
 StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks& chunks,
                                 const ClientOptions& connection, BlobLogger* blobs,
                                 const std::function<Status()>& meanwhile);
+
+// For options.seconds, a dashboard counts the last 15 minutes every two seconds, and asks for the
+// top users of the last minute every ten. Only `counts` and `top_users` of the result are set.
+StatusOr<SteadyLoad> RunDashboard(const SteadyOptions& options, const ClientOptions& connection);
 
 using BenchClients = std::vector<std::unique_ptr<Client>>;
 // Each has made a call. Clients that are not ring-aware begin with the endpoints in turn.

@@ -12,6 +12,19 @@
 #include "tools/bench/benches.h"
 
 namespace carillon {
+namespace {
+
+// The default configuration, but for two guards that would keep the run from starting: a node that
+// has run for days has waited for its clock, and the benchmark checks the free space itself.
+constexpr char kSteadyConfig[] = "clock_settle_seconds = 0\nmin_free_percent = 0\n";
+
+// The MiB/s that a full disk scrubs beyond the configured rate.
+std::uint64_t ExtraScrubMib(const SteadyOptions& options) {
+  if (options.chunks == 0 || options.idle) return 0;
+  return (options.bytes_per_second + (1U << 19)) >> 20;
+}
+
+}  // namespace
 
 Status CheckBenchSpace(const std::string& directory, std::uint64_t bytes) {
   ASSIGN_OR_RETURN(const DiskSpace space, MachineFileSystem()->Space(directory));
@@ -44,12 +57,15 @@ StatusOr<BenchFigures> CalibrateMachine(const SteadyOptions& options) {
 }
 
 StatusOr<std::unique_ptr<LocalCluster>> StartSteadyCluster(const SteadyOptions& options) {
-  // The default configuration, but for two guards that would keep the run from starting: a node
-  // that has run for days has waited for its clock, and the benchmark checks the free space itself.
-  constexpr char kConfig[] = "clock_settle_seconds = 0\nmin_free_percent = 0\n";
   ShowBenchProgress("starting the nodes");
   return LocalCluster::Start(options.nodes, options.directory,
-                             {.config = kConfig, .tls = options.tls});
+                             {.config = kSteadyConfig, .tls = options.tls});
+}
+
+Status ScrubAsFullDisk(const SteadyOptions& options, const LocalCluster& cluster) {
+  constexpr std::uint64_t kDefaultScrubMib = 8;
+  return cluster.SetConfig(fmt::format("{}scrub_mib_per_second = {}\n", kSteadyConfig,
+                                       kDefaultScrubMib + ExtraScrubMib(options)));
 }
 
 ClientOptions PatientConnection(const LocalCluster& cluster) {
@@ -67,8 +83,9 @@ Status CreateBenchBucket(const LocalCluster& cluster, const std::string& name,
 }
 
 StatusOr<double> AwaitRest(const LocalCluster& cluster, const SteadyOptions& options) {
-  constexpr double kNoticeSeconds = 4;   // until a node reports the lag of new events
-  constexpr double kRestingCores = 0.1;  // of one node; the scrub and the expiry never stop
+  constexpr double kNoticeSeconds = 4;  // until a node reports the lag of new events
+  // Of one node. The scrub and the expiry never stop.
+  const double resting_cores = 0.1 + (0.003 * static_cast<double>(ExtraScrubMib(options)));
   ShowBenchProgress("waiting until the nodes are at rest");
   // The history of the main job needs no columns.
   const std::uint64_t for_history = options.beside.empty() ? options.chunks / 2000 : 0;
@@ -83,7 +100,7 @@ StatusOr<double> AwaitRest(const LocalCluster& cluster, const SteadyOptions& opt
     const bool lags =
         std::ranges::any_of(nodes, [](const NodeUsage& one) { return one.column_lag_seconds > 0; });
     const double cores = cost.server_cpu_seconds / cost.seconds / static_cast<double>(nodes.size());
-    if (!lags && cores < kRestingCores && waited.seconds() > kNoticeSeconds)
+    if (!lags && cores < resting_cores && waited.seconds() > kNoticeSeconds)
       return waited.seconds();
   } while (waited.seconds() < static_cast<double>(patience));
   LogWarning("the nodes are not at rest after {} s, so the next figures include older work",
@@ -111,6 +128,35 @@ void AddCalls(BenchFigures* figures, const std::string& key, const std::string& 
   AddCount(figures, key + "_failed", text + ": failed", calls.failed);
   AddFigure(figures, key + "_p50_ms", text + ": p50, ms", calls.took.PercentileMs(0.5), 1);
   AddFigure(figures, key + "_p99_ms", text + ": p99, ms", calls.took.PercentileMs(0.99), 1);
+}
+
+void AddBacklog(BenchFigures* figures, const SteadyLoad& load) {
+  const std::uint64_t writes =
+      (load.commits.took.count() + load.commits.failed) * (kSteadyChunksPerSecond + 1);
+  AddFigure(figures, "logger_lag_max_ms", "logger begins a second: longest lag, ms",
+            InMilliseconds(load.logger_lag), 1);
+  AddFigure(figures, "commit_max_ms", "second committed: longest, ms", load.commits.took.max_ms(),
+            1);
+  AddFigure(figures, "readable_max_ms", "second read whole: longest, ms",
+            load.new_reads.took.max_ms(), 1);
+  AddCount(figures, "failed_calls", "failed puts, commits, and reads",
+           load.puts.failed + load.commits.failed + load.new_reads.failed + load.old_reads.failed);
+  AddCount(figures, "repeated_calls", "repeated puts and commits", load.repeated_writes);
+  AddFigure(figures, "repeated_percent", "repeated puts and commits, %",
+            100 * static_cast<double>(load.repeated_writes) / static_cast<double>(writes), 2);
+  AddCount(figures, "repeated_reads", "repeated calls of the readers", load.repeated_reads);
+  AddCount(figures, "backlog_ended", "the backlog ended (1: yes)", load.backlog_ended ? 1 : 0);
+  AddFigure(figures, "backlog_seconds", "all is read after the last second, s",
+            InMilliseconds(load.backlog) / 1000, 1);
+}
+
+void AddPeakMemory(BenchFigures* figures, const LocalCluster& cluster) {
+  const std::vector<int> pids = cluster.pids();
+  AddCount(figures, "peak_memory_mb", "peak memory of a node, MB", PeakMemoryOf(pids) / 1'000'000);
+  for (std::size_t i = 0; i < pids.size(); ++i) {
+    AddCount(figures, fmt::format("node{}_peak_memory_mb", i + 1),
+             fmt::format("peak memory of node{}, MB", i + 1), PeakMemoryOf({pids[i]}) / 1'000'000);
+  }
 }
 
 }  // namespace carillon

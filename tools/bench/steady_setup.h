@@ -18,6 +18,9 @@ Status CheckBenchSpace(const std::string& directory, std::uint64_t bytes);
 StatusOr<BenchFigures> CalibrateMachine(const SteadyOptions& options);
 
 StatusOr<std::unique_ptr<LocalCluster>> StartSteadyCluster(const SteadyOptions& options);
+// From their next start on, the nodes scrub as those with a full disk do: the default rate, and as
+// much as the logger writes (Store::Scrub). Nodes without a history or a logger keep the default.
+Status ScrubAsFullDisk(const SteadyOptions& options, const LocalCluster& cluster);
 // Its calls may take an hour.
 ClientOptions PatientConnection(const LocalCluster& cluster);
 // The bucket has a replica on each node, and takes the largest chunks.
@@ -35,6 +38,10 @@ void AddCount(BenchFigures* figures, std::string key, std::string text, std::uin
 // Adds the failures, the median, and the p99, and logs the first failure.
 void AddCalls(BenchFigures* figures, const std::string& key, const std::string& text,
               const SteadyCalls& calls);
+// Adds the logger's lag, the calls that were repeated or failed, and how the backlog ended.
+void AddBacklog(BenchFigures* figures, const SteadyLoad& load);
+// Adds the peak memory of each node since its start, and the greatest of them.
+void AddPeakMemory(BenchFigures* figures, const LocalCluster& cluster);
 double InMilliseconds(Duration time);
 
 }  // namespace carillon

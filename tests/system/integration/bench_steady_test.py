@@ -44,8 +44,22 @@ class BenchSteadyTest(unittest.TestCase):
         for load in ("nothing", "history", "blobs"):
             self.assertEqual(figures[f"{load}_commit_failed"], 0)
             self.assertEqual(figures[f"{load}_readable_failed"], 0)
+            self.assertEqual(figures[f"{load}_failed_calls"], 0)
+            self.assertEqual(figures[f"{load}_backlog_ended"], 1)
         self.assertGreater(figures["history_ratio"], 0)
+        self.assertIn("blobs_parse_cores", figures)
+        self.assertEqual(figures["node1_peak_memory_mb"], figures["peak_memory_mb"])
         self.assertGreater(figures["machine_crc32c_mb_per_second"], 0)
+
+    def test_a_dashboard_and_the_bare_job_run_with_tls(self):
+        with tempfile.TemporaryDirectory() as root:
+            figures = self.run_beside("nothing,bare,dashboard", "--tls", "--chunks", 0,
+                                      "--dir", root)
+            self.assertEqual(os.listdir(root), [])
+        self.assertGreater(figures["bare_readable_p50_ms"], 0)
+        self.assertGreater(figures["cpu_against_bare"], 0)
+        self.assertGreater(figures["dashboard_by_field_p50_ms"], 0)
+        self.assertEqual(figures["dashboard_count_failed"], 0)
 
     def test_the_other_loads_run_to_their_end(self):
         loads = ["queries", "backup", "deletion", "backfill", "join"]
@@ -63,7 +77,7 @@ class BenchSteadyTest(unittest.TestCase):
 
     def test_options_that_cannot_work_are_refused(self):
         for wrong in (["--local", 4], ["--seconds", 0], ["--segment-size", 10], ["--idle"],
-                      ["--beside", "nothing,all"]):
+                      ["--cross-hour"], ["--beside", "nothing,all"]):
             done = support.run_cli("bench", "steady", *wrong)
             self.assertEqual(done.returncode, 2, wrong)
             self.assertIn(wrong[0].encode(), done.stderr)

@@ -211,7 +211,8 @@ const VerbText kBenchSteadyText = {
         "group run beside them. Times of puts, commits, and new seconds count from the second's\n"
         "end. The events are nested, have 50,000 users and 2 million URLs, and compress about ten\n"
         "times. The dashboard uses eight of their fields, and the nodes build column files.\n"
-        "The disk needs room for --rate times --seconds on each node.\n\n"
+        "The disk needs room for --rate times --seconds on each node. The logger waits as the C++\n"
+        "writer does, and nodes with a history scrub as fast as those with a full disk.\n\n"
         "With --beside, only the main job runs: the logger, and readers of the new seconds. Its\n"
         "events have 10 KB, and the history is eight days of another bucket, without columns.\n"
         "Each load begins when the nodes are at rest. Most work on a stored minute of the main "
@@ -224,7 +225,9 @@ const VerbText kBenchSteadyText = {
         "  backfill  4 writers store two past minutes\n"
         "  join      one node joins\n"
         "  overload  an alert, and three times the queries that the cores answer, for --seconds\n"
-        "  blobs     no load, but the logger sends each chunk as a blob over HTTP\n\n"
+        "  blobs     no load, but the logger sends each chunk as a blob over HTTP\n"
+        "  dashboard a count every 2 s, and the last minute's top users every 10 s, for --seconds\n"
+        "  bare      the nodes rest, and a bare program does the main job, for --seconds\n\n"
         "With --seconds below 10, the stored data shrinks in proportion.",
 };
 
@@ -251,6 +254,9 @@ Status CheckSteadyOptions(const SteadyOptions& options) {
   }
   if (options.beside.empty() && (options.idle || options.no_columns || options.keep)) {
     return InvalidArgument("--idle, --no-columns, and --keep need --beside");
+  }
+  if (options.beside.empty() && options.crosses_hour) {
+    return InvalidArgument("--cross-hour needs --beside");
   }
   if (!options.beside.empty() && options.searches) {
     return InvalidArgument("--search cannot be combined with --beside");
@@ -293,6 +299,8 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
   verb.Flag("--idle", &options->idle, "time the loads of --beside without the main job");
   verb.Flag("--no-columns", &options->no_columns, "build no column files for the main job");
   verb.Flag("--keep", &options->keep, "keep the main job's history in --dir, and reuse it");
+  verb.Flag("--cross-hour", &options->crosses_hour,
+            "wait up to an hour, so that an hour ends after a third of the first load");
   verb.OnRun([=]() -> Outcome {
     if (*beside) {
       const auto loads = ParseSideLoads(**beside);

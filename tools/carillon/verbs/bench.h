@@ -89,10 +89,13 @@ enum class SideLoad : std::uint8_t {
   kBackfill,
   kJoin,
   kOverload,
-  kBlobs
+  kBlobs,
+  kDashboard,
+  kBare
 };
-inline constexpr std::array<std::string_view, 9> kSideLoadNames = {
-    "nothing", "history", "queries", "backup", "deletion", "backfill", "join", "overload", "blobs"};
+inline constexpr std::array<std::string_view, 11> kSideLoadNames = {
+    "nothing", "history",  "queries", "backup",    "deletion", "backfill",
+    "join",    "overload", "blobs",   "dashboard", "bare"};
 
 struct SteadyOptions {
   std::uint64_t nodes = 3;  // 1 to 3: each has all data
@@ -105,11 +108,12 @@ struct SteadyOptions {
   std::uint64_t expire_every_seconds = 10;
   std::uint64_t segment_bytes = std::uint64_t{64} << 20;  // of those that expire
   std::string directory = "/var/tmp";
-  // Not empty: the main job runs beside each of these in turn, and the next three apply.
+  // Not empty: the main job runs beside each of these in turn, and the next four apply.
   std::vector<SideLoad> beside = {};
   bool idle = false;  // the loads run without the main job
   bool no_columns = false;
-  bool keep = false;  // the history stays in `directory`
+  bool keep = false;          // the history stays in `directory`
+  bool crosses_hour = false;  // the first load waits for the end of an hour
 };
 
 struct ScaleOptions {
