@@ -35,21 +35,12 @@ constexpr std::size_t kMaxWaitingChunks = 24;
 // The next put waits while those in flight have so many bytes, so that a slow disk writes them
 // before they time out.
 constexpr std::size_t kMaxPutBytes = std::size_t{16} << 20;
-// Puts and commits that are too large for a batch each need a call of their own, so fewer of them
-// are under way than SecondWriterOptions::max_in_flight may allow.
-constexpr std::size_t kMaxPutCalls = 128;
+// Commits that are too large for a batch each need a call of their own, so fewer of them are under
+// way than SecondWriterOptions::max_in_flight may allow.
 constexpr std::size_t kMaxCommitCalls = 64;
 constexpr std::size_t kMaxCompressors = 2;
 // How often a put takes a new writer's number when its own is somebody else's.
 constexpr int kMaxRenumberings = 4;
-
-// What a put counts towards kMaxPutBytes.
-std::size_t WeightOfPut(std::size_t bytes) {
-  // Without frames a small put is a call too, and a node admits 1,000 puts at any time.
-  constexpr std::size_t kMaxSmallPuts = 2 * PutBatches::kMaxChunksUnderWay;
-  const std::size_t most = bytes <= PutBatches::kMaxValueBytes ? kMaxSmallPuts : kMaxPutCalls;
-  return std::max(bytes, kMaxPutBytes / most);
-}
 
 std::uint64_t RandomWriter() {
   return RandomSeed() % CommitLedger::kMaxWriter + 1;
@@ -381,7 +372,7 @@ void ClientSecondWriter::SendPut(Put put) {
   const SharedBytes value = put.value;
   {
     const std::lock_guard lock(mutex_);
-    put_bytes_ += WeightOfPut(value.size());
+    put_bytes_ += value.size();
   }
   client_->PutChunkAsync(options_.bucket, key, value,
                          [this, put = std::move(put)](StatusOr<PutReply> reply) mutable {
@@ -393,7 +384,7 @@ void ClientSecondWriter::HandlePut(Put put, const Status& status) {
   {
     const std::lock_guard lock(mutex_);
     if (put_bytes_ >= kMaxPutBytes) space_.notify_all();
-    put_bytes_ -= WeightOfPut(put.value.size());
+    put_bytes_ -= put.value.size();
   }
   if (const KeyConflict conflict = KeyConflictOf(status); conflict != KeyConflict::kNone) {
     // Only a home that was away may still give what was removed.

@@ -145,6 +145,15 @@ ClientOptions OneQuickAttempt(ClientOptions options) {
   return options;
 }
 
+// What a put with a call of its own counts in the PutWindow. The least weight limits the calls to a
+// node, which always admits 1,000. Small puts are such calls where frames are not spoken.
+std::size_t WeightOfPut(std::size_t bytes) {
+  constexpr std::size_t kMaxLargePuts = 128;
+  constexpr std::size_t kMaxSmallPuts = 2 * PutBatches::kMaxChunksUnderWay;
+  const std::size_t most = bytes <= PutBatches::kMaxValueBytes ? kMaxSmallPuts : kMaxLargePuts;
+  return std::max(bytes, PutWindow::kMaxBytes / most);
+}
+
 // Alone, with all that UnaryCalls does: also by a newer ring.
 bool MayBeTriedAgain(const Status& status) {
   return IsRetryable(status) || status.code() == StatusCode::kFailedPrecondition;
@@ -208,11 +217,12 @@ void GrpcClient::PutAlone(const std::string& bucket, std::string key, std::uint3
                           SharedBytes value, std::function<void(StatusOr<PutReply>)> done,
                           UnaryCalls::Past past) {
   wire::PutChunkRequest request{.bucket = bucket, .key = std::move(key)};
+  const std::size_t weight = WeightOfPut(value.size());
   request.value_crc = crc;
   request.value = Rope(std::move(value));
   Aim aim{.kind = Aim::Kind::kWrite, .bucket = bucket, .key = request.key};
-  calls_.Start(
-      "/carillon.v1.EventsService/PutChunk", std::move(aim),
+  calls_.StartPut(
+      std::move(aim), weight,
       [request = std::move(request)](const Target& target) mutable {
         request.state_version = target.version.value();
         request.partition = target.partition.value();

@@ -43,8 +43,8 @@ Status FailureOfAttempts::Or(const Status& last, const std::string& endpoint) co
   return IsNoConnection(last) && !refusal_.ok() && refuser_ != endpoint ? refusal_ : last;
 }
 
-// One call through all its attempts. Owned by whatever carries it on: the attempt, the timer, or
-// the fetch of the ring.
+// One call through all its attempts. Owned by whatever carries it on: the attempt, the timer, the
+// window, or the fetch of the ring.
 class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
  public:
   Call(UnaryCalls* owner, const char* method, Aim aim, MakeRequest make_request, Done done,
@@ -63,11 +63,43 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
     Conclude(failure_);
   }
 
+  // Before Begin.
+  void UseWindow(PutWindow::Ticket ticket, std::size_t bytes) {
+    ticket_ = ticket;
+    window_bytes_ = bytes;
+  }
+
   void Attempt() {
+    if (window_bytes_ == 0) return Send();
+    window_endpoint_ = instead_.empty() ? view()->Find(aim_).endpoint : instead_;
+    if (owner_->EnterWindow(window_endpoint_, ticket_, window_bytes_, shared_from_this())) Send();
+  }
+
+  // The put has waited, and has its turn now. If its node has failed meanwhile, it passes the turn
+  // on, so that the whole queue moves to other nodes at once.
+  void Resume() {
+    const Target target = view()->Find(aim_);
+    // An attempt without time for its answer would be wasted, and would count against the node.
+    const bool is_too_late = left() < owner_->options_.timeout / 16;
+    const bool is_given_up = target.is_last_resort && TimeForRetries(left()) <= Duration();
+    if (is_too_late || is_given_up) {
+      LeaveWindow();
+      return Finish(DeadlineExceeded("{}: the put timed out in the client, behind earlier puts",
+                                     window_endpoint_));
+    }
+    if (!instead_.empty() || target.endpoint == window_endpoint_) return Send();
+    LeaveWindow();
+    Attempt();
+  }
+
+  void Send() {
     const Instant now = SystemClock().Now();
     target_ = view()->Pick(aim_);
     if (!instead_.empty()) target_.endpoint = std::exchange(instead_, {});
-    if (Status held = view()->MaySend(target_.endpoint, aim_); !held.ok()) return Conclude(held);
+    if (Status held = view()->MaySend(target_.endpoint, aim_); !held.ok()) {
+      LeaveWindow();
+      return Conclude(held);
+    }
     request_ = make_request_(target_);
     started_ = now;
     const Duration at_most = std::min(deadline_ - now, owner_->options_.attempt_timeout);
@@ -118,6 +150,10 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
   RingView* view() { return owner_->view_; }
   Duration left() const { return deadline_ - SystemClock().Now(); }
 
+  void LeaveWindow() {
+    if (window_bytes_ > 0) owner_->LeaveWindow(window_endpoint_, ticket_);
+  }
+
   void AskByGrpc(Duration left) {
     auto owned = std::make_shared<GrpcAttempt>();
     GrpcAttempt* const attempt = owned.get();
@@ -145,6 +181,7 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
     const Status status = message.status();
     view()->HandleEnd(target_.endpoint, status, SystemClock().Now() - started_);
     view()->HandleLoad(target_.endpoint, aim_, status);
+    LeaveWindow();  // only now, so that the next put avoids a node that has failed
     if (status.ok()) {
       view()->CountReceived(message->size());
       return Finish(Answer{*std::move(message), target_.endpoint});
@@ -261,6 +298,9 @@ class UnaryCalls::Call : public std::enable_shared_from_this<Call> {
   std::string instead_;  // who is asked next, whoever would be the best; empty: nobody
   bool has_second_word_ = false;
   bool has_unknown_outcome_ = false;  // a failed attempt may have taken effect
+  PutWindow::Ticket ticket_;
+  std::size_t window_bytes_ = 0;  // 0: the call is no put
+  std::string window_endpoint_;
   Target target_;
   Instant started_;
   std::mutex attempt_mutex_;
@@ -278,6 +318,45 @@ void UnaryCalls::Start(const char* method, Aim aim, MakeRequest request, Done do
   auto call = std::make_shared<Call>(this, method, std::move(aim), std::move(request),
                                      std::move(done), std::move(past));
   view_->WhenReady([call = std::move(call)] { call->Begin(); });
+}
+
+void UnaryCalls::StartPut(Aim aim, std::size_t bytes, MakeRequest request, Done done, Past past) {
+  PutWindow::Ticket ticket{.began = past.began};
+  {
+    const std::lock_guard lock(mutex_);
+    ++under_way_;
+    ticket.number = ++puts_;
+  }
+  auto call = std::make_shared<Call>(this, "/carillon.v1.EventsService/PutChunk", std::move(aim),
+                                     std::move(request), std::move(done), std::move(past));
+  call->UseWindow(ticket, bytes);
+  view_->WhenReady([call = std::move(call)] { call->Begin(); });
+}
+
+bool UnaryCalls::EnterWindow(const std::string& endpoint, PutWindow::Ticket ticket,
+                             std::size_t bytes, std::shared_ptr<Call> call) {
+  const std::lock_guard lock(mutex_);
+  if (window_.Add(endpoint, ticket, bytes)) return true;
+  waiting_.emplace(ticket, std::move(call));
+  return false;
+}
+
+// A resumed call may leave the window before Resume returns. One loop serves all such calls,
+// because a recursion would be as deep as the queue is long.
+void UnaryCalls::LeaveWindow(const std::string& endpoint, PutWindow::Ticket ticket) {
+  std::unique_lock lock(mutex_);
+  for (const PutWindow::Ticket& next : window_.End(endpoint, ticket)) {
+    admitted_.push_back(std::move(waiting_.extract(next).mapped()));
+  }
+  if (std::exchange(is_resuming_, true)) return;
+  while (!admitted_.empty()) {
+    std::shared_ptr<Call> call = std::move(admitted_.front());
+    admitted_.pop_front();
+    lock.unlock();
+    std::exchange(call, nullptr)->Resume();
+    lock.lock();
+  }
+  is_resuming_ = false;
 }
 
 StatusOr<UnaryCalls::Answer> UnaryCalls::Ask(const char* method, Aim aim, MakeRequest request,

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <condition_variable>
+#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -10,6 +12,7 @@
 
 #include "base/status.h"
 #include "client/client.h"
+#include "client/routing/put_window.h"
 #include "client/routing/ring_view.h"
 
 namespace carillon {
@@ -68,6 +71,10 @@ class UnaryCalls {
     Start(method, std::move(aim), std::move(request), std::move(done), Past());
   }
   void Start(const char* method, Aim aim, MakeRequest request, Done done, Past past);
+  // The same for PutChunk. Each attempt waits for its turn in the PutWindow of its node, where it
+  // counts as `bytes`. A put whose turn comes in the last sixteenth of its time is not sent, and
+  // ends with DEADLINE_EXCEEDED. Requires: `bytes` is above 0.
+  void StartPut(Aim aim, std::size_t bytes, MakeRequest request, Done done, Past past);
 
   // Start, and waits for the answer. Meanwhile it gives up an attempt at a node that is frozen
   // (RingView::IsFrozen), if another attempt may follow. Sets `*has_unknown_outcome`, unless it is
@@ -81,12 +88,22 @@ class UnaryCalls {
   class Call;
   void Enter();
   void Leave();
+  // False: `call` waits, and another thread may resume it at once.
+  bool EnterWindow(const std::string& endpoint, PutWindow::Ticket ticket, std::size_t bytes,
+                   std::shared_ptr<Call> call);
+  // Resumes the calls whose turn has come. Requires: the caller's call has not ended.
+  void LeaveWindow(const std::string& endpoint, PutWindow::Ticket ticket);
 
   RingView* const view_;
   const ClientOptions options_;
   std::mutex mutex_;
   std::condition_variable none_left_;
   std::size_t under_way_ = 0;
+  std::uint64_t puts_ = 0;  // since the start
+  PutWindow window_;
+  std::map<PutWindow::Ticket, std::shared_ptr<Call>> waiting_;  // in window_
+  std::deque<std::shared_ptr<Call>> admitted_;                  // by window_, and not resumed yet
+  bool is_resuming_ = false;                                    // a thread empties admitted_
 };
 
 }  // namespace carillon

@@ -78,6 +78,7 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "server/local/chunk_owners", "server/local/local_inputs", "server/query/views/view_pieces",
         "feed/feed.", "feed/subscription", "feed/checkpoint", "feed/follower.", "feed/sink",
         "base/process/fair_queue", "server/shell/read_kinds", "server/access/slow_writes",
+        "server/access/late_writes", "client/routing/put_window",
         "server/shell/backfill_gate", "feed/lane_queue", "feed/bucket_watch", "storage/merge_plan",
         "server/shell/secondary_copies",
         "server/query/run/silence_watch", "server/query/run/time_slices",

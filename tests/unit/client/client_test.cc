@@ -10,6 +10,7 @@
 
 #include "base/checksum.h"
 #include "base/model/retry_hint.h"
+#include "client/routing/put_window.h"
 #include "tests/unit/client/map_server.h"
 
 namespace carillon {
@@ -276,6 +277,37 @@ TEST_F(ClientTest, SendsOnlyTheBucketPropertiesThatChange) {
   EXPECT_EQ(bucket->properties.n_val, 2u);
   EXPECT_EQ(bucket->properties.sync, SyncMode::kOs);
   EXPECT_EQ(bucket->properties.max_chunk_bytes, 100u);
+}
+
+TEST_F(ClientTest, SendsAStuckNodeOneWindowOfPutsAndEndsAllOfThem) {
+  ClientOptions options = QuickOptions({server_.endpoint()});
+  options.timeout = std::chrono::seconds(1);
+  client_ = *Client::Connect(options);
+  server_.HoldPuts();
+  const SharedBytes value(Bytes(PutWindow::kMaxBytes / 8, 'v'));
+  std::atomic<int> timed_out = 0;
+  for (std::uint64_t i = 0; i < 24; ++i) {
+    client_->PutChunkAsync("events", Key(1, i), value, [&](const StatusOr<PutReply>& reply) {
+      timed_out += reply.status().code() == StatusCode::kDeadlineExceeded ? 1 : 0;
+    });
+  }
+  client_.reset();
+  EXPECT_EQ(timed_out, 24);
+  EXPECT_LT(server_.calls(), 24);  // 8, unless this thread paused between two puts
+  server_.Release();
+}
+
+TEST_F(ClientTest, StoresThePutsThatWaitAndThoseThatAreRepeated) {
+  server_.FailNext({kAway, kAway, kAway});
+  const SharedBytes value(Bytes(20'000, 'v'));
+  std::atomic<int> stored = 0;
+  for (std::uint64_t i = 0; i < 400; ++i) {
+    client_->PutChunkAsync("events", Key(1, i), value,
+                           [&](const StatusOr<PutReply>& reply) { stored += reply.ok() ? 1 : 0; });
+  }
+  client_.reset();
+  EXPECT_EQ(stored, 400);
+  EXPECT_EQ(server_.calls(), 403);
 }
 
 TEST_F(ClientTest, WaitsForItsCallsWhenItEnds) {

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <string>
 #include <vector>
 
@@ -241,6 +242,24 @@ TEST_F(RingClientTest, ConnectsThroughTheEndpointThatLives) {
   client_ = *Client::Connect(options);
   ASSERT_TRUE(Put(KeyAt(2)).ok());
   EXPECT_TRUE(Has(2, KeyAt(2)));
+}
+
+TEST_F(RingClientTest, MovesThePutsThatWaitForASilentNodeToOtherNodes) {
+  ASSERT_TRUE(Put(KeyAt(1)).ok());  // the client learns how long an answer takes
+  servers_[0].HoldPuts();
+  const SharedBytes value(Bytes(20'000, 'v'));
+  std::atomic<int> stored = 0;
+  for (std::uint64_t number = 0, puts = 0; puts < 600; ++number) {
+    if (HomeOf(Key(6, number)) != 0) continue;
+    ++puts;
+    client_->PutChunkAsync("events", Key(6, number), value,
+                           [&](const StatusOr<PutReply>& reply) { stored += reply.ok() ? 1 : 0; });
+  }
+  EXPECT_TRUE(Put(KeyAt(2), std::string(20'000, 'v')).ok());
+  client_.reset();
+  EXPECT_EQ(stored, 600);
+  EXPECT_LT(servers_[0].calls(), 600);
+  servers_[0].Release();
 }
 
 TEST_F(RingClientTest, PassesByANodeThatDoesNotAnswer) {
