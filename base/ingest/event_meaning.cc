@@ -88,6 +88,33 @@ bool HasJoinedCrash(std::string_view text) {
   return false;
 }
 
+// Remembers what FindMeaningName has returned for recent keys, which nearly every event repeats.
+class KnownKeys {
+ public:
+  // Null: the key has no meaning.
+  const MeaningName* Find(std::string_view key) {
+    if (key.empty()) return nullptr;
+    std::size_t hash = key.size();
+    for (const char c : {key.front(), key[key.size() / 2], key.back()}) {
+      hash = (hash * 33) + static_cast<unsigned char>(c);
+    }
+    Slot& slot = slots_[hash % slots_.size()];
+    if (slot.key != key) {
+      std::string plain;
+      AppendPlainName(key, &plain);
+      slot = {.key = std::string(key), .name = plain.empty() ? nullptr : FindMeaningName(plain)};
+    }
+    return slot.name;
+  }
+
+ private:
+  struct Slot {
+    std::string key;
+    const MeaningName* name = nullptr;
+  };
+  std::array<Slot, 251> slots_;
+};
+
 }  // namespace
 
 class MeaningReader::State {
@@ -177,11 +204,14 @@ class MeaningReader::State {
     for (const JsonMember member : object.members()) {
       const std::string_view key = member.name.Written();
       if (key.size() > kMaxMeaningNameBytes) continue;
-      plain.assign(place.prefix);
-      AppendPlainName(key, &plain);
-      // A key without letters would lead to the same name at any depth.
-      if (plain.size() == place.prefix.size()) continue;
-      const MeaningName* const name = FindMeaningName(plain);
+      const MeaningName* name = nullptr;
+      if (place.prefix.empty()) name = known_keys_.Find(key);
+      if (!place.prefix.empty() || (name != nullptr && member.value.IsObject())) {
+        plain.assign(place.prefix);
+        AppendPlainName(key, &plain);
+        // A key without letters would lead to the same name at any depth.
+        name = plain.size() == place.prefix.size() ? nullptr : FindMeaningName(plain);
+      }
       if (name == nullptr) continue;
       for (const MeaningField& field : name->fields) {
         if (Counts(field, key, place)) TakeMember(field, member.value, place);
@@ -353,6 +383,7 @@ class MeaningReader::State {
     }
   }
 
+  KnownKeys known_keys_;
   EventMeaning meaning_;
   Ranks ranks_;
   std::optional<EventLevel> transport_level_;

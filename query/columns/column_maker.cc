@@ -88,6 +88,12 @@ struct ColumnMaker::State {
   std::optional<std::vector<std::string>> only;  // outlines
   std::vector<FieldPath> log_paths;              // of members 1, 2, ..., which are computed
   std::optional<EventReader> log_reader;         // of `log_paths`, if there are any
+  // Unless a member may be an event's own field of such a name, which `log_reader` prefers,
+  // `log_computer` gives the same values without a further search of the event.
+  std::vector<std::string> own_log_outlines;
+  bool has_own_log_fields = false;
+  std::vector<LogColumn> log_columns;  // of `log_paths`
+  std::optional<LogColumnReader> log_computer;
   std::vector<Value> log_values;
   const char* line_end = nullptr;
   const char* readable_end = nullptr;
@@ -140,9 +146,14 @@ void ColumnMaker::ComputeLogColumns(std::span<const FieldPath> used) {
   std::vector<FieldPath>& paths = state_->log_paths;
   for (const FieldPath& path : used) {
     const bool is_new = std::ranges::find(paths, path.parts, &FieldPath::parts) == paths.end();
-    if (is_new && LogColumnAt(path.parts).has_value()) paths.push_back(path);
+    const std::optional<LogColumn> column = LogColumnAt(path.parts);
+    if (!is_new || !column.has_value()) continue;
+    paths.push_back(path);
+    state_->log_columns.push_back(*column);
+    state_->own_log_outlines.push_back(OutlineOf(OwnFieldOf(path).parts));
   }
   if (paths.empty()) return;
+  state_->log_computer.emplace();
   state_->log_reader.emplace(paths);
   state_->log_values.resize(paths.size());
   state_->members.resize(1);
@@ -155,14 +166,15 @@ void ColumnMaker::State::AddLogMembers() {
 }
 
 bool ColumnMaker::State::ReadLogColumns(std::string_view line, std::size_t readable) {
-  if (!log_reader.has_value()) return true;
-  if (!log_reader->Read(line, readable, log_values)) return false;
+  if (!log_reader.has_value() || !log_computer.has_value()) return true;
+  if (has_own_log_fields && !log_reader->Read(line, readable, log_values)) return false;
+  log_computer->Begin(line);
   for (std::size_t i = 0; i < log_values.size(); ++i) {
     Member& member = members[i + 1];
     if (member.met_in <= events_before) member.rows_before = member.met_rows;
     member.met_in = event;
     ++member.met_rows;
-    const Value& value = log_values[i];
+    const Value value = has_own_log_fields ? log_values[i] : log_computer->Get(log_columns[i]);
     if (value.is_null()) continue;
     Word word{.bytes = value.text, .is_string = value.kind == Kind::kText};
     if (!word.is_string) {
@@ -217,6 +229,7 @@ Member* ColumnMaker::State::TakeName(JsonScanner* json, Member* outer) {
   if (member.path.size() == 1) {
     const auto* const told = std::find(std::begin(kTimeNames), std::end(kTimeNames), name);
     member.told = static_cast<std::size_t>(told - std::begin(kTimeNames));
+    has_own_log_fields = has_own_log_fields || IsNeeded(member, own_log_outlines);
   }
   member.is_read = IsRead(member);
   return &member;
