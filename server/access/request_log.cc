@@ -96,6 +96,11 @@ void RequestLog::End(const RequestTrace& trace) {
       } else {
         spell.AddFast(now);
       }
+      // The trace is being destroyed, so no other thread changes it.
+      if (trace.written_second_) {
+        late_writes_.Add(trace.object_, {.second = *trace.written_second_, .took = took}, now,
+                         options_.clock->WallNow());
+      }
     }
   }
   if (is_example) KeepExample(trace, now);
@@ -133,6 +138,10 @@ ClusterProblems RequestLog::Problems(const std::string& node) const {
                               node, text_of(*spell),
                               call.lacks_cpu ? ", and its threads wait for the CPU" : "",
                               text_of(call.example.took), WaitsText(call.example)));
+  }
+  if (const auto backlog = late_writes_.Longest(now)) {
+    return advice(fmt::format("{} is busy with writes, and those to bucket {} are {} behind", node,
+                              backlog->bucket, text_of(backlog->behind)));
   }
   // The slowest writes have not ended yet.
   for (const RequestTrace* trace = oldest_; trace != nullptr; trace = trace->newer_) {

@@ -14,6 +14,7 @@
 #include "base/process/work.h"
 #include "base/time/clock.h"
 #include "ring/report/problem.h"
+#include "server/access/late_writes.h"
 #include "server/access/request_trace.h"
 #include "server/access/request_uses.h"
 #include "server/access/slow_writes.h"
@@ -41,7 +42,8 @@ class RequestLog {
   std::shared_ptr<RequestTrace> Begin(const Visit& visit);
 
   std::uint64_t slow_requests() const { return slow_requests_; }
-  // The advice `overloaded`, while the writes to this node, which is called `node`, stay slow.
+  // The advice `overloaded`, while the writes to this node, which is called `node`, stay slow or
+  // far behind.
   ClusterProblems Problems(const std::string& node) const;
 
   struct Activity {
@@ -84,6 +86,7 @@ class RequestLog {
   RequestTrace* newest_ = nullptr;
   RequestUses uses_;
   std::map<std::string_view, WriteCall> writes_;  // by call
+  LateWrites late_writes_;
 };
 
 }  // namespace carillon

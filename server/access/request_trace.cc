@@ -96,6 +96,11 @@ void RequestTrace::SetSubject(const EpochRange& range) {
   range_ = range;
 }
 
+void RequestTrace::AddWrittenSecond(Epoch second) {
+  const std::lock_guard lock(mutex_);
+  if (!written_second_ || second > *written_second_) written_second_ = second;
+}
+
 void RequestTrace::AddWork(std::uint64_t id) {
   const std::lock_guard lock(mutex_);
   if (id != work_.last + 1) work_.first = id;

@@ -61,6 +61,8 @@ class RequestTrace {
   // kept.
   void SetSubject(std::string_view subject);
   void SetSubject(const EpochRange& range);
+  // Notes a second to which the request writes. Of several, the newest is kept.
+  void AddWrittenSecond(Epoch second);
 
   // These count the bytes of chunk data that the request brings to the node, or returns.
   void AddBytesIn(std::uint64_t bytes) { bytes_in_.fetch_add(bytes, std::memory_order_relaxed); }
@@ -102,6 +104,7 @@ class RequestTrace {
   std::string object_;
   std::string subject_;
   EpochRange range_;  // limit 0: none
+  std::optional<Epoch> written_second_;
   Work work_;
   std::vector<RequestWait> waits_;
 };

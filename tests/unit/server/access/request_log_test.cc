@@ -73,6 +73,21 @@ TEST_F(RequestLogTest, AdvisesOfWritesThatStaySlow) {
   EXPECT_TRUE(IsClusterWell(problems));
 }
 
+TEST_F(RequestLogTest, AdvisesOfQuickWritesThatFallFarBehind) {
+  const std::uint64_t first = WallSeconds(clock_.WallNow());
+  for (std::uint64_t i = 0; i <= 120; ++i) {
+    const Visit visit = Enter("PutChunk", "events");
+    visit.trace->AddWrittenSecond(Epoch(first + (i / 4)));
+    clock_.passed += milliseconds(500);
+  }
+  const ClusterProblems problems = log_.Problems("node1");
+  ASSERT_THAT(problems, SizeIs(1));
+  EXPECT_THAT(problems[0].text, HasSubstr("those to bucket events are 3"));
+  EXPECT_TRUE(IsClusterWell(problems));
+  clock_.passed += seconds(10);
+  EXPECT_THAT(log_.Problems("node1"), IsEmpty());
+}
+
 TEST_F(RequestLogTest, AdvisesOfAWriteThatDoesNotEnd) {
   const Visit query = Enter("Query", "events");
   clock_.passed = seconds(1);
