@@ -342,9 +342,18 @@ std::optional<EventLevel> LevelOfName(std::string_view name) {
   if (name.size() == 1 || (IsDigit(name[1]) && (name[0] == 'D' || name.size() >= 5))) {
     return LevelOfLetter(AsciiUpper(name[0]));
   }
-  // "ERROR+2", "DEBUG1", "Informational"
-  const auto longer = std::ranges::find_if(kLevelWords, [name](const LevelWord& one) {
-    return one.kind != WordKind::kExact && IsSameLetters(name.substr(0, one.word.size()), one.word);
+  // Syslog's name, plurals, and Java's translations.
+  constexpr auto kLongerWords = std::to_array<std::string_view>(
+      {"informational", "infos", "informazioni", "INFORMACIÓN", "warnings", "warnung", "errors",
+       "errore", "erreur", "fatale", "debugging"});
+  // "ERROR+2" and "DEBUG1", but not "infant".
+  const auto longer = std::ranges::find_if(kLevelWords, [&](const LevelWord& one) {
+    if (one.kind == WordKind::kExact || !IsSameLetters(name.substr(0, one.word.size()), one.word)) {
+      return false;
+    }
+    const char next = name[one.word.size()];
+    const bool continues_word = IsLetterByte(next) || static_cast<unsigned char>(next) >= 0x80;
+    return !continues_word || IsAmongWords(name, kLongerWords);
   });
   return longer == kLevelWords.end() ? std::nullopt : std::optional(longer->level);
 }

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstddef>
+#include <string>
 #include <utility>
 
 #include "base/text/ascii.h"
@@ -92,6 +93,27 @@ std::optional<LineRequest> RequestBehindPath(std::string_view line) {
   return MillisecondsOfText(rest).has_value() ? std::nullopt : RequestFromStatusOn(rest);
 }
 
+// Whether `text` begins with a status and the first word of its name, as in "404 Not Found".
+bool NamesItsStatus(std::string_view text) {
+  constexpr std::string_view kNames =
+      "|100 continue|101 switching|102 processing|103 early|200 ok|201 created|202 accepted|203 non"
+      "|204 no|205 reset|206 partial|207 multi|208 already|226 im|300 multiple|301 moved|302 found"
+      "|302 moved|303 see|304 not|305 use|307 temporary|308 permanent|400 bad|401 unauthorized"
+      "|402 payment|403 forbidden|404 not|405 method|406 not|407 proxy|408 request|409 conflict"
+      "|410 gone|411 length|412 precondition|413 content|413 payload|413 request|414 request"
+      "|414 uri|415 unsupported|416 range|416 requested|417 expectation|418 i|421 misdirected"
+      "|422 unprocessable|423 locked|424 failed|425 too|426 upgrade|428 precondition|429 too"
+      "|431 request|451 unavailable|499 client|500 internal|501 not|502 bad|503 service|504 gateway"
+      "|505 http|506 variant|507 insufficient|508 loop|509 bandwidth|510 not|511 network|";
+  std::string sought = "|";
+  sought.append(TakeUntil(&text, ' ')).append(" ");
+  for (const char c : text) {
+    if (AsciiLower(c) == AsciiUpper(c)) break;
+    sought += AsciiLower(c);
+  }
+  return kNames.find(sought.append("|")) != std::string_view::npos;
+}
+
 }  // namespace
 
 std::optional<int> HttpStatusOfText(std::string_view text) {
@@ -132,8 +154,9 @@ std::optional<LineRequest> RequestOfLine(std::string_view line) {
   const std::size_t at = line.find(kCompleted);
   if (at == line.npos) return std::nullopt;
   const std::string_view rest = line.substr(at + kCompleted.size());
-  // The name of the status follows, unlike in "Completed 500 jobs".
-  if (rest.size() < 5 || AsciiLower(rest[4]) == rest[4]) return std::nullopt;
+  // "Completed 512 Orders" and "Completed 404 not-yet-paid orders" report no request.
+  if (rest.size() < 5 || AsciiLower(rest[4]) == rest[4] || !NamesItsStatus(rest))
+    return std::nullopt;
   return RequestFromStatusOn(rest);
 }
 

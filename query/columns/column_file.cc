@@ -27,6 +27,9 @@ constexpr std::uint8_t kHidesMembers = 4;
 constexpr std::uint8_t kIsInAllRows = 8;
 constexpr std::uint8_t kHasMarks = 16;
 constexpr std::uint8_t kHasSearchPart = 32;
+// Of a log column: it has the corrections of release 0.8.0. Release 0.7.0 ignores and drops the
+// flag.
+constexpr std::uint8_t kIsCorrected = 64;
 // The flags of a block.
 constexpr std::uint8_t kIsOldBlock = 1;
 constexpr std::uint8_t kHasSearchParts = 2;
@@ -134,6 +137,11 @@ bool TakeFields(Decoder* decoder, const ColumnBlock& block, std::uint64_t origin
     if (field.path.empty() || !IsInside(field.part, block) || !IsInside(field.marks, block) ||
         !IsInside(field.search, block) || field.form > ColumnValues::Form::kNumbers) {
       return false;
+    }
+    // Queries then read the events, and have the column built again.
+    if ((flags & kIsCorrected) == 0 && LogColumnAt(field.path).has_value()) {
+      field.form = ColumnValues::Form::kLeftOut;
+      field.part = field.marks = field.search = {.offset = block.offset};
     }
   }
   return !decoder->failed();
@@ -244,7 +252,9 @@ Bytes EncodeFieldTable(const BlockFields& fields, std::uint64_t offset) {
     PutVarint(&table, field.path.size());
     for (const std::string& name : field.path) PutString(&table, name);
     PutFixed(&table, static_cast<std::uint8_t>(field.form));
-    PutFixed(&table, static_cast<std::uint8_t>((field.has_objects ? kHasObjects : 0) |
+    const bool is_computed = LogColumnAt(field.path).has_value();
+    PutFixed(&table, static_cast<std::uint8_t>((is_computed ? kIsCorrected : 0) |
+                                               (field.has_objects ? kHasObjects : 0) |
                                                (field.has_lists ? kHasLists : 0) |
                                                (field.hides_members ? kHidesMembers : 0) |
                                                (field.is_in_all_rows ? kIsInAllRows : 0) |

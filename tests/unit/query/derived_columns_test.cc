@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/random.h"
 #include "query/columns/block_merge.h"
 #include "query/columns/column_maker.h"
@@ -112,6 +113,25 @@ TEST(DerivedColumnsTest, ABlockGetsTheColumnsOfLogLinesOnceQueriesUseThem) {
             .answer,
         AskBlock("SELECT count(*) FROM events WHERE false", chunks, {}).answer);
   }
+}
+
+TEST(DerivedColumnsTest, ALogColumnOfRelease7IsBuiltAgain) {
+  const std::vector<TestChunk> chunks = {{.events = "{\"level\":\"infant\"}\n"}};
+  const std::string sql = "SELECT count(_level) FROM events";
+  const std::vector<FieldPath> used = FieldsInUse(*ParseSql(sql, {}).value());
+  BlockInMemory old = BlockOfChunks({{.events = "{\"level\":\"info\"}\n"}}, ColumnMaker(used));
+  Bytes table = DecodeChunkValue(old.bytes.substr(old.block.table.offset)).value();
+  const std::string& name = used.at(0).parts.at(0);
+  table.at(table.find(name) + name.size() + 1) &= ~64;  // its flags follow its form
+  old.block.table = AppendPart(EncodeChunkValue(table), 0, &old.bytes);
+  old.block.size = old.bytes.size();
+  const std::string none = AskBlock(sql, chunks, {}).answer;
+  EXPECT_EQ(AskBlock(sql, chunks, old).answer, none);
+  EXPECT_EQ(FindLeftOut(old, used).value(), used);
+  const BlockAnswer rebuilt =
+      AskBlock(sql, chunks, MergeBlocks(old, BlockOfChunks(chunks, ColumnMaker(used))).value());
+  EXPECT_EQ(rebuilt.answer, none);
+  EXPECT_EQ(rebuilt.by_events, 0U);
 }
 
 TEST(DerivedColumnsTest, AnswersForMembersAndElementsAsEventsDo) {
