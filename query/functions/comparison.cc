@@ -43,13 +43,20 @@ std::int64_t TimeBeside(const Operand& side, const Operand& other, std::int64_t 
   if (!side.may_be_date() || !other.is_date_literal() || other.of.kind != Kind::kText) return time;
   const std::int64_t date = TimeOfText(other.value.text.substr(0, kDateBytes)).value_or(time);
   if (side.of.op == Op::kSlot && side.value.kind == Kind::kText) return date;
-  if (warnings != nullptr && (*side.time() <=> date) != (*side.time() <=> time)) {
+  if (warnings != nullptr && side.time() && (*side.time() <=> date) != (*side.time() <=> time)) {
     warnings->Add(
         "a date from a field is compared with a time of day, which PostgreSQL ignores "
         "beside a date; write ::date or ::timestamptz",
         1);
   }
   return time;
+}
+
+// The string "infinity" ends an open interval. It equals no time, because keys have its hash.
+std::optional<std::int64_t> ComparedTime(const Operand& one, bool for_equality) {
+  const std::optional<std::int64_t> time = one.time();
+  if (time || for_equality || one.value.kind != Kind::kText) return time;
+  return TimeOfInfinity(one.value.text);
 }
 
 bool IsJsonOperand(const Operand& one) {
@@ -117,8 +124,8 @@ std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_
   const bool are_texts = a.value.kind == Kind::kText && b.value.kind == Kind::kText;
   const bool has_time = (a.value.kind == Kind::kTime) != (b.value.kind == Kind::kTime);
   if (has_time || (are_texts && a.may_be_time() && b.may_be_time())) {
-    const std::optional<std::int64_t> first = a.time();
-    const std::optional<std::int64_t> second = first ? b.time() : std::nullopt;
+    const std::optional<std::int64_t> first = ComparedTime(a, for_equality);
+    const std::optional<std::int64_t> second = first ? ComparedTime(b, for_equality) : std::nullopt;
     if (second) {
       return Compare(Value::Time(TimeBeside(b, a, *first, warnings)),
                      Value::Time(TimeBeside(a, b, *second, warnings)));

@@ -72,7 +72,7 @@ bool IsOtherSpellingOfTime(std::string_view text, bool for_equality) {
   static const auto* const short_form =
       new RE2(R"(\d{4}-\d\d?-\d\d?|\d:[0-5]\d:[0-5]\d|[0-2]?\d:[0-5]\d)");
   static const auto* const other_form =
-      new RE2(R"((?i)epoch|-?infinity|\d{4}-\d\d?-\d\d?[ T]\d\d?:\d\d.*|)"
+      new RE2(R"((?i)epoch|\d{4}-\d\d?-\d\d?[ T]\d\d?:\d\d.*|)"
               R"((\d\d?[/.]\d\d?[/.]|\d\d? [a-z]{3,9} |[a-z]{3,9} \d\d?,? )\d{4}( .*)?)");
   const re2::StringPiece piece(text.data(), text.size());
   return RE2::FullMatch(piece, *short_form) ||
@@ -445,6 +445,8 @@ void ExpressionReader::Unify(const std::vector<Expression*>& values, Expression*
   for (Expression* value : values) {
     if (typed == values.end() || !IsLiteral(*value)) continue;
     // A string that spells no such value stays a string: coalesce(max(time), 'never').
+    // So does 'infinity', which inequalities read as a time, and which results show as it is.
+    if (choice->op != Op::kCall && TimeOfInfinity(value->constant.text)) continue;
     const Expression& like = **typed;
     const Status coerced = like.element
                                ? CoerceToArray(value, *like.element)

@@ -7,6 +7,7 @@
 #include "base/time/event_time.h"
 #include "query/plan/query_edits.h"
 #include "query/result/result_memory.h"
+#include "query/values/time_text.h"
 
 namespace carillon::sql {
 namespace {
@@ -20,6 +21,12 @@ constexpr std::uint32_t BitOfKind(Kind kind) {
 int OrderInline(const Value& a, const Value& b) {
   if (a.kind != b.kind || (a.kind != Kind::kTime && a.kind != Kind::kInteger)) return Order(a, b);
   return a.integer < b.integer ? -1 : a.integer > b.integer ? 1 : 0;
+}
+
+// The time that a string is in an inequality.
+std::optional<std::int64_t> TimeInRange(std::string_view text) {
+  const std::optional<std::int64_t> time = TimeOfText(text);
+  return time ? time : TimeOfInfinity(text);
 }
 
 // Turns an expression over the joined row into one over the rows of its only table.
@@ -140,7 +147,7 @@ Status JoinIndex::ReadColumn(Bound* bound, Poller* poller) {
     const Value& value = rows_[row][bound->column];
     if (value.is_null()) continue;
     const bool may_be_time = value.kind == Kind::kText && bound->own->kind == Kind::kNull;
-    const std::optional<std::int64_t> time = may_be_time ? TimeOfText(value.text) : std::nullopt;
+    const std::optional<std::int64_t> time = may_be_time ? TimeInRange(value.text) : std::nullopt;
     bound->kinds |= BitOfKind(time ? Kind::kTime : value.kind);
     if (!time) continue;
     if (bound->converted.empty()) {
@@ -289,7 +296,7 @@ std::optional<Value> JoinIndex::SearchedValue(const Bound& bound, const Value& v
   if (value.kind == Kind::kTime) {
     is_ordered = is_field || !has(Kind::kText);
   } else if (value.kind == Kind::kText && has(Kind::kTime)) {
-    const std::optional<std::int64_t> time = TimeOfText(value.text);
+    const std::optional<std::int64_t> time = TimeInRange(value.text);
     is_ordered = time && !has(Kind::kText) && (are_fields || bound.converted.empty());
     searched = Value::Time(time.value_or(0));
   } else if (value.kind == Kind::kText) {

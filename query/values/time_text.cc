@@ -296,8 +296,15 @@ std::optional<Value> ParseInterval(std::string_view text) {
   return sum.is_null() ? std::nullopt : std::optional(sum);
 }
 
+std::optional<std::int64_t> TimeOfInfinity(std::string_view text) {
+  if (text == "-infinity" || text == "-Infinity") return DaysSince1970(1, 1, 1) * kDayUs;
+  if (text != "infinity" && text != "Infinity") return std::nullopt;
+  return DaysSince1970(10'000, 1, 1) * kDayUs - 1;
+}
+
 std::optional<Value> ParseTime(std::string_view text) {
   std::optional<std::int64_t> time = TimeOfText(text);
+  if (!time) time = TimeOfInfinity(text);
   if (time) return Value::Time(*time);
   if (text == "epoch") return Value::Time(0);
   if (text.size() == 8 && std::ranges::all_of(text, IsDigit)) {

@@ -27,8 +27,11 @@ std::optional<Value> ParseInterval(std::string_view text);
 // at 30 days a month. Null: the interval is too long to represent.
 Value IntervalOf(double months, double micros);
 
-// Parses "2026-12-24 10:00", "20261224", "1766544000", or "epoch". nullopt: another form, a Unix
-// time before 1973 other than 0, or digits that look like a date with a time of day.
+// Returns the last microsecond of the year 9999 for "infinity", and the first of the year 1 for
+// "-infinity". nullopt: any other text.
+std::optional<std::int64_t> TimeOfInfinity(std::string_view text);
+// Parses "2026-12-24 10:00", "20261224", "1766544000", "epoch", or "infinity". nullopt: another
+// form, a Unix time before 1973 other than 0, or digits that look like a date with a time of day.
 std::optional<Value> ParseTime(std::string_view text);
 // Returns the zone name in a time such as "2026-12-24 10:00 Europe/Berlin"; empty: there is none.
 // Only names with a slash count, because PostgreSQL reads an abbreviation such as CET as a fixed
