@@ -9,6 +9,8 @@ namespace {
 constexpr std::size_t kMaxMinuteBlocks = 240;  // of a bucket
 constexpr std::size_t kBytesOfEntry = 200;
 constexpr Duration kRemakeAfter = std::chrono::minutes(10);
+constexpr Duration kWritesHaveStoppedAfter = std::chrono::seconds(15);
+constexpr std::uint64_t kManyOutdatedSeconds = 300;  // single late events outdate fewer
 
 EpochRange CommonSeconds(const EpochRange& a, const EpochRange& b) {
   const Epoch first = std::max(a.first, b.first);
@@ -34,6 +36,7 @@ void CountCache::HandleNews(const Feed::News& news) {
                            bucket.minutes.lower_bound(minutes.limit.value()));
       for (auto hour = bucket.hours.lower_bound(WholeHoursOf(range).first.value());
            hour != bucket.hours.end() && hour->first < range.limit.value(); ++hour) {
+        hour->second.unchanged_since.reset();
         hour->second.outdated.Add(
             CommonSeconds(minutes, SecondsOfBlock(hour->first, kStepOfHours)));
       }
@@ -107,14 +110,20 @@ CountCache::Entries CountCache::Find(const std::string& bucket, std::uint64_t st
   return found;
 }
 
-void CountCache::EraseCached(const std::string& bucket, Instant now, EpochSet* hours) {
+bool CountCache::EraseCached(const std::string& bucket, Instant now, EpochSet* hours) {
   const std::lock_guard lock(mutex_);
   hours->Erase(EpochsFrom(0, first_kept_));
-  for (const auto& [first, hour] : buckets_[bucket].hours) {
-    if (hour.outdated.empty() || now < hour.made_at + kRemakeAfter) {
-      hours->Erase(SecondsOfBlock(first, kStepOfHours));
+  bool waits = false;
+  for (auto& [first, hour] : buckets_[bucket].hours) {
+    if (!hour.outdated.empty() && now >= hour.made_at + kRemakeAfter) continue;
+    if (SecondsWithin(hour.outdated, kEveryEpoch) >= kManyOutdatedSeconds) {
+      if (!hour.unchanged_since) hour.unchanged_since = now;
+      if (now >= *hour.unchanged_since + kWritesHaveStoppedAfter) continue;
+      waits = true;
     }
+    hours->Erase(SecondsOfBlock(first, kStepOfHours));
   }
+  return waits;
 }
 
 void CountCache::Add(const std::string& bucket, std::uint64_t step, const ChangeWatch& watch,

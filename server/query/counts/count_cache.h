@@ -35,6 +35,8 @@ class CountCache {
     EpochSet outdated;
     bool is_compared = true;  // validated against its token since the change feed's last gap
     Instant made_at;
+    // When EraseCached first saw the block after its last change; nullopt: it has not seen it yet.
+    std::optional<Instant> unchanged_since;
   };
   using Entries = std::map<std::uint64_t, Entry>;  // by their first seconds
   // The time at which a read or a build of event counts began, on the monotonic clock and as Unix
@@ -72,8 +74,9 @@ class CountCache {
   // half is outdated. `step`, the resolution in seconds, selects the blocks of hours or of minutes.
   Entries Find(const std::string& bucket, std::uint64_t step, const EpochRange& range);
   // Erases from `hours` those whose counts need not be built: the cached block is up to date or was
-  // built recently, or the hour is too old to fit in the cache.
-  void EraseCached(const std::string& bucket, Instant now, EpochSet* hours);
+  // built recently, or the hour is too old to fit in the cache. A block with many outdated minutes,
+  // as after a load, is built again as soon as its writes have stopped. True: such a block waits.
+  bool EraseCached(const std::string& bucket, Instant now, EpochSet* hours);
   // Caches `made`, newly built blocks of event counts. Each block records the ttl by which its
   // events expire. An hour's block inherits the ttl of the block that it replaces, if that is
   // shorter, because the stored events may still expire by the shorter ttl.

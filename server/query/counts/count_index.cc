@@ -243,9 +243,9 @@ CountIndex::Progress CountIndex::AddSome(const std::string& bucket, const Fetch&
   for (const EpochRange& one : RangesWithin(call->occupied, call->Over(kStepOfHours))) {
     missing.Add(WholeHoursOf(one));
   }
-  cache_.EraseCached(bucket, store_->clock().Now(), &missing);
+  const bool waits = cache_.EraseCached(bucket, store_->clock().Now(), &missing);
   const EpochSet doubtful = DoubtfulSeconds(bucket);
-  Progress progress = Progress::kComplete;
+  Progress progress = waits ? Progress::kWaiting : Progress::kComplete;
   while (const std::optional<EpochRange> last = missing.LastIn(kEveryEpoch)) {
     const std::uint64_t day = (last->limit.value() - 1) / kDaySeconds;
     if (!fetch || doubtful.Overlaps(EpochsOfDay(day)) ||

@@ -49,7 +49,7 @@ class CountIndex {
       std::function<StatusOr<CountCache::Hours>(const std::string& bucket, std::uint64_t day)>;
   enum class Progress : std::uint8_t {
     kComplete,  // nothing more can be done now
-    kWaiting,   // for blocks that another node has not made yet
+    kWaiting,   // for blocks that another node has not made yet, or for writes to stop
     kAdded,     // blocks were added, and more may be missing
   };
   // Builds, or fetches from another node, the missing event counts of one day of a bucket: the
