@@ -195,7 +195,7 @@ StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
   } else if (lacks_memory && !query.cancelled->load()) {
     answer = AnswerInParts(parts_, request, query.cancelled, query.progress, answer.status());
   }
-  if (!answer.ok()) return answer;
+  if (!answer.ok()) return names.WithNearestType(answer.status());
   names.AddTo(&*answer);
   RETURN_IF_ERROR(sql::CheckAnswerSize(answer->result, options_.limits));
   for (std::string& warning : sql::WarningsOf(answer->result)) {

@@ -1,5 +1,6 @@
 #include "server/query/run/query_run.h"
 
+#include <algorithm>
 #include <functional>
 #include <tuple>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "server/query/run/column_reader.h"
 #include "server/query/run/query_warnings.h"
 #include "server/query/run/summary_readers.h"
+#include "server/query/run/table_names.h"
 
 namespace carillon {
 
@@ -47,6 +49,22 @@ std::string SqlOfShares(const sql::Views& views, const sql::Query& source,
   const auto view = views.find(source.view);
   if (view == views.end()) return text;
   return sql::SqlToRun({.sql = text, .is_of_version_4 = view->second.is_of_version_4});
+}
+
+// False also for the one row of aggregates over no events.
+bool ShowsMatches(const sql::Result& result) {
+  const auto is_something = [](const sql::Value& value) {
+    return !value.is_null() && (value.kind != sql::Kind::kInteger || value.integer != 0);
+  };
+  return result.rows.size() > 1 ||
+         (!result.rows.empty() && std::ranges::any_of(result.rows[0], is_something));
+}
+
+void WarnOfMisspeltTypes(const NodeContext& parts, bool has_matches, QueryState* state) {
+  for (std::string& text : WarningsOfMisspeltTypes(parts, *state->request, state->cancelled,
+                                                   *state->source, has_matches)) {
+    state->answer.warnings.push_back(std::move(text));
+  }
 }
 
 }  // namespace
@@ -215,15 +233,18 @@ StatusOr<QueryAnswer> QueryRun::AnswerInSlices(std::size_t slice_bytes, TimeSlic
   RETURN_IF_ERROR(Plan());
   TimeSlices slices(state_->SecondsToRead(), slice_bytes, std::move(count));
   sql::Warnings& warnings = state_->answer.result.warnings;
+  bool has_matches = false;
   for (bool has_more = true; has_more;) {
     RETURN_IF_ERROR(sql::WithPoll(limits_.poll, [&] { return ReadSlice(&slices); }));
     std::unique_ptr<sql::Partial> partial = std::move(state_->partial);
     state_->ClearPartial();
     warnings.Merge(std::exchange(*partial->warnings(), {}));
+    has_matches = has_matches || partial->rows() + partial->groups() > 0;
     has_more = slices.Advance(partial->memory());
     RETURN_IF_ERROR(take(std::move(partial)));
   }
   for (const std::string& warning : query_->warnings) warnings.Add(warning);
+  WarnOfMisspeltTypes(parts_, has_matches, state_.get());
   AddQueryWarnings(*query_, state_.get());
   return std::move(state_->answer);
 }
@@ -246,6 +267,7 @@ StatusOr<QueryAnswer> QueryRun::AnswerOnce() {
     ASSIGN_OR_RETURN(state_->answer.result,
                      sql::Finish(*query_, *state_->partial, state_->limits, finished));
   }
+  WarnOfMisspeltTypes(parts_, ShowsMatches(state_->answer.result), state_.get());
   AddQueryWarnings(*query_, state_.get());
   return std::move(state_->answer);
 }

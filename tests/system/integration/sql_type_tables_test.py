@@ -46,6 +46,19 @@ class TypeTablesTest(support.NodeTest):
             self.ask(f"SELECT count(DISTINCT user_id) FROM purchase WHERE {RECENT}")["warnings"],
             ["no event in the range has the field user_id; it belongs to another type: SignUp"])
 
+    def test_a_misspelt_type_is_named(self):
+        count = f"SELECT count(*) FROM events WHERE {RECENT} AND "
+        warning = "bucket events has no events of type 'purchse'; did you mean 'purchase'?"
+        for sql in (count + "type = 'purchse'", count + "type IN ('SignUp', 'purchse')",
+                    "SELECT count(*) FROM signup, events e WHERE e.type = 'purchse'"):
+            self.assertEqual(self.ask(sql)["warnings"], [warning], sql)
+        self.assertIn("did you mean the type purchase?",
+                      self.ask(f"SELECT count(*) FROM purchse WHERE {RECENT}")["detail"])
+        for absent in ("crash", "SignIn", "purchase2"):
+            self.assert_counts(count + f"type = '{absent}'", 0)
+        self.load([{"timestamp": self.first - 7200, "type": "purchse"}])
+        self.assert_counts(count + "type = 'purchse'", 0)
+
     def test_a_quiet_type_is_found_in_queries_views_and_alerts(self):
         quiet = "SELECT count(*) AS n FROM signup WHERE time > '-1m'"
         self.assert_counts(quiet, 0)
@@ -88,7 +101,8 @@ class TypeTablesTest(support.NodeTest):
         count = "SELECT count(*) FROM {} WHERE epoch BETWEEN 1 AND %d" % self.first
         self.assert_counts(count.format("jobs"), 5)
         self.assert_counts(f"SELECT ({count.format('jobs')})", 5)
-        self.assert_counts(count.format("bucket.jobs") + " AND type = 'jobs'", 0)
+        self.assertEqual(self.ask(count.format("bucket.jobs") + " AND type = 'jobs'")["rows"],
+                         [[0]])
         self.node.output("view", "create", "hours", "SELECT date_trunc('hour', time) AS t, "
                          "count(*) AS n FROM jobs GROUP BY t")
         self.assert_counts("SELECT sum(n) FROM hours WHERE t > '-1d'", 5)
