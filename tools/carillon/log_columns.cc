@@ -1,13 +1,67 @@
 #include "tools/carillon/log_columns.h"
 
+#include <set>
 #include <utility>
 #include <vector>
 
+#include <absl/strings/str_replace.h>
+#include <fmt/ranges.h>
+
 #include "base/text/controls.h"
+#include "query/events/field_check.h"
+#include "query/events/log_columns.h"
 #include "query/parser/log_definitions.h"
+#include "query/parser/sql.h"
 #include "tools/carillon/output/table.h"
 
 namespace carillon {
+namespace {
+
+// The fields that `columns` read, as a query names them.
+std::set<std::string> FieldsInDefinitions(const LogColumnDefinitions& columns) {
+  std::set<std::string> fields;
+  for (const auto& [name, definition] : columns) {
+    if (definition.empty()) continue;
+    const auto query = sql::ParseSql(fmt::format("SELECT ({}) FROM events", definition), {});
+    if (!query.ok()) continue;
+    for (const sql::FieldPath& path : sql::FieldsOf(**query)) {
+      if (sql::LogColumnAt(path.parts).has_value()) continue;
+      std::string field = "event";
+      for (const std::string& part : path.parts) {
+        const std::string quoted = absl::StrReplaceAll(part, {{"\"", "\"\""}});
+        field += "." + (path.folds ? NameInSql(part) : fmt::format("\"{}\"", quoted));
+      }
+      fields.insert(std::move(field));
+    }
+  }
+  return fields;
+}
+
+// A node warns only of the fields that a query itself names outside of coalesce, and only if it has
+// read the whole range. An error only ends this check.
+void WarnOfAbsentFields(Client* client, const std::string& bucket,
+                        const LogColumnDefinitions& columns) {
+  constexpr int kCheckedEvents = 10'000;
+  const std::set<std::string> fields = FieldsInDefinitions(columns);
+  if (fields.empty()) return;
+  SqlQuestion question;
+  question.sql = fmt::format(
+      "SELECT min(epoch)::text FROM (SELECT epoch FROM bucket.\"{}\" WHERE epoch >= 0 ORDER BY "
+      "time DESC "
+      "LIMIT {}) newest",
+      bucket, kCheckedEvents);
+  const StatusOr<SqlAnswer> first = client->Query(question);
+  if (!first.ok() || first->rows.empty()) return;
+  question.sql = fmt::format("SELECT count({}) FROM bucket.\"{}\" WHERE epoch >= {}",
+                             fmt::join(fields, "), count("), bucket, first->rows[0].at(0).text);
+  const StatusOr<SqlAnswer> counted = client->Query(question);
+  if (!counted.ok()) return;
+  for (const std::string& warning : counted->warnings) {
+    PrintWarning(fmt::format("of the newest events, {}", warning));
+  }
+}
+
+}  // namespace
 
 StatusOr<std::string> ConditionForBucket(Session* session, const std::string& bucket,
                                          const std::string& condition) {
@@ -25,6 +79,17 @@ EventOutput EventOutputOf(Session* session) {
           }};
 }
 
+void ShowReplacedLogColumns(const LogColumnDefinitions& before,
+                            const LogColumnDefinitions& changed) {
+  for (const auto& [name, definition] : changed) {
+    const auto old = before.find(name);
+    if (old == before.end() || old->second == definition) continue;
+    PrintError(fmt::format("{} the definition {}={}{}", definition.empty() ? "removed" : "replaced",
+                           name, EscapeControls(old->second),
+                           definition.empty() ? "" : "; to keep both, join them with coalesce"));
+  }
+}
+
 void ShowLogColumns(Client* client, const std::string& bucket,
                     const LogColumnDefinitions& columns) {
   std::vector<Table::Column> heads = {{"type"}};
@@ -37,10 +102,6 @@ void ShowLogColumns(Client* client, const std::string& bucket,
   heads.push_back({"event"});
   const std::size_t shown = heads.size();
   question.sql += ", left(event::text, 70)";
-  // A node warns only of the unknown fields that the query itself names.
-  for (const auto& [name, definition] : columns) {
-    if (!definition.empty()) question.sql += fmt::format(", ({}) IS NULL", definition);
-  }
   question.sql +=
       fmt::format(" FROM bucket.\"{}\" WHERE epoch >= 0 ORDER BY time DESC LIMIT 8", bucket);
   const StatusOr<SqlAnswer> answer = client->Query(question);
@@ -56,6 +117,7 @@ void ShowLogColumns(Client* client, const std::string& bucket,
   }
   fmt::print(stderr, "The newest events:\n{}\n", table.Render());
   for (const std::string& warning : answer->warnings) PrintWarning(warning);
+  WarnOfAbsentFields(client, bucket, columns);
   PrintError("stored events follow this change; the rows that views have stored stay as they are");
 }
 

@@ -15,6 +15,9 @@ StatusOr<std::string> ConditionForBucket(Session* session, const std::string& bu
 // Prints the events of the session's bucket: on a terminal as text, and otherwise unchanged.
 EventOutput EventOutputOf(Session* session);
 
+// Prints to standard error each definition in `before` that `changed` replaces or removes.
+void ShowReplacedLogColumns(const LogColumnDefinitions& before,
+                            const LogColumnDefinitions& changed);
 // Prints to standard error the values of the changed `columns` for some recent events of `bucket`.
 void ShowLogColumns(Client* client, const std::string& bucket, const LogColumnDefinitions& columns);
 

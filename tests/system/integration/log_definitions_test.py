@@ -47,6 +47,16 @@ class LogDefinitionsTest(support.NodeTest):
             sql = f"SELECT {name} FROM events WHERE {RECENT} ORDER BY n"
             self.assertEqual(self.values(sql), wanted)
 
+    def test_a_replaced_definition_and_a_misspelt_field_are_reported(self):
+        self.fill(self.start(), [{"spent": 1.5}, {"upstream": 0.25}] * 45)
+        first = "_duration_ms=coalesce(spent * 1000, _duration_ms)"
+        for _ in range(2):
+            self.assertNotRegex(self.define(first), "replaced|warning")
+        second = self.define(first.replace("spent", "upstraem"))
+        self.assertIn(f"replaced the definition {first};", second)
+        self.assertIn("the field upstraem; did you mean upstream?", second)
+        self.assertIn("removed the definition _duration_ms=", self.define("_duration_ms="))
+
     def test_queries_readers_and_deletions_follow_a_definition(self):
         self.fill(self.start_ring(2)[0], [{"grade": "FATAL", "msg": "a"}, {"level": "error"},
                                           {"grade": "FATAL", "_level": "debug"}])

@@ -342,8 +342,11 @@ Outcome RunSet(Session* session, const BucketOptions& options) {
   ASSIGN_OR_RETURN(Client* const client, session->client());
   bool is_longer = false;
   bool keeps_space = false;
+  NamedBucket before;
+  if (change.ttl_seconds || !change.log_columns.empty()) {
+    ASSIGN_OR_RETURN(before, session->FindBucket(options.name));
+  }
   if (change.ttl_seconds) {
-    ASSIGN_OR_RETURN(const NamedBucket before, session->FindBucket(options.name));
     RETURN_IF_ERROR(CheckShorterTtl(session, before, *change.ttl_seconds, options.yes));
     is_longer = IsLongerTtl(*change.ttl_seconds, before.properties.ttl_seconds);
     keeps_space = IsLongerTtl(before.properties.ttl_seconds, *change.ttl_seconds) &&
@@ -356,6 +359,7 @@ Outcome RunSet(Session* session, const BucketOptions& options) {
         bucket.name));
   }
   RETURN_IF_ERROR(CheckDefinitionsTaken(change, bucket));
+  ShowReplacedLogColumns(before.properties.log_columns, change.log_columns);
   if (!change.log_columns.empty()) ShowLogColumns(client, bucket.name, change.log_columns);
   if (is_longer) WarnOfLongerTtl(session, client, bucket);
   if (keeps_space) {
