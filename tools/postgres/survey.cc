@@ -1,9 +1,12 @@
 // carillon_survey(server, seconds): the tables and columns that the events of a server need, for
 // carillon_refresh (carillon--1.0--1.1.sql).
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <map>
+#include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "base/text/json_writer.h"
@@ -33,7 +36,9 @@ struct Survey {
   long long events = 0;
   bool omits_fields = false;
   std::map<std::string, FieldSurvey> types = {{kAllTypes, {}}};
-  std::vector<TableColumn> columns;  // of one type
+  std::map<std::string, long long> events_of_type;
+  std::map<std::string, std::string> tables;  // their names, by type
+  std::vector<TableColumn> columns;           // of one type
 
   void Ask(std::string_view what, std::string_view behind, const std::string& parameters = "[]") {
     Question question{.has_conditions = true, .parameters = parameters};
@@ -56,7 +61,10 @@ bool FindTypes(Survey* survey, long long seconds) {
     survey->events += FirstNumberOf(row);
     Protected([&] {
       const std::vector<Cell>* cells = survey->cells.Read(row);
-      if (cells != nullptr) survey->types.try_emplace(std::string(cells->at(1).text));
+      if (cells == nullptr) return;
+      const std::string type(cells->at(1).text);
+      survey->types.try_emplace(type);
+      survey->events_of_type[type] = FirstNumberOf(row);
     });
   }
   return true;
@@ -106,6 +114,31 @@ void SampleFields(Survey* survey, const std::string& type) {
   }
 }
 
+// Of the types with one name, that with the most events keeps it, and the others get a number.
+void NameTables(Survey* survey) {
+  const auto name_of = [](const std::string& type, const std::string& suffix) {
+    const std::string name = type == kAllTypes ? "events" : PlainName(type);
+    return name.substr(0, NAMEDATALEN - 1 - suffix.size()) + suffix;
+  };
+  std::vector<std::string> types;
+  types.reserve(survey->types.size());
+  for (const auto& one : survey->types) types.push_back(one.first);
+  std::ranges::stable_sort(types, std::greater(), [&](const std::string& type) {
+    return std::tuple(type == kAllTypes, survey->events_of_type[type], type == name_of(type, ""));
+  });
+  std::set<std::string> taken;
+  std::vector<std::string> rarer;
+  for (const std::string& type : types) {
+    if (!taken.insert(survey->tables[type] = name_of(type, "")).second) rarer.push_back(type);
+  }
+  for (const std::string& type : rarer) {
+    std::string& name = survey->tables[type];
+    for (int number = 2; !taken.insert(name).second; ++number) {
+      name = name_of(type, std::string("_").append(std::to_string(number)));
+    }
+  }
+}
+
 Datum TextOf(std::string_view text) {
   return PointerGetDatum(cstring_to_text_with_len(text.data(), static_cast<int>(text.size())));
 }
@@ -114,7 +147,7 @@ Datum TextOf(std::string_view text) {
 void AddRows(ReturnSetInfo* result, Survey* survey, const std::string& type) {
   char table[NAMEDATALEN];
   Protected([&] {
-    strlcpy(table, type == kAllTypes ? "events" : PlainName(type).c_str(), sizeof(table));
+    strlcpy(table, survey->tables[type].c_str(), sizeof(table));
     survey->columns = TableColumnsOf(survey->types[type]);
   });
   for (const TableColumn& column : survey->columns) {
@@ -157,6 +190,7 @@ Datum carillon_survey(PG_FUNCTION_ARGS) {
                             "a column from the column event",
                             bucket));
   }
+  Protected([&] { NameTables(survey); });
   for (const auto& one : survey->types) {
     AddRows(reinterpret_cast<ReturnSetInfo*>(fcinfo->resultinfo), survey, one.first);
   }

@@ -71,6 +71,15 @@ class ColumnsTest(postgres.PostgresTest):
         self.assertIn(0.5, [off % 1 for off, in self.rows("SELECT off FROM sales")])
         self.assertEqual(self.rows("SELECT sum(discount) FROM discounts"), [(25.5,)])
 
+    def test_the_type_with_the_most_events_gets_the_name(self):
+        self.load([{"n": 1}] * 5 + [{"type": "WEB", "n": 2}, {"type": "web_2", "n": 3}])
+        self.open()
+        sums = "SELECT (SELECT sum(n) FROM web), (SELECT n FROM web_2), (SELECT min(n) FROM web_3)"
+        self.assertEqual(self.rows(sums), [(5, 3, 2)])
+        self.load([{"type": "WEB", "n": 2}] * 10)
+        self.refresh()
+        self.assertEqual(self.rows(sums), [(5, 3, 2)], "a table keeps its type")
+
     def test_the_field_of_an_incident_gets_a_column(self):
         self.load([{"ms": 1, "error": "timeout"}] * 500 + [{"ms": "n/a", "once": True}], ago=600)
         self.load([{"ms": 1}] * 5000)
