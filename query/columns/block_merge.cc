@@ -76,7 +76,6 @@ StatusOr<BlockInMemory> MergeBlocks(const BlockInMemory& base, const BlockInMemo
   merged.block.has_log_columns = base.block.has_log_columns || more.block.has_log_columns;
   Bytes* const out = &merged.bytes;
   ASSIGN_OR_RETURN(merged.block.times, CopyColumn(base, base.block.times, out));
-  ASSIGN_OR_RETURN(merged.block.texts, CopyColumn(base, base.block.texts, out));
   BlockFields fields;
   for (auto& [path, one] : chosen) {
     ColumnBlock::Field& field = fields.emplace_back(std::move(one.field));

@@ -106,7 +106,7 @@ void PutEntry(const ColumnBlock& block, Bytes* out) {
   PutFixed(out, static_cast<std::uint8_t>((block.is_old ? kIsOldBlock : 0) |
                                           (block.has_search_parts ? kHasSearchParts : 0) |
                                           (block.has_log_columns ? kHasLogColumns : 0)));
-  PutEntry(block.texts, out);
+  PutEntry(FilePart{.offset = block.offset}, out);  // no texts
 }
 
 bool IsInside(const FilePart& part, const ColumnBlock& block) {
@@ -205,14 +205,13 @@ bool TakeBlock(Decoder* decoder, ByteSpan trailer, ColumnBlock* block) {
   block->is_old = (flags & kIsOldBlock) != 0;
   block->has_search_parts = (flags & kHasSearchParts) != 0;
   block->has_log_columns = (flags & kHasLogColumns) != 0;
-  block->texts = is_current ? TakePart(decoder) : FilePart{.offset = block->offset};
+  if (is_current) TakePart(decoder);  // the texts, which releases up to 0.7.0 write
   return !decoder->failed();
 }
 
 bool IsSound(const ColumnBlock& block, std::uint64_t file_bytes) {
   return block.size <= file_bytes && block.offset <= file_bytes - block.size &&
-         IsInside(block.times, block) && IsInside(block.table, block) &&
-         IsInside(block.texts, block);
+         IsInside(block.times, block) && IsInside(block.table, block);
 }
 
 }  // namespace
@@ -235,7 +234,6 @@ ChunkInfo ColumnBlock::InfoOf(const Chunk& chunk) const {
 void ColumnBlock::MoveTo(std::uint64_t new_offset) {
   table.offset += new_offset - offset;
   times.offset += new_offset - offset;
-  texts.offset += new_offset - offset;
   offset = new_offset;
 }
 

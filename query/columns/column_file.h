@@ -18,9 +18,6 @@
 namespace carillon::sql {
 
 inline constexpr std::size_t kMaxBlockChunks = 65'536;
-// A *tiny* chunk has at most this many bytes of events. A block also stores the text of its tiny
-// chunks, because fetching such a chunk by its key costs more than searching it.
-inline constexpr std::size_t kTinyChunkBytes = 8 << 10;
 
 // Why a column is null in a row whose event has the field: the value is JSON null, or it is an
 // object, whose members have their own columns. kNoMark: neither.
@@ -56,11 +53,8 @@ struct ColumnBlock {
   std::vector<ChunkKey> names;  // each distinct dc, cell, type, and subtype; other members are 0
   FilePart times;               // kNumbers: microseconds since the begin of the event's second
   FilePart table;               // of its fields
-  // A dictionary-encoded column with one row for each chunk. The row holds the chunk's events as
-  // NDJSON text if they take at most kTinyChunkBytes. The block may lack this column (size 0).
-  FilePart texts = {};
-  // The block has a format before version 4. It lacks the text of small chunks (`texts`), the
-  // RowMarks that tell JSON null from a missing field, and columns for fields that hold objects.
+  // The block has a format before version 4. It lacks the RowMarks that tell JSON null from a
+  // missing field, and columns for fields that hold objects.
   bool is_old = false;
   // Some field has a search part, so the block's file needs format version 5.
   bool has_search_parts = false;

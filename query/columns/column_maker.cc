@@ -108,8 +108,6 @@ struct ColumnMaker::State {
   std::vector<ChunkKey> names;
   std::map<ChunkKey, std::uint32_t> name_indexes;
   std::vector<std::int64_t> times;
-  FieldColumn texts;  // a row for each chunk
-  bool has_texts = false;
   bool makes_search_parts = true;
   Scratch scratch;
   std::array<std::string_view, std::size(kTimeNames)> told;  // tokens of this event
@@ -350,7 +348,6 @@ std::uint32_t ColumnMaker::State::IndexOfName(ChunkKey key) {
 
 void ColumnMaker::State::Flush() {
   for (Member& member : members) member.column.Flush();
-  texts.Flush();
   flushed_rows = rows;
 }
 
@@ -367,7 +364,6 @@ void ColumnMaker::State::DropChunk(std::size_t first_row) {
 
 bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
   if (ndjson.size() > kMaxRawBytes) return false;
-  const ByteSpan text = ndjson;
   const std::size_t raw_bytes = ndjson.size();
   const std::size_t before = state_->rows;
   state_->old_members = state_->members.size();
@@ -380,9 +376,6 @@ bool ColumnMaker::Add(const ChunkInfo& chunk, ByteSpan ndjson) {
       return false;
     }
     ndjson.remove_prefix(std::min(ndjson.size(), line.size() + 1));
-  }
-  if (raw_bytes <= kTinyChunkBytes) {
-    state_->has_texts = state_->texts.Add(state_->chunks.size(), {.bytes = text});
   }
   const std::string key = ToString(chunk.key);
   state_->chunks.push_back({.key_hash = Hash64(key),
@@ -457,8 +450,6 @@ void ColumnMaker::State::Clear() {
   names.clear();
   name_indexes.clear();
   times.clear();
-  texts = FieldColumn();
-  has_texts = false;
   if (members.size() > kManyPaths / 2) {
     members.clear();
     members.emplace_back();
@@ -492,8 +483,6 @@ ColumnBlock ColumnMaker::Finish(std::uint64_t offset, Bytes* file,
     fields.back().search = AppendPart(one.column.search, origin, file);
     block.has_search_parts = block.has_search_parts || !one.column.search.empty();
   }
-  block.texts = append(state_->has_texts ? state_->texts.EncodeWithoutFilters(state_->chunks.size())
-                                         : EncodedColumn());
   block.table = AppendPart(EncodeFieldTable(fields, offset), origin, file);
   block.size = origin + file->size() - offset;
   block.chunks = std::move(state_->chunks);

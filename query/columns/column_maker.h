@@ -17,8 +17,7 @@ namespace carillon::sql {
 // that repeat a value in many fields exceed that. Beyond the limit, the largest columns keep only
 // their search filters, and then the largest filters are dropped.
 //
-// Memory: the distinct values of a block, 8 bytes for each value, and the events of the chunks with
-// at most kTinyChunkBytes.
+// Memory: the distinct values of a block, and 8 bytes for each value.
 class ColumnMaker {
  public:
   // A block is full once it reaches one of these limits.

@@ -191,7 +191,7 @@ bool AreIds(std::span<const Word> words) {
   });
 }
 
-enum class PageFilters : std::uint8_t { kNone, kInHead, kWithGrams };
+enum class PageFilters : std::uint8_t { kInHead, kWithGrams };
 
 EncodedColumn EncodeWords(std::span<const Word> words, std::span<const std::uint32_t> codes,
                           PageFilters filters) {
@@ -209,7 +209,7 @@ EncodedColumn EncodeWords(std::span<const Word> words, std::span<const std::uint
     words = words.subspan(some.size());
     const Bytes page = WordPage::Encode(some);
     writer.PutPiece(page);
-    const bool has_filters = filters != PageFilters::kNone && page.size() >= kLeastFilteredBytes;
+    const bool has_filters = page.size() >= kLeastFilteredBytes;
     const bool has_values = has_filters && !AreSentences(some);
     const bool has_trigrams = has_filters && !AreIds(some);
     PutString(writer.head(), has_values ? EncodeValueFilter(some, kKeptFilterBits) : "");
@@ -301,10 +301,6 @@ EncodedColumn FieldColumn::Encode(std::size_t rows, bool with_search_part) const
   }
   return EncodeWords(words, codes,
                      with_search_part ? PageFilters::kWithGrams : PageFilters::kInHead);
-}
-
-EncodedColumn FieldColumn::EncodeWithoutFilters(std::size_t rows) const {
-  return EncodeWords(Words(), Codes(rows), PageFilters::kNone);
 }
 
 EncodedColumn FieldColumn::EncodeFilters(std::size_t rows) const {

@@ -40,12 +40,9 @@ class FieldColumn {
   // postpones this, because a batch of lookups is faster than single ones.
   void Flush();
 
-  // The three Encode functions write a column of `rows` rows. Requires: `rows` includes all added
+  // The two Encode functions write a column of `rows` rows. Requires: `rows` includes all added
   // rows, and Flush was called after the last Add.
   EncodedColumn Encode(std::size_t rows, bool with_search_part) const;
-  // Encodes a dictionary-encoded column (kWords) without Bloom or trigram filters, for strings that
-  // are never compared.
-  EncodedColumn EncodeWithoutFilters(std::size_t rows) const;
   // Encodes a column without its values (kLeftOut). It has only a Bloom filter and a trigram filter
   // for each fixed-size range of rows, with which a search can rule out that range.
   EncodedColumn EncodeFilters(std::size_t rows) const;

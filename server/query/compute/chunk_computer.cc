@@ -19,24 +19,6 @@
 #include "server/query/compute/compute_pieces.h"
 
 namespace carillon {
-namespace {
-
-// Fewer chunks of a block are read by their keys, which costs less than a page of texts.
-constexpr std::size_t kLeastTexts = 8;
-
-// The texts that a block has of `chunks`, loaded. nullopt: they are read by their keys.
-StatusOr<std::optional<sql::ColumnValues>> LoadTexts(const sql::ColumnBlock& block,
-                                                     std::span<const std::uint32_t> chunks,
-                                                     const sql::ReadPart* read) {
-  if (block.texts.size == 0 || chunks.size() < kLeastTexts) return std::nullopt;
-  ASSIGN_OR_RETURN(sql::ColumnValues texts,
-                   sql::ColumnValues::Open(read, sql::ColumnValues::Form::kWords, block.texts,
-                                           block.chunks.size()));
-  RETURN_IF_ERROR(texts.Load(chunks));
-  return texts;
-}
-
-}  // namespace
 
 // A task in progress. Threads take its pieces in turn, and the last thread reports the result.
 class ChunkComputer::Job {
@@ -142,21 +124,13 @@ class ChunkComputer::Job {
     }
   }
 
-  // Asks for a block to get the query's fields, or the text of its tiny chunks, unless its filters
-  // were good enough: they left only `left` of the `asked` chunks to be read as events.
+  // Asks for a block to get the query's fields, unless its filters were good enough: they left
+  // only `left` of the `asked` chunks to be read as events.
   void ReportLacking(const ComputePiece& piece, const sql::ColumnScan& scan, std::size_t asked,
                      std::size_t left) const {
     constexpr std::size_t kFewOneIn = 10;
     if (!are_fields_noted_ || left * kFewOneIn < asked) return;
-    const sql::ColumnBlock& block = *piece.block->content;
-    const auto is_tiny = [](const auto& chunk) { return chunk.raw_bytes <= sql::kTinyChunkBytes; };
-    const bool lacks_texts =
-        block.is_old && left >= kLeastTexts &&
-        std::ranges::count_if(block.chunks, is_tiny) * 2 > std::ssize(block.chunks);
-    if (!lacks_texts &&
-        std::ranges::none_of(scan.lacking(), &sql::ColumnScan::Lacking::is_left_out)) {
-      return;
-    }
+    if (std::ranges::none_of(scan.lacking(), &sql::ColumnScan::Lacking::is_left_out)) return;
     computer_->columns_->ReportLacking(
         {.bucket = task_.bucket, .hour = piece.block->file->content().hour}, *piece.block);
   }
@@ -309,7 +283,7 @@ class ChunkComputer::Job {
     StatusOr<std::vector<std::uint32_t>> left = columns.Add(*piece.block->content, asked);
     if (!left.ok()) {
       RETURN_IF_ERROR(RemoveIfDamaged(file, left.status()));
-      return AddEventsOfBlock(piece, asked, std::nullopt, into);
+      return AddEventsOfBlock(piece, asked, into);
     }
     for (const sql::ColumnScan::Lacking& field : columns.lacking()) {
       const std::vector<std::string>& parts = source_.columns[field.slot].path.parts;
@@ -320,10 +294,7 @@ class ChunkComputer::Job {
     ReportLacking(piece, columns, asked.size(), left->size());
     into->counts.chunks += asked.size() - left->size();
     into->counts.events += columns.events();
-    const auto texts = LoadTexts(*piece.block->content, *left, &read);
-    if (texts.ok()) return AddEventsOfBlock(piece, *left, *texts, into);
-    RETURN_IF_ERROR(RemoveIfDamaged(file, texts.status()));
-    return AddEventsOfBlock(piece, *left, std::nullopt, into);
+    return AddEventsOfBlock(piece, *left, into);
   }
 
   // Returns `error` unless the file is to blame for it.
@@ -339,7 +310,7 @@ class ChunkComputer::Job {
 
   // In the pieces that there are without columns: within one, two spellings of a name are an error.
   Status AddEventsOfBlock(const ComputePiece& piece, const std::vector<std::uint32_t>& chunks,
-                          const std::optional<sql::ColumnValues>& texts, Computed* into) {
+                          Computed* into) {
     const sql::ColumnBlock& block = *piece.block->content;
     const auto start_of = [&](std::uint32_t chunk) {
       return StartOfPiece(block.chunks[chunk].epoch, source_.times, task_.now_us);
@@ -349,13 +320,7 @@ class ChunkComputer::Job {
       const std::uint64_t start = start_of(*chunk);
       RETURN_IF_ERROR(Poll());
       for (; chunk != chunks.end() && start_of(*chunk) == start; ++chunk) {
-        const sql::ColumnBlock::Chunk& stored = block.chunks[*chunk];
-        if (const sql::Value text = texts ? texts->At(*chunk) : sql::Value(); !text.is_null()) {
-          ++into->counts.chunks;
-          RETURN_IF_ERROR(scan.Add(block.KeyOf(stored), stored.key_hash, text.text));
-          continue;
-        }
-        const ChunkInfo info = block.InfoOf(stored);
+        const ChunkInfo info = block.InfoOf(block.chunks[*chunk]);
         if (!sql::MayCount(source_, info.key)) continue;
         ASSIGN_OR_RETURN(const bool is_here, AddChunk(info, &scan, &into->counts));
         if (is_here) continue;

@@ -187,10 +187,8 @@ class ColumnsTest(support.NodeTest):
             found += [path] if any(word in text for text in [content, *texts]) else []
         return found
 
-    def test_tiny_chunks_are_searched_in_the_file_until_they_are_deleted_or_expire(self):
+    def test_a_file_has_the_values_of_events_until_they_are_deleted_or_expire(self):
         self.serve(10)
-        # Only the text of an event has these words, which span a name and its value.
-        secret, other = b'"who":"mallory"', b'"who":"alice"'
         lines = "\n".join(json.dumps(
             {"timestamp": self.first + n, "type": "A", "n": n, "padding": "lorem ipsum " * 5,
              "who": "mallory" if n == 77 else "alice"}, separators=(",", ":")) for n in range(100))
@@ -200,14 +198,14 @@ class ColumnsTest(support.NodeTest):
                         "the hour has its file", 120)
         answer = self.query(self.fresh(search))
         self.assertEqual(answer["rows"], [[77]])
-        self.assertLess(answer["read"]["value_bytes"], 3000, "a chunk alone has over 60 bytes")
-        self.assertEqual(self.files_with(secret), [self.path])
+        self.assertEqual(self.files_with(b"mallory"), [self.path])
+        self.assertEqual(self.files_with(b'"who":"mallory"'), [], "no copy of the event's text")
 
         self.assert_done(self.node.cli("delete", "--from", self.first, "--to", self.first + HOUR,
                                        "--where", "who = 'mallory'", "--yes"))
         self.assertEqual(self.query(self.fresh(search))["rows"], [])
         self.wait_until(lambda: not self.files_with(b"mallory"), "no file has the text", 60)
-        self.wait_until(lambda: self.files_with(other), "the other events have a file again", 120)
+        self.wait_until(lambda: self.files_with(b"alice"), "the others have a file again", 120)
         self.assertEqual(self.files_with(b"mallory"), [])
 
         self.assert_done(self.node.cli("bucket", "set", "events", "--ttl", "2h", "--yes"))

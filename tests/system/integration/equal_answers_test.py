@@ -31,7 +31,7 @@ FORMS = [
     "SELECT epoch FROM events WHERE {} LIMIT 30",
     "SELECT subtype, count(*), min(epoch) FROM events WHERE {} GROUP BY 1",
     "SELECT date_trunc('minute', time), count(*) FROM events WHERE {} GROUP BY 1",
-    # Searches, in the text that column files keep of tiny chunks.
+    # Searches.
     "SELECT id, event FROM events WHERE {} AND event::text ILIKE '%RARE%'",
     "SELECT event FROM events WHERE {} AND event LIKE '%v7%' ORDER BY time DESC, id LIMIT 40",
     # Members and elements.

@@ -1,4 +1,4 @@
-"""Column files hold the text of events, so deleted and expired events must leave them."""
+"""Column files hold the values of events, so deleted and expired events must leave them."""
 
 import collections
 import os

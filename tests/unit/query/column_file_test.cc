@@ -117,21 +117,17 @@ ColumnBlock MakeBlockOf(const std::vector<std::string>& chunks, Bytes* file) {
   return maker.Finish(0, file);
 }
 
-TEST(ColumnMakerTest, KeepsTheTextOfTinyChunksOnly) {
-  const auto chunk_of = [](std::size_t bytes) { return "{}" + std::string(bytes - 2, '\n'); };
-  const std::string odd = "{ \"a\" : \"\\u00e9\xff\" }";
-  Bytes file;
-  const ColumnBlock block =
-      MakeBlockOf({odd, chunk_of(kTinyChunkBytes + 1), chunk_of(kTinyChunkBytes), odd}, &file);
-  EXPECT_EQ(MadeBlock(block, file).Texts(),
-            (std::vector<std::string>{odd, "", chunk_of(kTinyChunkBytes), odd}));
-  EXPECT_EQ(MadeBlock(GoldenEvents()).block.texts.size, 0U);
+TEST(ColumnMakerTest, TinyChunksTakeNoMoreSpaceThanALargeOne) {
+  Bytes of_tiny;
+  Bytes of_large;
+  MakeBlockOf(TinyChunks(), &of_tiny);
+  MakeBlockOf({GoldenEvents()}, &of_large);
+  EXPECT_EQ(of_tiny.size(), of_large.size());
 }
 
-TEST(ColumnDirectoryTest, VersionFourKeepsItsTextsAndMarks) {
+TEST(ColumnDirectoryTest, VersionFourKeepsItsMarks) {
   const Bytes file = GoldenFile("columns_v4");
   const MadeBlock golden(DirectoryOfFile(file).value().blocks.at(0), file);
-  EXPECT_EQ(golden.Texts(), TinyChunks());
   const auto sub = std::ranges::find_if(golden.fields, &ColumnBlock::Field::has_objects);
   ASSERT_NE(sub, golden.fields.end());
   EXPECT_TRUE(sub->is_in_all_rows);

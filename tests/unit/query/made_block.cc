@@ -48,15 +48,6 @@ Status MadeBlock::CheckTable() const {
   return ReadFields(block, read_).status();
 }
 
-std::vector<std::string> MadeBlock::Texts() const {
-  std::vector<std::string> texts(block.chunks.size());
-  if (block.texts.size == 0) return texts;
-  auto values = ColumnValues::Open(&read_, ColumnValues::Form::kWords, block.texts, texts.size());
-  CHECK(values.ok() && values->Load().ok());
-  for (std::size_t i = 0; i < texts.size(); ++i) texts[i] = values->At(i).text;
-  return texts;
-}
-
 void ExpectColumnsOf(std::string_view events, const MadeBlock& made) {
   for (const ColumnBlock::Field& field : made.fields) {
     if (field.form == ColumnValues::Form::kLeftOut) continue;

@@ -23,8 +23,6 @@ class MadeBlock {
 
   // Reads the table of fields, their marks, and their search parts from `file` again.
   Status CheckTable() const;
-  // What the block keeps of each chunk's text.
-  std::vector<std::string> Texts() const;
 
   ColumnBlock block;
   BlockFields fields;

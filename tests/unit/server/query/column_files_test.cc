@@ -38,7 +38,7 @@ class ColumnFilesTest : public ::testing::Test {
     Bytes bytes;
     sql::ColumnBlock block = maker.Finish(0, &bytes);
     block.size = text.size();
-    block.table = block.texts = {};
+    block.table = {};
     block.times = {.offset = 0, .size = text.size(), .crc = Crc32c(text)};
     RETURN_IF_ERROR(writer->Append(text));
     return writer->Finish({.bucket = hour.bucket, .hour = hour.hour, .blocks = {block}}, replaced);
