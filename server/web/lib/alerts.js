@@ -86,6 +86,18 @@ export function instanceText(instance) {
   return [...Object.entries(instance.labels), ...values].map((pair) => pair.join(' ')).join(', ');
 }
 
+/** As `instanceText`, beside a chart that has the newer figures of a change. @param {Instance} instance */
+export function textBesideChart(instance) {
+  const change = changeOf(instance);
+  if (!change || instance.last_seen_at || change.kind === 'silent') return instanceText(instance);
+  const what = {
+    errors: 'has more errors',
+    duration: 'is slower',
+    count: `has ${change.level > change.usual ? 'more' : 'fewer'} events`,
+  }[change.measure];
+  return `${told(change, 1)[0]} ${what} than at its baseline`;
+}
+
 /** What keeps an alert from working. @param {any} alert @returns {string} */
 export const troubleOf = ({ status }) =>
   status?.trouble || (status?.delivery_trouble ? `not delivered: ${status.delivery_trouble}` : '');

@@ -99,14 +99,16 @@ function measureLane(changes, chart, verdict, { name, href }) {
   const measure = changes[0].measure === 'errors' ? 'errors' : 'duration';
   const values = levelsOf(chart, verdict, series, measure);
   const recent = verdict.series.find((one) => one.series === series)?.recent;
+  // A change that lasts has one figure, which is that of its sentence.
+  const lasts = typeof recent?.[measure] === 'number' && changes.find(({ end }) => end === null);
   return {
     name,
     href,
     measure,
     values,
     barSeconds: verdict.step,
-    now: recent?.[measure] ?? null,
-    recent,
+    now: lasts ? lasts.level : (recent?.[measure] ?? null),
+    recent: lasts && recent ? { from: lasts.start, to: recent.to } : recent,
     whole: recent && (recent.to - chart.from) / chart.step,
     textOf: measure === 'errors' ? finePercent : (value) => `${brief(value)} ${unit ?? ''}`.trim(),
     ...changedPart(changes, chart),

@@ -15,6 +15,7 @@ import {
   isOwnFailure,
   listAlerts,
   stateOf,
+  textBesideChart,
   troubleOf,
   warningsOf,
 } from '../lib/alerts.js';
@@ -171,11 +172,11 @@ function stateSentence(alert, instance) {
       'has not been evaluated recently';
     return [`The alert ${alert.name} ${rest}.`, muted];
   }
-  // The sentence of a change has its own time.
+  // The chart of a change has its time.
   const state = changeOf(instance)
     ? `is ${instance.state}`
     : `has been ${instance.state} since ${when(changedAt(instance))}`;
-  const text = instanceText(instance);
+  const text = textBesideChart(instance);
   const others = activeOf(alert).length - 1;
   const more = others > 0 && h('small', {}, ` The table below has ${of(others, 'more row')}.`);
   return [

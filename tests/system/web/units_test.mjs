@@ -11,7 +11,7 @@ import {
   leadOf,
   queryAlert,
 } from '../../../server/web/lib/alert-sql.js';
-import { instanceText } from '../../../server/web/lib/alerts.js';
+import { instanceText, textBesideChart } from '../../../server/web/lib/alerts.js';
 import { asCsv } from '../../../server/web/lib/answer-table.js';
 import { questionTo } from '../../../server/web/lib/buckets.js';
 import { busiest } from '../../../server/web/lib/busy.js';
@@ -133,6 +133,11 @@ test('a change is told in words, of the row that has it', () => {
   assert.equal(
     instanceText({ labels: {}, values: { share: '0.037900874635568516', p95_ms: '345.1', n: '12345' } }),
     'share 3.79%, p95_ms 345 ms, n 12,345',
+  );
+  const labels = { series: 'payment', measure: 'errors', kind: 'up' };
+  assert.equal(
+    textBesideChart({ labels, values: { start: '60', usual: '0.001', level: '0.086' } }),
+    'payment has more errors than at its baseline',
   );
 
   const series = [judged(null), judged('a'), judged('b')];
