@@ -295,7 +295,8 @@ function causePanels(latest, instance) {
   return [
     ...(!alert.anomalies && filter !== segment ? [panel(`The events that match ${filter}`, filter)] : []),
     ...(segment ? [panel(`What changed for ${segment}`, segment)] : []),
-    ...(filter ? [] : [panel('What changed in all events', '')]),
+    // The chart of an alert on anomalies has these events already.
+    ...(filter || alert.anomalies ? [] : [panel('What changed in all events', '')]),
   ];
 }
 
