@@ -4,6 +4,7 @@
 #include <cmath>
 #include <span>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include <re2/re2.h>
@@ -155,8 +156,11 @@ std::string ChatLineOf(const Alert& alert, const AlertInstance& changed) {
   for (const auto& [name, value] : changed.row.labels) {
     line += " " + QuotedForChat(fmt::format("{}={}", name, value));
   }
+  // The query no longer returns a resolved row, so its present values are unknown.
+  std::string_view caption = changed.phase == AlertPhase::kResolved ? ", last fired with" : "";
   for (const auto& [name, value] : changed.row.values) {
     if (value.empty()) continue;  // the sample of a row that is gone
+    line += std::exchange(caption, "");
     const bool is_fraction = RE2::FullMatch(value, kFraction);
     line +=
         " " + QuotedForChat(fmt::format(

@@ -354,6 +354,8 @@ function historyOf(alert) {
   /** @param {Instance} change */
   const rowOf = (change) => {
     const time = changedAt(change);
+    const isPast =
+      change.state === 'resolved' && !changeOf(change) && Object.values(change.values).some(Boolean);
     const { bucket, filter } = leadOf(alert, change.labels);
     const href = address('now', null, {
       bucket,
@@ -366,7 +368,7 @@ function historyOf(alert) {
       {},
       h('td', {}, h('a', { href }, when(time))),
       h('td', {}, change.state),
-      h('td', { class: 'long' }, instanceText(change)),
+      h('td', { class: 'long' }, isPast && 'last fired with ', instanceText(change)),
     );
   };
   return table('History', head(['time', 'state', 'row'], []), changes.map(rowOf));

@@ -67,6 +67,14 @@ TEST_F(SamplesTest, AResolvedRowHasAnEmptySample) {
   EXPECT_THAT(body, testing::EndsWith(R"(a resolved `service=cart`"})"));
 }
 
+TEST_F(SamplesTest, AResolvedRowNamesItsValuesAsPast) {
+  Define("last(message)", "sample");
+  for (const char* text : {"a", "a", "a", ""}) Play(text);
+  state_.changes.back().instance.row.values["errors"] = "60";
+  EXPECT_THAT(NotificationOf(alert_, state_).value_or(""),
+              HasSubstr("a resolved `service=cart`, last fired with `errors=60`"));
+}
+
 TEST_F(SamplesTest, AnUnsentChangeOfVersion6GetsAnEmptySample) {
   Define("last(message)", "sample");
   for (const char* text : {"a", "a", "a", ""}) Play(text);
