@@ -99,20 +99,36 @@ StatusOr<std::shared_ptr<const Query>> ParseSql(std::string_view sql, const SqlO
 StatusOr<Result> AnswerInStages(std::string_view sql, const SqlOptions& options,
                                 const Sources& sources, const Limits& limits) {
   RangePlan ranges;
+  Sources planned = sources;
   const auto answer = [&](std::function<void()> on_list_too_large) -> StatusOr<Result> {
-    Stages stages(&sources, &limits, std::move(on_list_too_large));
+    Stages stages(&planned, &limits, std::move(on_list_too_large));
     ASSIGN_OR_RETURN(Relation relation, ReadStatement(sql, options, &stages, &ranges));
     return stages.Answer(&relation);
+  };
+  const auto is_refused = [](const StatusOr<Result>& one) {
+    return one.status().code() == StatusCode::kInvalidArgument;
   };
   bool is_list_too_large = false;
   StatusOr<Result> result = answer([&] { is_list_too_large = true; });
   if (!result.ok() && is_list_too_large) result = answer(nullptr);
-  if (result.status().code() != StatusCode::kInvalidArgument || !ranges.has_joined) return result;
-  // No join can follow a ROLLUP or an aggregate, or read a large bucket without a time range.
-  ranges.may_join = false;
-  StatusOr<Result> by_lookups = answer(nullptr);
-  if (by_lookups.status().code() == StatusCode::kInvalidArgument) return result;
-  return by_lookups;
+  // If the other plan is refused too, the earlier result stands.
+  const auto plan_again = [&] {
+    if (StatusOr<Result> other = answer(nullptr); !is_refused(other)) result = std::move(other);
+  };
+  if (is_refused(result) && ranges.has_joined) {
+    // No join can follow a ROLLUP or an aggregate, or read a large bucket without a time range.
+    ranges.may_join = false;
+    plan_again();
+  }
+  if (is_refused(result) && ranges.has_extreme_of_field) {
+    ranges.takes_extreme_of_field = true;
+    plan_again();
+  }
+  if (result.ok() && ranges.has_split_keys) {
+    planned.shortcuts.linked_lookups = false;
+    plan_again();
+  }
+  return result;
 }
 
 bool NeedsStages(const Status& refusal) {

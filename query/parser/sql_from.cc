@@ -162,7 +162,8 @@ Status SelectReader::AddRelation(std::shared_ptr<Relation> relation, bool is_nul
   }
   const Query& inner = *relation->query;
   if (!relation->stream) depth_ = std::max(depth_, relation->depth);
-  if (!relation->stream && CanPullUp(inner, is_nullable)) return PullUp(inner);
+  if (!relation->stream && shortcuts().pull_up && CanPullUp(inner, is_nullable))
+    return PullUp(inner);
   Table& table = scope_.tables().back();
   for (std::uint32_t number = 0; number < inner.outputs.size(); ++number) {
     const Output& output = inner.outputs[number];

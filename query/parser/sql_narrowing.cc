@@ -44,7 +44,8 @@ bool SelectReader::CanWaitForReader() {
   const bool has_waiting_input = std::ranges::any_of(inputs_, [](const JoinInput& input) {
     return input.relation != nullptr && input.relation->plan_for != nullptr;
   });
-  return context_.stages != nullptr && !query_.groups && !is_distinct_ &&
+  return context_.stages != nullptr && shortcuts().narrow_windows && !query_.groups &&
+         !is_distinct_ &&
          (!reader_.windows().empty() || (has_waiting_input && inputs_.size() == 1));
 }
 

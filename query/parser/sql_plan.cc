@@ -150,7 +150,11 @@ Status SelectReader::Regroup() {
 Status SelectReader::PlanDistinct(const std::vector<SortKey>& input_order) {
   query_.groups = true;
   if (is_distinct_) {
-    for (const Output& output : query_.outputs) query_.keys.push_back(output.value);
+    for (const Output& output : query_.outputs) {
+      // A comparison takes any spelling of a time, so several need no warning, as in strings.
+      Expression& key = query_.keys.emplace_back(output.value);
+      if (is_compared_ && key.kind == Kind::kNull) key.kind = Kind::kText;
+    }
     return Regroup();
   }
   query_.keys = std::exchange(distinct_on_, {});
@@ -221,7 +225,7 @@ Status SelectReader::PlanGroupingSets() {
   Query all = query_;
   const std::size_t keys = all.keys.size();
   std::vector<std::size_t> counts;  // outputs that are sums of counts
-  if (std::ranges::all_of(all.aggregates, RollsUp)) {
+  if (shortcuts().roll_up && std::ranges::all_of(all.aggregates, RollsUp)) {
     std::vector<std::uint32_t> finest;
     for (std::uint32_t key = 0; key < keys; ++key) finest.push_back(key);
     ASSIGN_OR_RETURN(Relation groups, Close(GroupedBy(all, finest)));
@@ -298,7 +302,8 @@ Status SelectReader::PlanWindows(std::vector<SortKey> input_order) {
   }
   Stages* const stages = context_.stages;
   ASSIGN_OR_RETURN(Relation input, Close(std::move(first)));
-  if (bounded_window_ && !input.stream && stages->version_of_nodes() >= kVersionOfTop) {
+  if (bounded_window_ && shortcuts().top_rows && !input.stream &&
+      stages->version_of_nodes() >= kVersionOfTop) {
     const auto with_top = std::make_shared<Query>(*input.query);
     with_top->top = TopRowsOf(stage, bounded_window_->first, bounded_window_->second);
     input.query = with_top;
@@ -329,7 +334,9 @@ StatusOr<Relation> SelectReader::Close(Query query) {
     return Relation{.query = std::make_shared<const Query>(query),
                     .stream = SelectFrom(context_.stages->runner(), query, std::move(rows))};
   }
-  if (input.relation != nullptr) query.inner = NarrowedInner(query, input.relation->query);
+  if (input.relation != nullptr) query.inner = input.relation->query;
+  if (query.inner != nullptr && shortcuts().inner_times)
+    query.inner = NarrowedInner(query, query.inner);
   query.bucket = input.bucket;
   query.times = input.times;
   Finalize(&query);

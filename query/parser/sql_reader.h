@@ -70,6 +70,11 @@ class SelectReader;    // sql_select.h
 struct RangePlan {
   bool may_join = true;     // else they are lookups, which can stand anywhere but are slow
   bool has_joined = false;  // some such subquery has become a join
+  // EXISTS with one inequality over a field can compare with its least or greatest value. That is
+  // exact only if the values have one type, and warns otherwise. So it is the last resort.
+  bool takes_extreme_of_field = false;
+  bool has_extreme_of_field = false;  // the statement has such a subquery
+  bool has_split_keys = false;  // a lookup has several groups for one key, which only a join merges
 };
 
 // What a SELECT gets from the statement around it. All pointers must outlive the SelectReader that

@@ -93,6 +93,9 @@ class SelectReader {
   // Some SQL, such as a view or a filter, must run as a single query, without separately computed
   // stages (stages.h). For such SQL, returns an error that names the feature `what`.
   Status NeedStages(const Node& node, std::string_view what) const;
+  PlanShortcuts shortcuts() const {
+    return context_.stages == nullptr ? PlanShortcuts() : context_.stages->shortcuts();
+  }
   SelectContext Nested() const;
   SelectContext Correlated() const;  // as Nested, for a SELECT that may use the tables of this one
   Status CheckForm(const Node& select) const;
@@ -139,6 +142,7 @@ class SelectReader {
   Status ReadLinkedWhere(const Node& condition);
   StatusOr<bool> AddLink(Node left, std::string sign, Node right);
   Status Adapt(const Node& select, Use use);
+  bool MayTakeExtreme();
   Status AdaptLinked(const Node& select, Use use);
   std::optional<Expression> ValueOfRange(std::size_t keys, bool exists) const;
   void SelectArrayOfRange();
@@ -196,6 +200,7 @@ class SelectReader {
   GroupingSets sets_;              // empty: an ordinary GROUP BY
   std::vector<RangeCondition> range_conditions_;
   bool is_distinct_ = false;
+  bool is_compared_ = false;  // by IN, ANY, or ALL
   std::vector<Expression> distinct_on_;
   bool is_in_list_ = false;                     // a function that returns rows may stand here
   std::optional<Expression> rows_in_list_;      // the column of such a function

@@ -8,10 +8,15 @@
 #include <algorithm>
 #include <numeric>
 
+#include <absl/container/flat_hash_set.h>
+
+#include "base/time/event_time.h"
+#include "query/functions/functions.h"
 #include "query/parser/sql_select.h"
 #include "query/plan/query_edits.h"
 #include "query/stages/join_source.h"
 #include "query/values/compound.h"
+#include "query/values/lookup_table.h"
 
 namespace carillon::sql {
 namespace {
@@ -33,6 +38,23 @@ StatusOr<Expression> ArrayOfColumn(const Relation& relation, const Result& resul
   array.element = relation.query->outputs[0].value.kind;
   array.time_type = relation.query->outputs[0].value.time_type;
   return array;
+}
+
+bool SpellsTimeAsString(const Value& value) {
+  return value.kind == Kind::kText && TimeOfText(value.text);
+}
+
+// Whether several of `rows` have the same `keys` first values, with a time in different spellings.
+bool HasSplitKeys(const Spool& rows, std::size_t keys) {
+  absl::flat_hash_set<std::uint64_t> hashes;
+  bool has_split = false;
+  rows.ForEachRow([&](std::span<const Value> row) {
+    const std::span<const Value> key = row.first(keys);
+    has_split = has_split || (std::ranges::any_of(key, SpellsTimeAsString) &&
+                              !hashes.insert(HashOfKeys(key)).second);
+    return !has_split;
+  });
+  return has_split;
 }
 
 }  // namespace
@@ -109,7 +131,9 @@ Status SelectReader::Adapt(const Node& select, Use use) {
   if (use == Use::kValue && query_.outputs.size() != 1) {
     return Refuse(select, "the subquery must have one column");
   }
-  if (!outer_values_.empty() || (!links_.empty() && use == Use::kLateral)) {
+  const bool prefers_join =
+      !shortcuts().linked_lookups && outer_ != nullptr && !outer_->is_in_from_;
+  if (!outer_values_.empty() || (!links_.empty() && (use == Use::kLateral || prefers_join))) {
     return AdaptToJoin(select, use);
   }
   if (!links_.empty()) return AdaptLinked(select, use);
@@ -174,6 +198,17 @@ void SelectReader::SelectArrayOfRange() {
   query_.outputs = {{.name = {}, .value = std::move(array)}};
 }
 
+// Whether the last link holds for some row if it holds for the least or the greatest value. A
+// comparison reads strings as times, which min and max do not, and finds no order among types.
+bool SelectReader::MayTakeExtreme() {
+  const Link& link = links_.back();
+  if (link.sign == "<>" || !shortcuts().extremes) return false;
+  const Kind kind = link.inner.kind;
+  if (kind != Kind::kNull && kind != Kind::kText && kind != Kind::kJson) return true;
+  context_.ranges->has_extreme_of_field = true;
+  return context_.ranges->takes_extreme_of_field;
+}
+
 // The outputs become the inner sides of the equalities, and then the value.
 Status SelectReader::AdaptLinked(const Node& select, Use use) {
   const auto keys = static_cast<std::size_t>(std::ranges::count(links_, "=", &Link::sign));
@@ -182,7 +217,8 @@ Status SelectReader::AdaptLinked(const Node& select, Use use) {
   const bool is_simple = query_.keys.empty() && sets_.empty() && query_.having.empty() &&
                          reader_.windows().empty() && distinct_on_.empty() && query_.offset == 0 &&
                          (!has_limit || query_.limit == 1) && !(exists && query_.groups);
-  const bool is_range = links_.size() - keys > (exists ? 1U : 0U) || links_.back().sign == "<>";
+  const bool takes_extreme = exists && links_.size() == keys + 1 && MayTakeExtreme();
+  const bool is_range = keys < links_.size() && !takes_extreme;
   takes_first_row_ = !exists && !query_.groups && query_.limit == 1;
   if (is_simple && is_range) value_of_range_ = ValueOfRange(keys, exists);
   if (!is_simple || (is_range && !value_of_range_)) return AdaptToJoin(select, use);
@@ -203,11 +239,15 @@ Status SelectReader::AdaptLinked(const Node& select, Use use) {
       row.push_back(AggregateState().Result(one, &scratch));
     value_of_nothing_ = Expression::ConstantLike(Evaluate(nothing, row, &scratch), nothing);
   }
-  if (keys < links_.size() && !is_range) {
+  if (takes_extreme) {
     // Some value is greater than a bound if the greatest is.
     Aggregate& extreme = query_.aggregates.emplace_back();
     extreme.kind = links_.back().sign[0] == '>' ? AggregateKind::kMax : AggregateKind::kMin;
     extreme.argument = links_.back().inner;
+    if (extreme.argument->kind == Kind::kNull) {
+      extreme.argument = Expression::Of(Op::kCall, Kind::kNull, {links_.back().inner});
+      extreme.argument->function = FindFunction("a time");
+    }
     Expression value = Expression::SlotLike(0, links_.back().inner);
     value.op = Op::kAggregate;
     query_.outputs.push_back({.name = {}, .value = std::move(value)});
@@ -215,8 +255,12 @@ Status SelectReader::AdaptLinked(const Node& select, Use use) {
   query_.groups = query_.groups || exists;
   for (std::size_t i = keys; i-- > 0;) {
     query_.outputs.insert(query_.outputs.begin(), {.name = {}, .value = links_[i].inner});
-    if (query_.groups) query_.keys.push_back(links_[i].inner);
-    if (!query_.groups && has_limit) distinct_on_.push_back(links_[i].inner);
+    // A string gets no warning of a time in several spellings. HasSplitKeys finds those that
+    // matter.
+    Expression key = links_[i].inner;
+    if (key.kind == Kind::kNull) key.kind = Kind::kText;
+    if (query_.groups || has_limit)
+      (query_.groups ? query_.keys : distinct_on_).push_back(std::move(key));
   }
   is_distinct_ = is_distinct_ && !query_.groups && !has_limit;
   query_.limit = Query::kNoLimit;
@@ -247,6 +291,9 @@ StatusOr<SelectReader::FoundRow> SelectReader::FindRow(const Node& node, const R
         node,
         fmt::format("the result of the subquery has more than {} MiB: join it in FROM instead",
                     LookupTable::kMaxBytes >> 20));
+  }
+  for (std::uint32_t i = 0; i < keys.size(); ++i) {
+    keys[i] = KeyForColumn(std::move(keys[i]), relation.query->outputs[i].value.kind, *rows, i);
   }
   lookup_bytes_ += table->bytes().size();
   RETURN_IF_ERROR(reader_.CountBytes(table->bytes().size(), node.location()));
@@ -307,6 +354,11 @@ StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectRe
   const bool exists = node.Text("subLinkType") == "EXISTS_SUBLINK";
   const bool has_unique_keys =
       exists || inner.value_of_range_ || inner.value_of_nothing_ || inner.takes_first_row_;
+  if (has_unique_keys && !(exists && bounds.empty()) && HasSplitKeys(*rows, keys.size())) {
+    context_.ranges->has_split_keys = true;
+    context_.stages->Warn(
+        "strings that spell the same time are different groups; write ::timestamptz");
+  }
   ASSIGN_OR_RETURN(FoundRow found, FindRow(node, *relation, rows, keys, has_unique_keys));
   if (exists && bounds.empty()) return found.is_found;
   Expression& value = found.value;
@@ -373,6 +425,7 @@ StatusOr<Expression> SelectReader::ReadSubquery(const Node& node) {
                                             : Use::kSet;
   SelectReader inner(Correlated());
   if (use == Use::kExists || use == Use::kValue) inner.outer_ = this;
+  inner.is_compared_ = use == Use::kSet;
   ASSIGN_OR_RETURN(Relation relation, inner.Read(node.Get("subselect"), use));
   if (inner.joined_as_) {
     ASSIGN_OR_RETURN(const FoundRow found, JoinSubquery(node, inner, std::move(relation)));

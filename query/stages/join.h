@@ -44,6 +44,7 @@ struct JoinStep {
   // yields a JSON array or object, each element of which becomes a row.
   std::optional<Expression> members = {};
   bool is_counted = false;  // the table's last column counts how often the row occurs
+  bool is_indexed = true;   // PlanShortcuts::index
   // Set for a subquery that depends on the earlier tables. Of the rows that meet these
   // conditions, sorted by `order`, `offset` are skipped and at most `limit` are taken. Only then
   // `on` applies.

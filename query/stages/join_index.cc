@@ -44,7 +44,7 @@ JoinIndex::JoinIndex(std::span<const Column> columns, std::uint32_t table, const
                      FlatRows rows)
     : columns_(columns), table_(table), rows_(std::move(rows)) {
   for (const Expression& condition : step->conditions()) {
-    if (!AddCondition(condition)) other_conditions_.push_back(&condition);
+    if (!step->is_indexed || !AddCondition(condition)) other_conditions_.push_back(&condition);
   }
   for (SortKey key : step->order) {
     if (HasOp(key.value, Op::kSlot) && (key.value.op != Op::kSlot || Reads(key.value, true))) {

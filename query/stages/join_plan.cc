@@ -47,14 +47,17 @@ class JoinPlanner {
           WithPsqlHint(
               "random() needs a bucket or a SELECT as the first table in FROM, not a function"));
     }
-    PlaceConditions();
-    for (JoinInput& input : inputs_) BoundDifferencesOfTimes(&input.step);
+    if (shortcuts().early_conditions) PlaceConditions();
+    for (JoinInput& input : inputs_) {
+      if (shortcuts().differences) BoundDifferencesOfTimes(&input.step);
+      input.step.is_indexed = shortcuts().index;
+    }
     for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
       if (inputs_[table].relation != nullptr) RETURN_IF_ERROR(Fetch(table, OpenRelation(table)));
     }
     ASSIGN_OR_RETURN(const std::vector<std::uint32_t> buckets, OrderOfBuckets());
     for (const std::uint32_t table : buckets) {
-      BoundTimes(table);
+      if (shortcuts().time_bounds) BoundTimes(table);
       if (table != buckets.back()) {
         BoundKeys(table);
         RETURN_IF_ERROR(Fetch(table, OpenEvents(table, Extract(table))));
@@ -92,6 +95,7 @@ class JoinPlanner {
   static constexpr std::uint32_t kNoTable = UINT32_MAX;   // of columns that nothing reads any more
   static constexpr std::size_t kMaxCopiedNodes = 50'000;  // each lookup has a copy of its keys
 
+  const PlanShortcuts& shortcuts() const { return stages_->shortcuts(); }
   Tables TablesOf(const Expression& expression) const {
     Tables tables = 0;
     ForEachSlot(expression,
@@ -257,6 +261,7 @@ class JoinPlanner {
 
   // The nodes get the keys of small fetched tables, and drop the events without a match.
   void BoundKeys(std::uint32_t table) {
+    if (!shortcuts().key_bounds) return;
     for (const std::shared_ptr<Spool>& small : rows_) {
       if (!is_large_[table] || small == nullptr || small->rows() > kMaxSmallRows) continue;
       std::vector<std::uint32_t> columns;
@@ -277,6 +282,7 @@ class JoinPlanner {
   // Where the join compares a value of `table` with the few values of a fetched column, only its
   // place among those counts.
   void CoarsenComparedValues(std::uint32_t table) {
+    if (!shortcuts().coarse_values) return;
     if (stages_->version_of_nodes() < VersionOfFunction(kBetweenFunction)) return;
     struct Compared {
       Expression value;
@@ -345,8 +351,8 @@ class JoinPlanner {
     Query query = Extract(table);
     if (query.outputs.empty()) AddOutput(Expression::Constant(Value::Null()), &query.outputs);
     DropUnusedColumns(&query);
-    Relation narrowed{.query = relation->stream ? relation->query
-                                                : NarrowedInner(query, relation->query)};
+    const bool narrows = !relation->stream && shortcuts().inner_times;
+    Relation narrowed{.query = narrows ? NarrowedInner(query, relation->query) : relation->query};
     RowStream rows = stages_->Open(narrowed.query == relation->query ? relation : &narrowed);
     return SelectFrom(stages_->runner(), std::move(query), std::move(rows));
   }
@@ -354,7 +360,7 @@ class JoinPlanner {
   // `query`: Extract of the table.
   RowStream OpenEvents(std::uint32_t table, Query query) {
     if (query.outputs.empty()) AddOutput(Expression::Constant(Value::Null()), &query.outputs);
-    if (stages_->version_of_nodes() >= kVersionOfTop) {
+    if (shortcuts().top_rows && stages_->version_of_nodes() >= kVersionOfTop) {
       query.top = TopOfLinked(inputs_[table].step, query_.columns, table);
     }
     Finalize(&query);
@@ -381,6 +387,7 @@ class JoinPlanner {
 
   // If the query groups, the nodes group the events by all that the join needs, and count them.
   RowStream OpenMain(std::uint32_t table) {
+    if (!shortcuts().node_groups) return OpenEvents(table, Extract(table));
     const bool is_aggregated = is_large_[table] && IsAggregated(inputs_, table);
     if (!is_aggregated && (!query_.groups || !inputs_[table].step.links.empty()))
       return OpenEvents(table, Extract(table));
@@ -462,7 +469,7 @@ class JoinPlanner {
           continue;
         }
         columns->push_back(query_.columns[own.slot].number);
-        keys->push_back(other);
+        keys->push_back(KeyForColumn(other, own.kind, *rows_[table], columns->back()));
         return true;
       }
       return false;
@@ -508,7 +515,7 @@ class JoinPlanner {
         copied_nodes_ += key_nodes;
         if (copied_nodes_ > kMaxCopiedNodes) return true;
         const std::uint32_t number = query_.columns[part->slot].number;
-        *part = keys.empty() ? Expression::ConstantLike(only_row[number], *part)
+        *part = keys.empty() ? ValueOfColumn(only_row[number], *part)
                              : LookupOf(lookup, keys, places[number], *part);
         return true;
       });
@@ -519,7 +526,8 @@ class JoinPlanner {
   // The join as a query over the bucket `main` alone. It spoils this planner.
   std::optional<Relation> WithLookups(std::uint32_t main) {
     constexpr std::size_t kMaxTables = 5;  // the keys of one lookup may hold copies of another
-    if (keeps_right_rows_ || inputs_.size() > kMaxTables) return std::nullopt;
+    if (!shortcuts().join_lookups || keeps_right_rows_ || inputs_.size() > kMaxTables)
+      return std::nullopt;
     for (std::uint32_t table = 0; table < inputs_.size(); ++table) {
       JoinStep& step = inputs_[table].step;
       if (step.members || !step.links.empty() || (table <= main && step.kind != JoinKind::kInner))

@@ -89,7 +89,9 @@ void CountEqualRows(Query* query) {
   query->groups = true;
   for (Output& output : query->outputs) {
     const auto slot = static_cast<std::uint32_t>(query->keys.size());
-    query->keys.push_back(output.value);
+    // The join compares the groups, so a time in several spellings needs no warning, as in strings.
+    Expression& key = query->keys.emplace_back(output.value);
+    if (key.kind == Kind::kNull) key.kind = Kind::kText;
     output.value = Expression::SlotLike(slot, output.value);
   }
   query->aggregates.emplace_back();

@@ -5,7 +5,9 @@
 #include <cmath>
 #include <utility>
 
+#include "base/time/event_time.h"
 #include "query/functions/functions.h"
+#include "query/values/time_text.h"
 
 namespace carillon::sql {
 
@@ -37,6 +39,30 @@ Expression HasKeys(std::shared_ptr<const LookupTable> table, std::vector<Express
   Expression is_missing = Expression::Of(Op::kIsNull, Kind::kBool,
                                          {LookupOf(std::move(table), std::move(keys), 0, {})});
   return Expression::Of(Op::kNot, Kind::kBool, {std::move(is_missing)});
+}
+
+Expression KeyForColumn(Expression key, Kind kind, const Spool& rows, std::uint32_t column) {
+  if (kind != Kind::kText || key.kind != Kind::kNull) return key;
+  bool has_time = false;
+  rows.ForEachRow([&](std::span<const Value> row) {
+    has_time = has_time || TimeOfText(row[column].text).has_value();
+    return !has_time;
+  });
+  if (!has_time) return key;
+  Expression string = Opaque(std::move(key), static_cast<std::uint32_t>(kind));
+  string.kind = kind;
+  return string;
+}
+
+Expression ValueOfColumn(const Value& value, const Expression& like) {
+  const std::string_view text = value.text;
+  const bool spells_value =
+      value.kind == Kind::kText && (NumberOf(text) || TimeOfText(text) || ParseBool(text) ||
+                                    ParseInterval(text) || text.find_first_of("{[") == 0);
+  if (!spells_value) return Expression::ConstantLike(value, like);
+  Expression column = Opaque(Expression::Constant(value), static_cast<std::uint32_t>(like.kind));
+  column.TakeTypeOf(like);
+  return column;
 }
 
 bool Bounds::Add(const Spool& rows, std::uint32_t column) {

@@ -22,6 +22,12 @@ Expression LookupOf(std::shared_ptr<const LookupTable> table, std::vector<Expres
 // Builds an expression that tests whether the lookup table has a row with the key values `keys`.
 // Requires: `keys` is not empty.
 Expression HasKeys(std::shared_ptr<const LookupTable> table, std::vector<Expression> keys);
+// Returns `key` for a lookup in `column` of `rows`, whose type is `kind`. A lookup compares two
+// strings that spell times as times, which is wrong if the column was cast to text.
+Expression KeyForColumn(Expression key, Kind kind, const Spool& rows, std::uint32_t column);
+// Builds an expression that compares as the column `like` does when it has `value`. A constant
+// string would become a number beside a number, as a literal does.
+Expression ValueOfColumn(const Value& value, const Expression& like);
 
 // The times, or the numbers, with which a join compares a value of the events. All values between
 // two neighbouring bounds match the same rows, so the nodes can group them.

@@ -11,6 +11,7 @@
 
 #include "query/parser/sql.h"
 #include "query/stages/field_finder.h"
+#include "query/stages/plan_shortcuts.h"
 #include "query/stages/select_stream.h"
 #include "query/stages/spool.h"
 
@@ -44,6 +45,7 @@ struct Sources {
   SqlVersion version = kOldestSqlVersion;  // that all nodes have
   ForEachIndex for_each = {};              // runs the parts of the last stage
   std::optional<PartSizes> sizes = {};     // nullopt: PartSizes::Of the limits
+  PlanShortcuts shortcuts = {};            // only tests change them
 };
 
 // Runs any statement, including joins, subqueries, and windows. Errors: as of ParseSql, Partial,
@@ -89,6 +91,7 @@ class Stages {
   PartRunner* runner() { return &runner_; }
   FieldFinder* fields() { return &fields_; }
   SqlVersion version_of_nodes() const { return sources_->version; }
+  const PlanShortcuts& shortcuts() const { return sources_->shortcuts; }
   // Returns Sources::count_events, or 0 if `source` cannot be read in slices.
   StatusOr<std::uint64_t> CountEvents(const Query& source);
 
