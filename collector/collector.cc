@@ -84,7 +84,10 @@ PipelineOptions PipelineOptionsOf(const CollectorConfig& config, Agent* agent,
     options.found = [agent](const IntakeRequest& request) { agent->Believe(request); };
     options.before_trim = [agent] { agent->SavePositions(); };
   }
-  options.claims.deadline = std::chrono::milliseconds(config.claim_deadline_ms);
+  if (config.claim_deadline_ms > 0) {
+    options.claims.deadline = std::chrono::milliseconds(config.claim_deadline_ms);
+    options.claims.waits_if_slow = false;
+  }
   options.copies = copies;
   return options;
 }

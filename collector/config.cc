@@ -106,8 +106,9 @@ const Key kKeys[] = {
      "# `dictionaries`; not with [send].",
      &CollectorConfig::dictionaries},
     {"claim_deadline_ms",
-     "How long events wait for the check for duplicates while the cluster commits promptly (ms).",
-     Number{&CollectorConfig::claim_deadline_ms, 1, 60'000}},
+     "How long events wait for the check for duplicates; then they are stored unchecked, if the\n"
+     "# cluster can commit (ms). 0: 2 s, and up to 30 s while the cluster is slow.",
+     Number{&CollectorConfig::claim_deadline_ms, 0, 60'000}},
     {"ack",
      "When events are acknowledged, unless their tenant sets it: local (on this disk),\n"
      "# replicated (on another collector's, too: see [replica]), or stored (in the cluster).",

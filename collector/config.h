@@ -47,8 +47,8 @@ struct CollectorConfig {
   std::uint64_t stale_percent = 20;
   std::uint64_t max_in_flight = 64;
   bool dictionaries = true;
-  std::uint64_t claim_deadline_ms = 2000;
-  std::string ack = "local";  // of tenants that say none
+  std::uint64_t claim_deadline_ms = 0;  // 0: that of ClaimLimits, which a slow cluster extends
+  std::string ack = "local";            // of tenants that say none
   std::uint64_t ack_timeout_ms = 10'000;
   std::uint64_t drain_seconds = 30;
   std::string archive;  // s3://BUCKET/PREFIX, or a folder; empty: none

@@ -274,8 +274,8 @@ bool ClaimStage::MayPassUnchecked(const Bundle& bundle, Instant now) const {
   const TenantQueue& tenant = tenants_.at(bundle.tenant);
   if (!tenant.probe.CanCommit(now)) return false;
   if (tenant.probe.IsGraceOver(bundle.ended, now)) return true;
-  const bool only_queues =
-      bundle.failed_rounds < kFairRounds && now < tenant.verdict_at + limits_.deadline;
+  const bool only_queues = limits_.waits_if_slow && bundle.failed_rounds < kFairRounds &&
+                           now < tenant.verdict_at + limits_.deadline;
   return !only_queues && !tenant.probe.IsImpaired(now);
 }
 

@@ -33,6 +33,7 @@ struct ClaimLimits {
   Duration retry = std::chrono::milliseconds(50);  // doubles
   Duration max_retry = std::chrono::seconds(1);
   BreakerLimits breaker;
+  bool waits_if_slow = true;  // false: only an outage extends the deadline
   // Requests wait beyond the deadline only within these two limits.
   std::size_t max_overdue_bytes = std::size_t{16} << 20;  // of all that wait
   Duration max_wait = std::chrono::hours(1);
@@ -114,6 +115,7 @@ struct ClaimEffects {
 //
 // All that holds only while the cluster commits promptly (CommitProbe). Otherwise a bundle becomes
 // *overdue*, and keeps asking. So does one that only queues behind others that get their verdicts.
+// Without `waits_if_slow`, a bundle stays overdue only during an outage and just after it.
 //
 // Nothing is lost by it: an event is dropped only when another owner has its id, whose event is on
 // a disk, or when an event before it in its group has.
@@ -182,7 +184,9 @@ class ClaimStage {
   };
   struct TenantQueue {
     explicit TenantQueue(const ClaimLimits& limits)
-        : breaker(limits.breaker), window(limits.tenant_calls) {}
+        : breaker(limits.breaker),
+          window(limits.tenant_calls),
+          probe(limits.waits_if_slow ? CommitProbe::kSlow : CommitProbe::kOutage) {}
     bool HasRoom() const { return calls < window.size(); }
 
     ClaimBreaker breaker;

@@ -22,6 +22,9 @@ class CommitProbe {
   // How long claims may take in a cluster that is slow, or has just returned.
   static constexpr Duration kGrace = std::chrono::seconds(30);
 
+  // A probe that takes `slow` shows an impaired cluster.
+  explicit CommitProbe(Duration slow) : slow_(slow) {}
+
   // Whether to send a probe now. If so, HandleEnd must follow.
   bool Begin(Instant now) {
     if (is_running_ || now < ended_at_ + kInterval) return false;
@@ -35,7 +38,7 @@ class CommitProbe {
     // Waiting cures no other error, such as a missing bucket.
     fails_ = IsAway(status) || status.code() == StatusCode::kResourceExhausted;
     if (fails_ || now - began_at_ >= kOutage) failed_at_ = now;
-    if (fails_ || now - began_at_ >= kSlow) slow_at_ = now;
+    if (fails_ || now - began_at_ >= slow_) slow_at_ = now;
   }
 
   bool is_running() const { return is_running_; }
@@ -43,7 +46,7 @@ class CommitProbe {
   bool CanCommit(Instant now) const { return !fails_ && now < ended_at_ + kInterval; }
   // A recent probe has failed or was slow.
   bool IsImpaired(Instant now) const {
-    return now < slow_at_ + kGrace || (is_running_ && now >= began_at_ + kSlow);
+    return now < slow_at_ + kGrace || (is_running_ && now >= began_at_ + slow_);
   }
   // For events that have waited since `since`.
   bool IsGraceOver(Instant since, Instant now) const {
@@ -51,6 +54,7 @@ class CommitProbe {
   }
 
  private:
+  Duration slow_;
   bool is_running_ = false;
   bool fails_ = false;
   Instant began_at_;

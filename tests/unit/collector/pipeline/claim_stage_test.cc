@@ -212,6 +212,32 @@ TEST_F(ClaimStageTest, ASlowClusterGetsMoreTimeButNotAll) {
   EXPECT_TRUE(IsReleased(request));
 }
 
+TEST_F(ClaimStageTest, AFixedDeadlineHoldsInASlowClusterButNotInAnOutage) {
+  Restart({.waits_if_slow = false});
+  probe_time_ = 500ms;
+  const std::uint64_t slow = AddGroup(1, {7});
+  Advance(limits_.deadline);
+  EXPECT_TRUE(IsReleased(slow));
+
+  commits_ = Unavailable("down");
+  const std::uint64_t waiting = AddGroup(2, {8});
+  Advance(60s);
+  commits_ = OkStatus();
+  Advance(5s);
+  EXPECT_FALSE(IsReleased(waiting));
+}
+
+TEST_F(ClaimStageTest, AFixedDeadlineHoldsForAGroupThatOnlyQueues) {
+  Restart({.tenant_calls = {.first = 1, .max = 1}, .waits_if_slow = false});
+  for (int group = 1; group <= 10; ++group) AddGroup(group, {group});
+  for (std::size_t call = 0; call < 2; ++call) {
+    Advance(900ms);
+    AnswerAll(call, kMine);
+  }
+  Advance(200ms);
+  EXPECT_EQ(CountsOf("acme"), (ClaimCounts{.checked = 2, .unchecked = {8}}));
+}
+
 TEST_F(ClaimStageTest, AGroupThatOnlyQueuesKeepsItsTurn) {
   Restart({.tenant_calls = {.first = 1, .max = 1}});
   for (int group = 1; group <= 10; ++group) AddGroup(group, {group});
