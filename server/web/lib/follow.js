@@ -1,17 +1,19 @@
 // New events as they are committed, from an answer of the node that does not end. Where it breaks off, the next one
-// goes on: no event is lost, and none comes twice.
+// resumes at its cursor: no event is lost, not even a late one, and none comes twice.
 
-import { noAnswer, reach } from './api.js';
-import { epochOf, isNotice, lineOf, Progress, splitter } from './progress.js';
+import { noAnswer, reach, Refusal } from './api.js';
+import { epochOf, isCursor, isNotice, lineOf, Progress, splitter } from './progress.js';
 import { join, written } from './sql.js';
 import { now } from './time.js';
 
-/** The next answer begins so many seconds before the newest event, for what is committed meanwhile. */
+/** An answer without a cursor begins so many seconds before the newest event. */
 const lookBack = 10;
 /** A reader begins so far back. */
 const firstSeconds = 30;
 /** After a longer break a reader goes on with what is new. */
 const mostMissed = 120;
+/** After a node's restart, a resumed answer repeats the ten minutes before its cursor. */
+const rememberedSeconds = 600 + mostMissed + 60;
 /** Who is further behind, some seconds after the answer began, will not catch up. */
 const mostBehind = 15;
 const catchUpSeconds = 5;
@@ -26,8 +28,29 @@ const maxSilenceMs = 30000;
  */
 export function follower({ bucket, where }, { take, skip, warn }) {
   const progress = new Progress();
-  /** Where the next answer begins. */
+  /** Where the next answer resumes. Without a cursor, it begins at the second `next`. */
+  let cursor = '';
   let next = Math.floor(now()) - firstSeconds;
+
+  /** Leaves out the seconds from `from` until `to`. @param {number} from @param {number} to */
+  function jump(from, to) {
+    [cursor, next] = ['', to];
+    skip(from, to);
+  }
+
+  /** @param {AbortSignal} signal */
+  async function request(signal) {
+    const query = new URLSearchParams({ follow: '1', with: 'key', notices: '1', bucket, from: String(next) });
+    if (where.length) query.set('where', written(join(where, ' AND ')));
+    try {
+      return await reach(`v1/events?${query}&${new URLSearchParams({ cursor })}`, { signal });
+    } catch (error) {
+      if (!(error instanceof Refusal) || error.status !== 400) throw error;
+      // During an upgrade, a load balancer may choose a node that knows no cursors.
+      cursor = '';
+      return reach(`v1/events?${query}`, { signal });
+    }
+  }
 
   /** Reads one answer, until it ends, the page is hidden, or `signal` ends it. @param {AbortSignal} signal */
   async function read(signal) {
@@ -44,11 +67,9 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     end.signal.addEventListener('abort', () => clearTimeout(deadline));
     const began = now();
     const missed = Math.floor(began) - mostMissed;
-    if (next < missed) skip(next, (next = missed));
+    if (next < missed) jump(next, missed);
     progress.begin();
-    const query = new URLSearchParams({ follow: '1', with: 'key', notices: '1', bucket, from: String(next) });
-    if (where.length) query.set('where', written(join(where, ' AND ')));
-    const answer = await reach(`v1/events?${query}`, { signal: end.signal }).catch((error) => {
+    const answer = await request(end.signal).catch((error) => {
       if (!end.signal.aborted) throw error;
     });
     if (isSilent) throw new Error(noAnswer);
@@ -56,17 +77,25 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     take([]);
     /** The newest second of this answer. An event of an earlier one is late, and does not show how far it has come. */
     let reached = next;
+    /** Returns false for a late second. @param {string} keyOrCursor both begin with a second */
+    const advance = (keyOrCursor) => {
+      const second = Math.min(Math.floor(now()), epochOf(keyOrCursor));
+      if (second < reached) return false;
+      [reached, next] = [second, Math.max(next, second - lookBack)];
+      return true;
+    };
     const split = splitter((lines) => {
+      const time = now();
       for (const line of lines.filter(isNotice)) warn(JSON.parse(line).notice);
-      const fresh = lines.filter((line) => line && !isNotice(line)).map(lineOf);
-      take(fresh.filter(({ key }) => progress.isNew(key)));
-      const newest = Math.min(now(), epochOf(fresh.at(-1)?.key ?? '0'));
-      if (newest < reached) return;
-      reached = Math.floor(newest);
-      if (newest - lookBack > next) progress.forget((next = Math.floor(newest) - lookBack));
-      if (now() - began < catchUpSeconds || now() - newest < mostBehind) return;
-      skip(newest + 1, (next = Math.floor(now()) - 1));
-      stop();
+      const events = lines.filter((line) => line && !isNotice(line) && !isCursor(line)).map(lineOf);
+      take(events.filter(({ key }) => progress.isNew(key, time)));
+      progress.forget(time - rememberedSeconds);
+      const isBehind = advance(events.at(-1)?.key ?? '0') && time - reached >= mostBehind;
+      if (isBehind && time - began >= catchUpSeconds) {
+        jump(reached + 1, Math.floor(time) - 1);
+        return stop();
+      }
+      for (const line of lines.filter(isCursor)) advance((cursor = JSON.parse(line).cursor));
     });
     const text = /** @type {ReadableStream<any>} */ (answer.body).pipeThrough(new TextDecoderStream());
     try {

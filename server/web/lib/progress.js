@@ -5,34 +5,43 @@ export const epochOf = (key) => Number.parseInt(key, 10);
 
 /** Which events have come: so many of each chunk, as a chunk never changes. Pure. */
 export class Progress {
-  /** @type {Map<string, number>} */
-  #had = new Map();
-  /** Of the answer that is read. @type {Map<string, number>} */
-  #seen = new Map();
+  /**
+   * By key, in the order of arrival. `seen` counts the events in the answer with the number `answer`.
+   * @type {Map<string, {time: number, had: number, seen: number, answer: number}>}
+   */
+  #chunks = new Map();
+  #answer = 0;
 
   /** Another answer begins, and may say again what the last one said. */
   begin() {
-    this.#seen.clear();
+    ++this.#answer;
   }
 
-  /** The next event of a chunk: did it not come before? @param {string} key */
-  isNew(key) {
-    const seen = (this.#seen.get(key) ?? 0) + 1;
-    this.#seen.set(key, seen);
-    if (seen <= (this.#had.get(key) ?? 0)) return false;
-    this.#had.set(key, seen);
+  /** The next event of a chunk: did it not come before? @param {string} key @param {number} time the present */
+  isNew(key, time) {
+    let chunk = this.#chunks.get(key);
+    if (!chunk) {
+      chunk = { time: Math.max(time, epochOf(key)), had: 0, seen: 0, answer: this.#answer };
+      // A slice of a string keeps the whole string in memory.
+      this.#chunks.set(structuredClone(key), chunk);
+    }
+    if (chunk.answer !== this.#answer) Object.assign(chunk, { seen: 0, answer: this.#answer });
+    if (++chunk.seen <= chunk.had) return false;
+    chunk.had = chunk.seen;
     return true;
   }
 
-  /** Earlier seconds will not be asked for again. @param {number} epoch */
-  forget(epoch) {
-    for (const counts of [this.#had, this.#seen])
-      for (const key of counts.keys()) if (epochOf(key) < epoch) counts.delete(key);
+  /** Forgets the chunks whose arrival and second are both before `time`. @param {number} time */
+  forget(time) {
+    for (const [key, chunk] of this.#chunks) {
+      if (chunk.time >= time) break;
+      this.#chunks.delete(key);
+    }
   }
 
   /** How many chunks are remembered. */
   get size() {
-    return this.#had.size;
+    return this.#chunks.size;
   }
 }
 
@@ -45,6 +54,9 @@ export function lineOf(line) {
 
 /** A line of the node's own, not an event. Spaces may stand before any line. @param {string} line */
 export const isNotice = (line) => /^ *\{"notice":/.test(line);
+
+/** A line that says where another answer can resume. @param {string} line */
+export const isCursor = (line) => /^ *\{"cursor":/.test(line);
 
 /** Whole lines out of pieces that end anywhere. @param {(lines: string[]) => void} take */
 export function splitter(take) {

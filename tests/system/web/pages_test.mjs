@@ -266,6 +266,27 @@ test('Tail loses no event and shows none twice when its connection breaks', asyn
   server.close();
 });
 
+test('Tail shows a late event that was stored while its connection was broken', async () => {
+  const { server, address } = await proxyTo(ring.nodes[1].http);
+  const { port } = server.address();
+  const putLate = async (name, age) => {
+    const key = `${Math.floor(Date.now() / 1000) - age}:1:cell0:late::chunk${2 ** 32}`;
+    const body = JSON.stringify({ name });
+    assert.ok((await fetch(`${home}v1/chunks/${key}?commit=1`, { method: 'PUT', body })).ok);
+  };
+  await putLate('before', 5);
+  await open('#/tail?q=type:late', address);
+  await reads('.beats', /before/);
+  server.close();
+  server.closeAllConnections();
+  await putLate('meanwhile', 300);
+  server.listen(port, '127.0.0.1');
+  await reads('.beats', /meanwhile/);
+  assert.equal(await page.locator('.beat .event').count(), 2);
+  await page.goto('about:blank');
+  server.close();
+});
+
 test('it works under a path behind a proxy', async () => {
   const { server, address } = await proxyTo(ring.nodes[1].http);
   for (const [name, pattern] of [

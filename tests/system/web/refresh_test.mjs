@@ -88,3 +88,92 @@ test('a tail gives up a silent connection, and a space postpones that', async ({
   await assert.rejects(reading, /does not answer/);
   mock.restoreAll();
 });
+
+/** A tail on a simulated clock. An answer is a status, or pairs of a pause and a line. */
+function tailOfAnswers(mock) {
+  const tail = { second: 1e9, queries: [], keys: [], skipped: [] };
+  let answers = [];
+  mock.method(Date, 'now', () => 1000 * tail.second);
+  mock.method(globalThis, 'fetch', async (path) => {
+    tail.queries.push(new URLSearchParams(path.split('?')[1]));
+    const answer = answers.shift();
+    if (!Array.isArray(answer)) return new Response('{}', { status: answer });
+    const pull = async (body) => {
+      await settle();
+      if (answer.length === 0) return body.close();
+      const [pause, line] = answer.shift();
+      tail.second += pause;
+      body.enqueue(new TextEncoder().encode(`${JSON.stringify(line)}\n`));
+    };
+    return new Response(new ReadableStream({ pull }, { highWaterMark: 0 }));
+  });
+  const read = follower(
+    { bucket: 'events', where: [] },
+    {
+      take: (lines) => tail.keys.push(...lines.map(({ key }) => key)),
+      skip: (from, to) => tail.skipped.push([from, to]),
+      warn() {},
+    },
+  );
+  tail.read = (...next) => {
+    answers = next;
+    return read(new AbortController().signal);
+  };
+  return tail;
+}
+
+const eventAt = (epoch) => ({ epoch, key: `${epoch}:1:c:WEB::chunk0`, event: {} });
+const cursorAt = (epoch) => ({ cursor: `${epoch}.0.0.log` });
+
+test('a tail resumes at its last cursor, and drops the chunks that come again', async ({ mock }) => {
+  const tail = tailOfAnswers(mock);
+  const start = tail.second;
+  const [old, late, missed] = [start, start - 5000, start - 6000].map(eventAt);
+  await tail.read([
+    [0, old],
+    [590, cursorAt(start + 590)],
+    [0, late],
+  ]);
+  await tail.read([old, late, missed].map((line) => [1, line]));
+  assert.deepEqual(
+    tail.queries.map((query) => query.get('cursor')),
+    ['', cursorAt(start + 590).cursor],
+  );
+  assert.deepEqual([tail.keys, tail.skipped], [[old.key, late.key, missed.key], []]);
+});
+
+test('a tail is not behind because its events are late', async ({ mock }) => {
+  const tail = tailOfAnswers(mock);
+  await tail.read([
+    [60, cursorAt(tail.second + 60)],
+    [0, eventAt(tail.second + 30)],
+  ]);
+  assert.deepEqual(tail.skipped, []);
+});
+
+test('a tail that is behind, or was away for long, gives up its cursor', async ({ mock }) => {
+  const tail = tailOfAnswers(mock);
+  const start = tail.second;
+  await tail.read([
+    [0, cursorAt(start)],
+    [30, eventAt(start + 1)],
+  ]);
+  await tail.read([[0, cursorAt(start + 30)]]);
+  tail.second = start + 1000;
+  await tail.read([]);
+  assert.deepEqual(tail.skipped, [
+    [start + 2, start + 29],
+    [start + 29, start + 880],
+  ]);
+  assert.deepEqual(
+    tail.queries.map((query) => query.get('cursor')),
+    ['', '', ''],
+  );
+});
+
+test('a tail works on a node that knows no cursors', async ({ mock }) => {
+  const tail = tailOfAnswers(mock);
+  await tail.read(400, [[0, eventAt(tail.second)]]);
+  assert.deepEqual([tail.queries[1].has('cursor'), tail.keys.length], [false, 1]);
+  await assert.rejects(tail.read(400, 400), /answered 400/);
+});

@@ -84,11 +84,14 @@ test('a reader of events that is cut off loses none and reads none twice', () =>
   let read = 0;
   for (const cut of [0, 2, 4, 4, 8, 9]) {
     progress.begin();
-    for (const key of stream.slice(0, cut)) if (progress.isNew(key)) ++read;
+    for (const key of stream.slice(0, cut)) if (progress.isNew(key, 0)) ++read;
     assert.equal(read, cut);
   }
   progress.forget(8);
   assert.equal(progress.size, 2);
+  progress.isNew('1:late', 20);
+  progress.forget(20);
+  assert.equal(progress.size, 1);
 });
 
 const change = (series, measure, kind, usual, level, start = 0) => ({
