@@ -72,7 +72,7 @@ StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBy
   if (value.size() > max_chunk_bytes) {
     return OutOfRange(
         "the blob compresses to {} bytes, and the bucket's max_chunk_bytes is {}: send its parts "
-        "under successive numbers, such as chunk0 and chunk1",
+        "under your next chunk numbers, as chunk1 follows chunk0",
         value.size(), max_chunk_bytes);
   }
   info.value_bytes = static_cast<std::uint32_t>(value.size());
