@@ -1,8 +1,10 @@
 #include "server/http/follow_stream.h"
 
+#include <algorithm>
 #include <mutex>
 #include <utility>
 
+#include "base/model/event_origin.h"
 #include "base/process/log.h"
 #include "base/text/json_writer.h"
 #include "feed/change_cursor.h"
@@ -25,6 +27,21 @@ BodyStream::Piece PieceOfText(Bytes text) {
 
 Bytes MemberLine(std::string_view name, const std::string& value) {
   return JsonWriter().BeginObject().Field(name, value).EndObject().Take() + "\n";
+}
+
+// Names the chunks whose remaining events `chunk` holds, as an earlier stream may have sent them.
+// Empty: there are none. `removed` is sorted.
+Bytes RemainderLine(const ChunkKey& chunk, const std::vector<ChunkKey>& removed) {
+  std::vector<std::string> originals;
+  for (auto key = std::ranges::lower_bound(removed, chunk.epoch, {}, &ChunkKey::epoch);
+       key != removed.end() && key->epoch == chunk.epoch; ++key) {
+    if (IsRemainderOf(chunk, *key)) originals.push_back(ToString(*key));
+  }
+  if (originals.empty()) return {};
+  JsonWriter json;
+  json.BeginObject().Field("remainder", ToString(chunk)).Key("of").BeginArray();
+  for (const std::string& original : originals) json.Text(original);
+  return json.EndArray().EndObject().Take() + "\n";
 }
 
 Tail TailOf(const FollowStream::Request& request, Epoch now) {
@@ -119,8 +136,8 @@ void FollowStream::Take(const Answer& answer) {
     }
     tail_.HandleChanges(ChangesOfBucket(*changes, name), context_.clock->Now(), second);
     if (!sent_at_ && request_.with_cursors) {
-      first_lines_ += TakeNotices();
-      first_lines_ += TakeCursor();
+      next_lines_ += TakeNotices();
+      next_lines_ += TakeCursor();
     }
     return;
   }
@@ -130,6 +147,8 @@ void FollowStream::Take(const Answer& answer) {
                                                          .next_from = page.next_from,
                                                          .partial = page.partial});
   chunks_.insert(chunks_.end(), fresh.begin(), fresh.end());
+  if (!request_.with_cursors) return;
+  for (const ChunkInfo& chunk : fresh) next_lines_ += RemainderLine(chunk.key, page.removed);
 }
 
 void FollowStream::ReadChunks() {
@@ -192,6 +211,7 @@ BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
     }
     if (request_.range.max_events > 0 && events_left_ == 0) return Plain(Kind::kEnd);
     if (!chunks_.empty()) {
+      if (!next_lines_.empty()) return PieceOfText(std::exchange(next_lines_, {}));
       ReadChunks();
       continue;
     }
@@ -210,7 +230,7 @@ BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
     Take(*answer);
     // Only a list checks the filter, and its error must come before the head.
     if (!sent_at_ && std::holds_alternative<SecondsAnswer>(answer->value)) {
-      return PieceOfText(std::move(first_lines_));
+      return PieceOfText(std::exchange(next_lines_, {}));
     }
   }
 }

@@ -64,7 +64,7 @@ class FollowStream final : public BodyStream {
   std::deque<ChunkInfo> chunks_;         // listed, and not yet sent
   std::unique_ptr<EventStream> events_;  // of the first of them
   std::uint64_t events_left_;
-  Bytes first_lines_;  // follow the head
+  Bytes next_lines_;  // sent before the events of `chunks_`
   Instant cursor_due_;
   std::optional<Instant> sent_at_;  // nullopt: the head is not sent yet
 };

@@ -2,7 +2,7 @@
 // resumes at its cursor: no event is lost, not even a late one, and none comes twice.
 
 import { noAnswer, reach, Refusal } from './api.js';
-import { epochOf, isCursor, isNotice, lineOf, Progress, splitter } from './progress.js';
+import { epochOf, isCursor, isEvent, isNotice, isRemainder, lineOf, Progress, splitter } from './progress.js';
 import { join, written } from './sql.js';
 import { now } from './time.js';
 
@@ -77,6 +77,8 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     take([]);
     /** The newest second of this answer. An event of an earlier one is late, and does not show how far it has come. */
     let reached = next;
+    /** Of the last line, if that is an event. */
+    let lastKey = '';
     /** Returns false for a late second. @param {string} keyOrCursor both begin with a second */
     const advance = (keyOrCursor) => {
       const second = Math.min(Math.floor(now()), epochOf(keyOrCursor));
@@ -87,7 +89,9 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     const split = splitter((lines) => {
       const time = now();
       for (const line of lines.filter(isNotice)) warn(JSON.parse(line).notice);
-      const events = lines.filter((line) => line && !isNotice(line) && !isCursor(line)).map(lineOf);
+      for (const line of lines.filter(isRemainder)) progress.replace(JSON.parse(line), time);
+      const events = lines.filter(isEvent).map(lineOf);
+      lastKey = isEvent(lines.at(-1) ?? '') ? events[events.length - 1].key : '';
       take(events.filter(({ key }) => progress.isNew(key, time)));
       progress.forget(time - rememberedSeconds);
       const isBehind = advance(events.at(-1)?.key ?? '0') && time - reached >= mostBehind;
@@ -110,6 +114,7 @@ export function follower({ bucket, where }, { take, skip, warn }) {
       // It broke off: the next one tells whether the node is still there.
     }
     stop();
+    progress.cut(lastKey);
     if (isSilent) throw new Error(noAnswer);
   }
   return read;

@@ -7,7 +7,7 @@ export const epochOf = (key) => Number.parseInt(key, 10);
 export class Progress {
   /**
    * By key, in the order of arrival. `seen` counts the events in the answer with the number `answer`.
-   * @type {Map<string, {time: number, had: number, seen: number, answer: number}>}
+   * @type {Map<string, {time: number, had: number, seen: number, answer: number, isCut?: boolean}>}
    */
   #chunks = new Map();
   #answer = 0;
@@ -29,6 +29,21 @@ export class Progress {
     if (++chunk.seen <= chunk.had) return false;
     chunk.had = chunk.seen;
     return true;
+  }
+
+  /**
+   * A deletion has moved the other events of the chunks `of` into the chunk `remainder`.
+   * @param {{remainder: string, of: string[]}} line @param {number} time the present
+   */
+  replace({ remainder, of }, time) {
+    if (!of.some((key) => this.#chunks.has(key) && !this.#chunks.get(key)?.isCut)) return;
+    this.#chunks.set(remainder, { time, had: Infinity, seen: 0, answer: this.#answer });
+  }
+
+  /** The answer has ended, perhaps before the last event of this chunk. @param {string} key */
+  cut(key) {
+    const chunk = this.#chunks.get(key);
+    if (chunk) chunk.isCut = true;
   }
 
   /** Forgets the chunks whose arrival and second are both before `time`. @param {number} time */
@@ -57,6 +72,12 @@ export const isNotice = (line) => /^ *\{"notice":/.test(line);
 
 /** A line that says where another answer can resume. @param {string} line */
 export const isCursor = (line) => /^ *\{"cursor":/.test(line);
+
+/** A line that announces the remainder of a chunk. @param {string} line */
+export const isRemainder = (line) => /^ *\{"remainder":/.test(line);
+
+/** @param {string} line */
+export const isEvent = (line) => /^ *\{"epoch":/.test(line);
 
 /** Whole lines out of pieces that end anywhere. @param {(lines: string[]) => void} take */
 export function splitter(take) {

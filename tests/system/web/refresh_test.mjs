@@ -142,6 +142,18 @@ test('a tail resumes at its last cursor, and drops the chunks that come again', 
   assert.deepEqual([tail.keys, tail.skipped], [[old.key, late.key, missed.key], []]);
 });
 
+test('a tail drops the remainder of a chunk that it has read to its end', async ({ mock }) => {
+  const tail = tailOfAnswers(mock);
+  const [whole, cut, unseen] = [0, 1, 2].map((at) => eventAt(tail.second - at));
+  await tail.read([whole, cut].map((line) => [0, line]));
+  const remainderOf = ({ epoch, key }) => [
+    [0, { remainder: `${key}1`, of: [key] }],
+    [0, { epoch, key: `${key}1`, event: {} }],
+  ];
+  await tail.read([whole, cut, unseen].flatMap(remainderOf));
+  assert.deepEqual(tail.keys, [whole.key, cut.key, `${cut.key}1`, `${unseen.key}1`]);
+});
+
 test('a tail is not behind because its events are late', async ({ mock }) => {
   const tail = tailOfAnswers(mock);
   await tail.read([
