@@ -89,7 +89,7 @@ void ClaimCoordinator::Ask(Outbox* out) {
       const auto bit = static_cast<Mask>(1u << i);
       if ((group.voters & bit) == 0) continue;
       if (!scene.IsUp(group.homes[i])) {
-        error_ = Unavailable("node {} does not respond", scene.NodeOf(group.homes[i]).value());
+        error_ = Unavailable("node {} does not respond", scene.state->members[group.homes[i]].name);
         continue;
       }
       claim.waiting |= bit;
