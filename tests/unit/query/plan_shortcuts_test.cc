@@ -110,12 +110,13 @@ class ShortcutCase {
   }
 
   std::string Table() {
+    constexpr char kRanked[] =
+        "(SELECT {0} FROM (SELECT {0}, rank() OVER (PARTITION BY k ORDER BY n DESC) AS place "
+        "FROM events WHERE {1}) r WHERE place <= 2)";
     const std::string where = Any({"type = 'few'", "type = 'many'", "n < 2", "id = 4", "true"});
     const std::string form =
         Any({"events", "(SELECT {0} FROM events WHERE {1})", "(SELECT {0} FROM events WHERE {1})",
-             "(SELECT DISTINCT ON (k) {0} FROM events WHERE {1} ORDER BY k, id)",
-             "(SELECT {0} FROM (SELECT {0}, rank() OVER (PARTITION BY k ORDER BY n DESC) AS place "
-             "FROM events WHERE {1}) r WHERE place <= 2)"});
+             "(SELECT DISTINCT ON (k) {0} FROM events WHERE {1} ORDER BY k, id)", kRanked});
     return fmt::format(fmt::runtime(form), "id, time, k, n, at, digits, m", where);
   }
 
