@@ -96,6 +96,8 @@ class SearchTest(support.NodeTest):
             self.load({"timestamp": self.first + second, "type": "A", "n": n, "pad": "x" * 15_000,
                        "text": "Deadlock" if n == 7 else "ok"} for n in range(8400))
 
+        # Without a field in use, such a bucket has no files at all.
+        self.nodes[0].output("bucket", "set", "events", "--pinned-fields", "n")
         load_burst(500)
         self.wait_until(lambda: glob.glob(f"{self.directory}/columns/*.columns"), "a file", 180)
         self.await_columns()  # a file has its name before queries can use it
