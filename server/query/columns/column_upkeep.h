@@ -26,9 +26,9 @@ namespace carillon {
 // * Listing a whole growing hour needs a reason: a removal, a ring change, or a query that found
 //   late chunks without columns. Growth by an eighth is a reason too, but not in a busy hour, where
 //   the list would delay the fresh looks by many seconds.
-// * An hour that *awaits use* (AwaitsUse) has no files, and is no lag. It gets one more look when
-// it
-//   is over, and otherwise none until HandleUse.
+// * An hour that *awaits use* (AwaitsUse) has no files, and does not count as lag. The hour gets
+//   one more look when it is over. Any further look needs a query or a pinned field, which
+//   HandleUse reports.
 // * Hours whose files may hold removed chunks come first, and then the newest hours. If space runs
 //   out, the files of the oldest hours are removed.
 // * An hour's files are removed as soon as any of the node's data of that hour expires. The hour is
