@@ -1,4 +1,4 @@
-"""Types the commands of the tutorial and of other pages into a shell, as they are printed.
+"""Types the commands of README, the tutorial, and other pages into a shell, as they are printed.
 
 A block marked `sh` holds commands, and an unmarked block after it shows their output. The shell
 runs in a directory that looks like a built checkout, where free ports replace the default ones.
@@ -23,6 +23,7 @@ SIZING = "docs/operating/SIZING.md"
 BUILD = "tools/setup"  # starts the one block that is not typed: the programs are built already
 PORTS = (*range(7480, 7488), 7490)
 SERVER = re.compile(r"^(?:carillond|carillon-collector) ", re.MULTILINE)
+RATE = re.compile(r"(to clients|between nodes) ([\d.]+) ([KMG]?)B/s")
 TYPED = "-- typed"
 GO_BUILD_SECONDS = 200
 
@@ -156,20 +157,39 @@ exec setpriv --pdeathsig KILL {program} "$@"
                 found = line in lines
             self.assertTrue(found, "\n".join([f"{commands}did not print: {line}", *printed]))
 
-    def test_the_tutorial_prints_what_it_shows(self):
+    def assert_reads_come_from_the_primaries(self, commands, printed):
+        """`top` measures one second, in which a busy machine may finish too few reads."""
+        def has_little_between_nodes(lines):
+            rates = {name: float(number) * 1000 ** ["", "K", "M", "G"].index(prefix)
+                     for name, number, prefix in RATE.findall("".join(lines))}
+            return rates["to clients"] > 5 * rates["between nodes"]
+
+        if not has_little_between_nodes(printed):
+            self.wait_until(lambda: has_little_between_nodes(self.type(commands)),
+                            "the readers get far more bytes than pass between nodes")
+
+    def test_readme_and_then_the_tutorial_print_what_they_show(self):
         os.symlink(os.path.join(support.REPOSITORY, "docs"), os.path.join(self.root, "docs"))
+        # These nodes stand for those of tools/quickstart, which are no jobs of the reader's shell.
+        self.start_as_in_the_tutorial("carillond", "node2", "ring plan", "ring commit")
+        self.type("quickstart=$(jobs -p); disown -a")
+        steps = list(tutorial_steps("README.md"))
+        self.assertEqual(len(steps), 7)
+        for commands, shown in steps:
+            printed = self.type(commands)
+            self.assert_shown(shown, printed, commands)
+            if "carillon top" in commands:
+                self.assert_reads_come_from_the_primaries(commands, printed)
+        self.assertEqual(self.type("jobs -r"), [], "README stops all that it starts")
+        self.type("""kill $quickstart
+            for node in $quickstart; do while [ -e /proc/$node ]; do sleep 0.1; done; done
+            rm -r /tmp/carillon""")
+
         steps = list(tutorial_steps())
         self.assertGreater(len(steps), 10)
         for commands, shown in steps:
             self.assert_shown(shown, self.type(commands), commands)
         self.assertEqual(self.type("jobs -r"), [], "the tutorial stops all that it starts")
-
-    def test_the_first_event_and_query_print_what_readme_shows(self):
-        self.start_as_in_the_tutorial("carillond", "node2", "ring plan", "ring commit")
-        steps = list(tutorial_steps("README.md"))
-        self.assertEqual(len(steps), 5)
-        for commands, shown in steps:
-            self.assert_shown(shown, self.type(commands), commands)
 
     def test_the_drill_of_a_restore_prints_what_it_shows(self):
         self.start_as_in_the_tutorial("carillond", "carillon load")
