@@ -26,9 +26,6 @@ CPU_SECONDS_PER_LISTED_CHUNK = 4e-6
 
 # The share of one copy of the chunks that the columns of all fields took for application logs.
 COLUMN_SHARE = 0.7
-# Column files also keep the text of each chunk with at most so much JSON, at this share.
-TINY_CHUNK_BYTES = 8192
-TINY_CHUNK_SHARE = 0.8
 # The log's records and the index, for each replica: as in base/model/disk_overhead.h.
 OVERHEAD_BYTES_PER_CHUNK = 190
 OVERHEAD_BYTES_PER_COMMIT = 80
@@ -119,8 +116,7 @@ def estimate(given: argparse.Namespace) -> tuple[int, dict[str, str]]:
     overhead_bytes = (given.chunks * OVERHEAD_BYTES_PER_CHUNK
                       + min(given.chunks, 3600) * OVERHEAD_BYTES_PER_COMMIT)
     chunks_tb = (one_copy_tb + overhead_bytes * 24 * given.days / 1e12) * given.replicas
-    are_tiny = given.json_gb * 1e9 <= given.chunks * TINY_CHUNK_BYTES
-    columns_tb = one_copy_tb * (COLUMN_SHARE + (TINY_CHUNK_SHARE if are_tiny else 0))
+    columns_tb = one_copy_tb * COLUMN_SHARE
     disks_tb = (chunks_tb + columns_tb) / (given.fill / 100)
 
     peak_gb_per_second = given.stored_gb / 3600 * given.peak
