@@ -18,13 +18,16 @@ std::string Names(const PlannedChange& planned, const HomeList& members) {
 }
 
 // Moves that are alike: who gains, who loses; the old and new primary if only the order changes.
-std::string KindOf(const PlannedChange& planned, const PlannedMove& move) {
+std::string KindOf(const PlannedChange& planned, const PlannedMove& move, bool for_terminal) {
   if (move.gains.empty() && move.loses.empty()) {
     return fmt::format("order only: {} before: {}", Names(planned, move.to),
                        Names(planned, move.from));
   }
   if (move.loses.empty()) return fmt::format("{} copies", Names(planned, move.gains));
   if (move.gains.empty()) return fmt::format("{} gives up", Names(planned, move.loses));
+  if (for_terminal) {
+    return fmt::format("from {} to {}", Names(planned, move.loses), Names(planned, move.gains));
+  }
   return fmt::format("{} takes from {}", Names(planned, move.gains), Names(planned, move.loses));
 }
 
@@ -65,14 +68,14 @@ std::string MembersTable(const PlannedChange& planned, bool bytes_known) {
   return table.Render();
 }
 
-std::string MovesTable(const PlannedChange& planned, bool bytes_known) {
+std::string MovesTable(const PlannedChange& planned, bool bytes_known, bool for_terminal) {
   struct Group {
     std::vector<PartitionId> partitions;
     std::uint64_t bytes = 0;
   };
   std::map<std::string, Group> groups;
   for (const PlannedMove& move : planned.plan.moves) {
-    Group& group = groups[KindOf(planned, move)];
+    Group& group = groups[KindOf(planned, move, for_terminal)];
     group.partitions.push_back(move.partition);
     group.bytes += move.bytes;
   }
@@ -101,14 +104,14 @@ std::string FormatPartitions(const std::vector<PartitionId>& partitions) {
   return text;
 }
 
-std::string PlanText(const PlannedChange& planned) {
+std::string PlanText(const PlannedChange& planned, bool for_terminal) {
   const ChangePlan& plan = planned.plan;
   const bool bytes_known = plan.bytes_known;
   std::string text = MembersTable(planned, bytes_known);
   if (plan.moves.empty()) {
     text += "\nno partition moves\n";
   } else {
-    text += "\n" + MovesTable(planned, bytes_known);
+    text += "\n" + MovesTable(planned, bytes_known, for_terminal);
     text += fmt::format("\n{} {}, bytes {} (the least possible: {}), time {}\n",
                         FormatCount(plan.moves.size()),
                         plan.moves.size() == 1 ? "partition changes" : "partitions change",

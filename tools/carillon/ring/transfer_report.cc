@@ -66,13 +66,17 @@ std::string TransfersText(const ClusterState& state, const std::vector<MemberPul
     waiting += member.waiting;
     if (!member.error.empty()) {
       notes += fmt::format("{} cannot be asked: {}\n", member.name, member.error);
+    } else if (member.foreign > 0 && for_terminal) {
+      notes += fmt::format("{} has {} {} to hand off\n", member.name, member.foreign,
+                           member.foreign == 1 ? "partition" : "partitions");
     } else if (member.foreign > 0) {
       notes += fmt::format("{} holds {} {} for others\n", member.name, member.foreign,
                            member.foreign == 1 ? "partition" : "partitions");
     }
   }
   const MoveCounts moves = MovesOf(state);
-  std::string text = table.rows() > 0 ? table.Render() : "nothing is pulled now\n";
+  std::string text = for_terminal ? "no transfer is running\n" : "nothing is pulled now\n";
+  if (table.rows() > 0) text = table.Render();
   if (waiting > 0) {
     text += fmt::format("{} more {} for a turn\n", waiting, waiting == 1 ? "waits" : "wait");
   }

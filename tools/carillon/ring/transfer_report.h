@@ -11,7 +11,7 @@ namespace carillon {
 // "[=====>    ]", `width` characters inside. Requires: 0 <= done <= 1.
 std::string FormatBar(double done, std::size_t width);
 
-// A terminal gets the words of the dashboard for the phases; scripts keep their released names.
+// A terminal gets the words of the manual and the dashboard; a pipe gets those of earlier releases.
 std::string TransfersText(const ClusterState& state, const std::vector<MemberPulls>& members,
                           bool for_terminal = false);
 

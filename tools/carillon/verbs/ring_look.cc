@@ -107,7 +107,7 @@ Outcome RunWhere(Session* session, const std::string& key) {
   const std::string& bucket = session->options.bucket;
   if (view.state->FindBucket(bucket) == nullptr) return NotFound("no bucket '{}'", bucket);
   return session->out().Write(session->json() ? WhereJson(view, bucket, key)
-                                              : WhereText(view, bucket, key));
+                                              : WhereText(view, bucket, key, IsTerminal(1)));
 }
 
 // The notes are those of ownership.cc, settling.cc, and rack_spread.cc in ring/changes.

@@ -30,7 +30,8 @@ Outcome RunPlan(Session* session, const PlanOptions& options) {
         Message(planned.status()));
   }
   RETURN_IF_ERROR(planned.status());
-  return session->out().Write(session->json() ? PlanJson(*planned) : PlanText(*planned));
+  return session->out().Write(session->json() ? PlanJson(*planned)
+                                              : PlanText(*planned, IsTerminal(1)));
 }
 
 bool IsConfirmed(const ClusterState& state) {

@@ -78,6 +78,7 @@ TEST(PlanReportTest, ShowsMembersMovesCostAndRisks) {
             "risk: partition 5 has one source\n"
             "plan 0b5f8a52 is saved; carry it out with:\n"
             "  carillon ring commit 0b5f8a52\n");
+  EXPECT_THAT(PlanText(SamplePlan(), /*for_terminal=*/true), HasSubstr("3.0 KB  from n1 to n3 "));
 }
 
 TEST(PlanReportTest, DoesNotPretendToKnowBytesAndTime) {

@@ -277,6 +277,8 @@ TEST(RingLookupTest, SaysWhereAKeyLives) {
   EXPECT_THAT(text, HasSubstr(" of 8\nphase      stable\nhomes      "));
   EXPECT_THAT(text, HasSubstr("n1 (suspect)"));
   EXPECT_THAT(text, HasSubstr("fallbacks  none\n"));
+  EXPECT_THAT(WhereText(view, "events", "1428415043-1", /*for_terminal=*/true),
+              HasSubstr("\nreplicas   n"));
   EXPECT_THAT(WhereJson(view, "events", "1428415043-1"),
               HasSubstr(R"({"name":"n1","address":"127.0.0.1:7001","health":"suspect"})"));
 }
