@@ -7,8 +7,8 @@
     tests/bench/readme_figures.py --victoria PROGRAM [--suite EVENTS QUERIES TIME_FIELD]...
 
 It runs the benchmarks one after the other, and prints each command with its output. The section
-"Beside other servers" of docs/MEASUREMENTS.md names the packages that peers_bench needs. Each --suite
-adds a comparison on other events and queries, such as those in the shapes of JSONBench and
+"Beside other servers" of docs/MEASUREMENTS.md names the packages that peers_bench needs. Each
+--suite adds a comparison on other events and queries, such as those in the shapes of JSONBench and
 ClickBench. The events and queries of ClickBench are not in this repository:
 
     tests/bench/social_events.py social.ndjson 1000000
