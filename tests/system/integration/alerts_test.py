@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import unittest
 
-from harness import collector, support
+from harness import collector, problem_kinds, support
 
 RULES = os.path.join(support.REPOSITORY, "docs/examples", "prometheus", "carillon.rules.yml")
 DASHBOARD = os.path.join(os.path.dirname(RULES), "carillon.grafana.json")
@@ -21,11 +21,11 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
-      - series: 'carillon_ring_warnings{kind="away", instance="n1"}'
-        values: '0x9 1x30'
-      - series: 'carillon_ring_warnings{kind="away", instance="n2"}'
-        values: '0x9 1x30'
-      - series: 'carillon_ring_warnings{kind="moves", instance="n1"}'
+      - series: 'carillon_problems{kind="away", severity="warning", node="n3", instance="n1"}'
+        values: '_x10 1x30'
+      - series: 'carillon_problems{kind="away", severity="warning", node="n3", instance="n2"}'
+        values: '_x10 1x30'
+      - series: 'carillon_problems{kind="moves", severity="info", instance="n1"}'
         values: '1x40'
       - series: 'carillon_slow_requests_total{instance="n1"}'
         values: '0x9 0+60x30'
@@ -45,8 +45,12 @@ tests:
         values: '1x9 0x30'
       - series: 'carillon_silent_collector_seconds{collector="edge1:7490", instance="n1"}'
         values: '_x10 50+60x30'
-      - series: 'carillon_unreadable_sources{collector="web1:7490", instance="n1"}'
-        values: '1x40'
+      - series: 'carillon_problems{kind="collector_silent", severity="warning", instance="n1"}'
+        values: '_x10 1x30'
+      - series: 'carillon_collector_ring_reachable{instance="edge1:7491"}'
+        values: '0x40'
+      - series: 'carillon_problems{kind="source_unreadable", severity="warning", instance="n1"}'
+        values: '_x10 1x30'
       - series: 'carillon_collector_source_errors{instance="web1:7491"}'
         values: '1x40'
     alert_rule_test:
@@ -58,13 +62,29 @@ tests:
             exp_annotations:
               summary: "edge1:7490 has stopped reporting; its events may not arrive"
               next: "Start it, or carillon collector forget edge1:7490"
-      - eval_time: 20m
+      - eval_time: 9m
         alertname: CarillonSourceUnreadable
         exp_alerts:
-          - exp_labels: {severity: ticket, collector: "web1:7490"}
+          - exp_labels: {severity: ticket, instance: "web1:7491"}
             exp_annotations:
-              summary: "The agent web1:7490 cannot read a source"
-              next: "carillon ring status, or the agent's log, has the reason"
+              summary: "The agent web1:7491 cannot read a source"
+              next: "The agent's log has the reason"
+      - {eval_time: 20m, alertname: CarillonSourceUnreadable}
+      - eval_time: 9m
+        alertname: CarillonCollectorAlone
+        exp_alerts:
+          - exp_labels: {severity: page, instance: "edge1:7491"}
+            exp_annotations:
+              summary: "edge1:7491 cannot reach any node; it keeps events in its spool"
+              next: "carillon ring status"
+      - {eval_time: 20m, alertname: CarillonCollectorAlone}
+      - eval_time: 40m
+        alertname: CarillonProblem
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: source_unreadable}
+            exp_annotations:
+              summary: "The cluster needs attention: source_unreadable "
+              next: "carillon ring status"
       - {eval_time: 9m, alertname: CarillonCriticalProblem}
       - eval_time: 20m
         alertname: CarillonCriticalProblem
@@ -97,13 +117,13 @@ tests:
             exp_annotations:
               summary: "Prometheus reaches no node, so no other alert about nodes can fire"
               next: "carillon ring status"
-      - {eval_time: 9m, alertname: CarillonMemberAway}
+      - {eval_time: 14m, alertname: CarillonUrgentProblem}
       - eval_time: 20m
-        alertname: CarillonMemberAway
+        alertname: CarillonUrgentProblem
         exp_alerts:
-          - exp_labels: {severity: page}
+          - exp_labels: {severity: page, kind: away, node: n3}
             exp_annotations:
-              summary: "Nodes that do not respond: 1; other nodes take their writes"
+              summary: "Redundancy is reduced: away n3"
               next: "carillon ring status"
       - {eval_time: 20m, alertname: CarillonMovesForLong}
       - eval_time: 30m
@@ -163,17 +183,26 @@ class AlertsTest(support.NodeTest):
             json.dump({"groups": [{"name": "panels", "rules": rules}]}, file)
         subprocess.run([PROMTOOL, "check", "rules", path], check=True)
 
-    def test_every_warning_of_the_ring_has_an_alert(self):
-        node = self.start()
-        with node.client() as client:
-            there = client.get("/metrics").body.decode()
-        kinds = set(re.findall(r'^carillon_ring_warnings{kind="([a-z_]+)"} 0$', there,
-                               re.MULTILINE))
-        asked = {kind for kinds in re.findall(r'ring_warnings{kind=~?"([a-z_|]+)"}', self.rules)
-                 for kind in kinds.split("|")}
-        # These have metrics of their own; who is suspect is well or away within seconds.
-        self.assertEqual(kinds - asked, {"clock", "duplicate", "refused", "suspect"})
-        self.assertEqual(asked - kinds, set())
+    @unittest.skipUnless(PROMTOOL, "no promtool: tests/system/install_peers")
+    def test_each_problem_raises_one_alert(self):
+        kinds = [kind for kind in problem_kinds.read()
+                 if kind.severity != "info" and kind.name != "collector_silent"]  # see TRIAL
+        series = [{"series": f'carillon_problems{{kind="{kind.name}", severity="{kind.severity}"}}',
+                   "values": "1x40"} for kind in kinds]
+        counts = {"expr": 'count by (kind) (ALERTS{alertstate="firing", kind!=""})',
+                  "eval_time": "40m",
+                  "exp_samples": [{"labels": f'{{kind="{kind.name}"}}', "value": 1}
+                                  for kind in kinds]}
+        trial = os.path.join(self.root, "trial.yml")
+        with open(trial, "w", encoding="utf-8") as file:
+            json.dump({"rule_files": [RULES], "tests": [
+                {"interval": "1m", "input_series": series, "promql_expr_test": [counts]}]}, file)
+        subprocess.run([PROMTOOL, "test", "rules", trial], check=True)
+
+    def test_the_rules_name_only_known_problems(self):
+        named = re.findall(r'\bkind[=!~]+"([a-z_|]+)"', self.rules)
+        self.assertLessEqual(set("|".join(named).split("|")),
+                             {kind.name for kind in problem_kinds.read()})
 
 
 if __name__ == "__main__":
