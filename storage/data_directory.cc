@@ -4,6 +4,7 @@
 
 #include "base/checksum.h"
 #include "base/coding.h"
+#include "storage/durable_directory.h"
 #include "storage/new_directory.h"
 
 namespace carillon {
@@ -61,25 +62,6 @@ bool IsOurs(const std::string& name) {
   return name == kLockName || name == "segments" || name == "index" ||
          name == std::string(kIdentityName) + ".tmp" || name == "lost+found" ||
          name == "cluster-state.0.tmp" || name == "cluster-state.1.tmp";
-}
-
-// Makes `path` and its parents; every new name must outlive a crash together with what is in it, so
-// each new directory's parent is synced.
-Status MakeDurableDirectory(FileSystem* files, const std::string& path) {
-  std::vector<std::string> parents;  // of new directories
-  for (std::string part = path; part.size() > 1 && !files->Exists(part);) {
-    const std::size_t slash = part.rfind('/');
-    part = slash == 0 || slash == std::string::npos ? "/" : part.substr(0, slash);
-    parents.push_back(part);
-  }
-  RETURN_IF_ERROR(files->MakeDirectory(path));
-  // Made by a start that did not come to its end: its name may not be synced yet.
-  const std::size_t slash = path.rfind('/');
-  if (parents.empty() && slash != std::string::npos) {
-    parents.push_back(slash == 0 ? "/" : path.substr(0, slash));
-  }
-  for (const std::string& parent : parents) RETURN_IF_ERROR(files->SyncDirectory(parent));
-  return OkStatus();
 }
 
 // FAILED_PRECONDITION: somebody else's files are in what would become a data directory.

@@ -6,6 +6,7 @@
 #include "base/model/chunk_key.h"
 #include "base/process/log.h"
 #include "collector/copies/copy_slot.h"
+#include "storage/durable_directory.h"
 
 namespace carillon {
 namespace {
@@ -41,9 +42,7 @@ std::string CopyStore::SlotPath(const std::string& name, std::size_t number) con
 
 Status CopyStore::Recover() {
   FileSystem* files = options_.files;
-  RETURN_IF_ERROR(files->MakeDirectory(options_.directory));
-  const std::size_t slash = options_.directory.rfind('/');
-  RETURN_IF_ERROR(files->SyncDirectory(slash == 0 ? "/" : options_.directory.substr(0, slash)));
+  RETURN_IF_ERROR(MakeDurableDirectory(files, options_.directory));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(options_.directory));
   for (const std::string& name : names) {
     if (!CheckCopyName(name).ok()) continue;

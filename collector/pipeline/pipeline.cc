@@ -19,6 +19,7 @@
 #include "collector/pipeline/sealer.h"
 #include "collector/pipeline/sender.h"
 #include "collector/pipeline/tenant_counts.h"
+#include "storage/durable_directory.h"
 
 namespace carillon {
 namespace {
@@ -171,11 +172,7 @@ SpoolPipeline::~SpoolPipeline() {
 
 Status SpoolPipeline::OpenDirectory() {
   const std::string& path = options_.directory;
-  RETURN_IF_ERROR(options_.files->MakeDirectory(path));
-  const std::string parent = path.substr(0, std::max<std::size_t>(1, path.rfind('/')));
-  if (const Status synced = options_.files->SyncDirectory(parent); !synced.ok()) {
-    LogWarning("{}: cannot be synced: {}", parent, ToString(synced));  // not ours, perhaps
-  }
+  RETURN_IF_ERROR(MakeDurableDirectory(options_.files, path));
   ASSIGN_OR_RETURN(lock_, options_.files->Lock(path + "/LOCK"));
   for (const SpoolPart part : kParts) {
     RETURN_IF_ERROR(options_.files->MakeDirectory(path + "/" + std::string(ToString(part))));
