@@ -50,7 +50,10 @@ StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Parse(PemFiles files) {
   SSL_CTX* context = ::SSL_CTX_new(::TLS_method());
   if (context == nullptr) return Unavailable("TLS: {}", LastError());
   const std::shared_ptr<TlsContext> loaded(new TlsContext(context, std::move(files)));
-  ::SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+  // A new context has the minimum of OpenSSL's configuration, which may be higher.
+  if (::SSL_CTX_get_min_proto_version(context) < TLS1_2_VERSION) {
+    ::SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+  }
   ::SSL_CTX_set_options(
       context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
   ::SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_RELEASE_BUFFERS |

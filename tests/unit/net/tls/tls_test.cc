@@ -1,5 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/conf.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -98,6 +100,24 @@ class TlsTest : public testing::Test {
   StatusOr<TlsStream::Wait> server_said_ = TlsStream::Wait::kReadable;
   StatusOr<TlsStream::Wait> client_said_ = TlsStream::Wait::kReadable;
 };
+
+TEST_F(TlsTest, TheSystemsMinimumVersionIsRaisedButNeverLowered) {
+  Issue(authority_, "node", "node:n1", {"n1"});
+  ASSERT_EQ(::OPENSSL_init_ssl(OPENSSL_INIT_LOAD_CONFIG, nullptr), 1);  // or it would replace ours
+  const auto minimum_under = [this](const std::string& configured) {
+    Write("openssl.cnf",
+          "openssl_conf = init\n[init]\nssl_conf = ssl\n[ssl]\nsystem_default = rules\n"
+          "[rules]\nMinProtocol = " +
+              configured);
+    EXPECT_EQ(::CONF_modules_load_file((folder_ / "openssl.cnf").c_str(), nullptr, 0), 1);
+    const std::unique_ptr<SSL, decltype(&::SSL_free)> ssl(ContextOf("node")->Accept(-1),
+                                                          &::SSL_free);
+    return ::SSL_get_min_proto_version(ssl.get());
+  };
+  EXPECT_EQ(minimum_under("TLSv1.3"), TLS1_3_VERSION);
+  EXPECT_EQ(minimum_under("TLSv1"), TLS1_2_VERSION);
+  EXPECT_EQ(minimum_under("None"), TLS1_2_VERSION);  // last, as it stays in force in this process
+}
 
 TEST_F(TlsTest, BothEndsLearnWhoTheOtherIs) {
   Issue(authority_, "node", "node:n1", {"n1.example", "10.0.0.1"});
