@@ -417,6 +417,8 @@ class S3 final : public Destination {
     if (const std::string region = HeaderOf(easy, "x-amz-bucket-region");
         !region.empty() && region != used.region) {
       text += fmt::format(" (the bucket is in {}: set AWS_REGION)", region);
+    } else if (reason == "AuthorizationHeaderMalformed") {  // Garage sends no such header
+      text += fmt::format(" (if the bucket is not in {}, set AWS_REGION)", used.region);
     }
     if (used.sends_checksum && (code == 400 || code == 501) &&
         body.find("checksum") != std::string::npos) {

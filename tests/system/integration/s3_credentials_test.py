@@ -83,6 +83,13 @@ class CredentialsTest(support.NodeTest):
         self.assertEqual(self.writers(node, "b", AWS_REQUEST_CHECKSUM_CALCULATION="when_required"),
                          {s3_server.KEY_ID})
 
+    def test_a_wrong_region_names_its_setting(self):
+        self.write(".aws/credentials", "[default]\n" + USER_KEYS)
+        error = b"<Error><Code>AuthorizationHeaderMalformed</Code></Error>"  # as from Garage
+        self.s3.page = lambda method, path: (400, self.s3.own_headers, error)
+        self.assertIn(b"if the bucket is not in us-east-1, set AWS_REGION",
+                      self.export(self.start_with_an_event(), "a").stderr)
+
     def test_a_server_that_only_takes_uploads_gets_the_events(self):
         self.write(".aws/credentials", "[default]\n" + USER_KEYS)
         self.s3.returns_objects = False
