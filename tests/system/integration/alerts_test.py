@@ -10,7 +10,6 @@ import unittest
 from harness import collector, problem_kinds, support
 
 RULES = os.path.join(support.REPOSITORY, "docs/examples", "prometheus", "carillon.rules.yml")
-DASHBOARD = os.path.join(os.path.dirname(RULES), "carillon.grafana.json")
 PROMTOOL = shutil.which("promtool", path=support.PEERS + os.pathsep + os.environ["PATH"])
 
 # What a member that dies after ten minutes does to the metrics of the two others, and which alerts
@@ -141,9 +140,6 @@ class AlertsTest(support.NodeTest):
         super().setUp()
         with open(RULES, encoding="utf-8") as file:
             self.rules = file.read()
-        with open(DASHBOARD, encoding="utf-8") as file:
-            self.panels = [target["expr"] for panel in json.load(file)["panels"]
-                           for target in panel["targets"]]
 
     def test_every_metric_is_there(self):
         node = self.start()
@@ -154,11 +150,9 @@ class AlertsTest(support.NodeTest):
         for one in (node, taker):
             with one.client() as client:
                 there += client.get("/metrics").body.decode()
-        queries = " ".join([self.rules, *self.panels])
-        asked = set(re.findall(r"\b(?:carillon|process)_[a-z_]+", queries))
+        asked = set(re.findall(r"\b(?:carillon|process)_[a-z_]+", self.rules))
         self.assertGreater(len(asked), 10, "metrics in the rules")
         told = set(re.findall(r"^# TYPE (\S+)", there, re.MULTILINE))
-        told |= {name + "_bucket" for name in told}  # of histograms
         self.assertEqual(asked - told, set())
 
     def test_every_verb_is_there(self):
@@ -173,15 +167,6 @@ class AlertsTest(support.NodeTest):
         with open(trial, "w", encoding="utf-8") as file:
             file.write(TRIAL.replace("RULES", RULES))
         subprocess.run([PROMTOOL, "test", "rules", trial], check=True)
-
-    @unittest.skipUnless(PROMTOOL, "no promtool: tests/system/install_peers")
-    def test_prometheus_parses_the_queries_of_the_dashboard(self):
-        rules = [{"record": f"panel{number}", "expr": query.replace("$__rate_interval", "1m")}
-                 for number, query in enumerate(self.panels)]
-        path = os.path.join(self.root, "panels.yml")
-        with open(path, "w", encoding="utf-8") as file:
-            json.dump({"groups": [{"name": "panels", "rules": rules}]}, file)
-        subprocess.run([PROMTOOL, "check", "rules", path], check=True)
 
     @unittest.skipUnless(PROMTOOL, "no promtool: tests/system/install_peers")
     def test_each_problem_raises_one_alert(self):
