@@ -7,9 +7,16 @@
 #include <zstd.h>
 
 #include "base/check.h"
-#include "base/chunk/chunk_codec.h"
 
 namespace carillon {
+namespace {
+
+// Level 4 makes small chunks about a tenth smaller than level 1. Higher levels gain a few percent
+// more, for twice the CPU. Values without a dictionary keep kChunkLevel, because repeated writes
+// rely on their bytes (docs/design/0010-dictionaries.md).
+constexpr int kLevelWithDictionary = 4;
+
+}  // namespace
 
 ChunkKey DictionaryKeyOf(const ChunkKey& chunk, std::string_view bucket, std::uint32_t id) {
   return {.epoch = Epoch(0),
@@ -47,7 +54,11 @@ Dictionary::~Dictionary() {
 
 const ZSTD_CDict_s* Dictionary::encoder() const {
   std::call_once(encoder_made_, [this] {
-    encoder_ = ZSTD_createCDict_byReference(bytes_.data(), bytes_.size(), kChunkLevel);
+    // Given only a level, zstd takes a weaker search and 400 KB of tables for a full dictionary.
+    const ZSTD_compressionParameters parameters =
+        ZSTD_getCParams(kLevelWithDictionary, kMaxRawBytesWithDictionary, 0);
+    encoder_ = ZSTD_createCDict_advanced(bytes_.data(), bytes_.size(), ZSTD_dlm_byRef,
+                                         ZSTD_dct_auto, parameters, ZSTD_defaultCMem);
     CHECK(encoder_ != nullptr);
   });
   return encoder_;

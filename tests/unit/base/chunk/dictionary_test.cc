@@ -1,5 +1,6 @@
 #include "base/chunk/dictionary.h"
 
+#include <array>
 #include <string>
 #include <thread>
 #include <utility>
@@ -65,6 +66,55 @@ TEST(DictionaryTest, MakesAChunkOfOneEventSmallAndGivesItBack) {
   const auto decoded = DecodeChunkValue(value, dictionary.get());
   ASSERT_TRUE(decoded.ok()) << decoded.status();
   EXPECT_EQ(*decoded, lines);
+}
+
+Bytes EncodeAtLevelOne(ByteSpan lines, ByteSpan dictionary = {}) {
+  ZSTD_CCtx* context = ZSTD_createCCtx();
+  Bytes frame(ZSTD_compressBound(lines.size()), '\0');
+  frame.resize(ZSTD_compress_usingDict(context, frame.data(), frame.size(), lines.data(),
+                                       lines.size(), dictionary.data(), dictionary.size(), 1));
+  ZSTD_freeCCtx(context);
+  return frame;
+}
+
+TEST(DictionaryTest, CompressesBetterThanLevelOneWithinItsMemory) {
+  Random random(8);
+  const auto chunk = [&random] {
+    constexpr std::array kWords = {"order",   "cart",    "invoice", "parcel", "loaded", "failed",
+                                   "created", "removed", "for",     "from",   "after",  "customer"};
+    std::string lines;
+    for (int i = 0; i < 5; ++i) {
+      lines += R"({"level":"info","logger":"com.example.shop.OrderService","message":")";
+      for (int word = 0; word < 12; ++word) {
+        lines += fmt::format("{} ", kWords[random.Below(kWords.size())]);
+      }
+      lines += "\"}\n";
+    }
+    return lines;
+  };
+  DictionaryTrainer trainer;
+  while (!trainer.IsReady()) trainer.Add(chunk());
+  Bytes bytes = trainer.Train().value();
+  for (const std::size_t size : {bytes.size(), kMaxDictionaryBytes}) {
+    bytes.resize(size, ' ');
+    const auto dictionary = *Dictionary::Load(bytes);
+    const std::string lines = chunk();
+    const Bytes value = EncodeChunkValue(lines, dictionary.get());
+    EXPECT_LT(value.size(), EncodeAtLevelOne(lines, bytes).size());
+    EXPECT_EQ(*DecodeChunkValue(value, dictionary.get()), lines);
+    EXPECT_LT(ZSTD_sizeof_CDict(dictionary->encoder()), 150'000u);
+  }
+}
+
+// A node of an earlier release must produce the same bytes for a repeated blob, post, or deletion.
+TEST(DictionaryTest, LeavesValuesWithoutADictionaryAtLevelOne) {
+  const auto dictionary = Trained();
+  Random random(8);
+  for (const int events : {1, 10, 50, 2000}) {
+    const std::string lines = Chunk(&random, events);
+    (void)EncodeChunkValue(Chunk(&random, 1), dictionary.get());  // uses the same context
+    EXPECT_EQ(EncodeChunkValue(lines), EncodeAtLevelOne(lines)) << events;
+  }
 }
 
 TEST(DictionaryTest, LeavesNothingBehindForTheNextFrame) {
