@@ -49,9 +49,20 @@ void DictionaryMaker::Collect(Places::value_type* one, ByteSpan lines, Instant n
       if (!MakeRoom(now)) return;
       held_.push_back(one);
     }
-    place.trainer = std::make_unique<DictionaryTrainer>();
+    place.trainer = std::make_unique<DictionaryTrainer>(SampleBytesOf(place));
   }
   place.trainer->Add(lines);
+}
+
+// A large sample waits longer, and so may hold events that are deleted meanwhile. The deletion
+// retires the place's dictionary, and Check then drops the sample.
+std::size_t DictionaryMaker::SampleBytesOf(const Place& place) const {
+  const auto large = std::ranges::count_if(held_, [](const Places::value_type* one) {
+    return one->second.trainer && one->second.trainer->is_large();
+  });
+  return place.adopted && std::cmp_less(large, kMaxLargeSamples)
+             ? DictionaryTrainer::kLargeSampleBytes
+             : DictionaryTrainer::kSampleBytes;
 }
 
 bool DictionaryMaker::WantsMaking(const Place& place) const {
@@ -172,7 +183,8 @@ Status DictionaryMaker::Renew(Places::value_type* one) {
   place.looked = true;
   if (trainer.IsReady()) {
     place.trainer.reset();
-    place.rest_bytes = place.adopted ? kKeepBytes : kRestBytes;
+    const std::uint64_t keep_bytes = trainer.is_large() ? kKeepBytes : kRefineBytes;
+    place.rest_bytes = place.adopted ? keep_bytes : kRestBytes;
   }
   return made.status();
 }
@@ -185,6 +197,10 @@ StatusOr<std::shared_ptr<const Dictionary>> DictionaryMaker::Make(
   if (store_.find) {
     ASSIGN_OR_RETURN(known, store_.find(place));
   }
+  // Small gains must not use up the dictionaries that a place may have. A writer that finds none
+  // cannot count them.
+  const bool refines = trainer.is_large() && !known.empty() && known.size() < kFewDictionaries;
+  const std::size_t min_gain = refines ? kRefinedGainPercent : DictionaryTrainer::kMinGainPercent;
   if (current) known.insert(known.begin(), current);
   std::shared_ptr<const Dictionary> best = trainer.BestOf(known);
   if (!trainer.IsReady() || stopping_) return best;
@@ -192,7 +208,7 @@ StatusOr<std::shared_ptr<const Dictionary>> DictionaryMaker::Make(
   std::optional<Bytes> bytes = trainer.Train(static_cast<std::uint32_t>(RandomSeed()));
   if (!bytes) return best;
   ASSIGN_OR_RETURN(const auto fresh, Dictionary::Load(*std::move(bytes)));
-  if (stopping_ || (best && !trainer.IsWorthIt(*fresh, *best))) return best;
+  if (stopping_ || (best && !trainer.IsWorthIt(*fresh, *best, min_gain))) return best;
   ChunkKey key = place;
   key.number = fresh->id();
   RETURN_IF_ERROR(store_.store(key, fresh->bytes()));

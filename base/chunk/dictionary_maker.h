@@ -56,6 +56,11 @@ struct DictionaryMakerOptions {
 // smallest, or none if no one is kMinGainPercent better than none. Only a new one must be as much
 // better than that. When the store fails, what was to be done is done once more after a pause.
 //
+// A place without a dictionary takes a small sample, so that it gets one soon. A place with a
+// dictionary takes a large sample, unless kMaxLargeSamples others do. After a small sample, a place
+// with a dictionary rests only for kRefineBytes. A large sample's dictionary needs to gain only
+// kRefinedGainPercent while the store has fewer than kFewDictionaries for the place.
+//
 // While a dictionary is in use, the store is asked every kCheckEvery whether it is still active. If
 // it is not, the place starts again. A dictionary is not offered after kLease without that answer.
 //
@@ -64,12 +69,16 @@ struct DictionaryMakerOptions {
 //
 // The store and the training have one thread, which begins with the first of them: by default,
 // Choose never waits for it. Threads: any, at once. Memory: max_held times about 330 KB at most,
-// and 300 bytes for each of kMaxPlaces.
+// 1 MB for each large sample, 15 MB while it trains on one, and 300 bytes for each of kMaxPlaces.
 class DictionaryMaker {
  public:
   static constexpr std::size_t kLookBytes = 8 * 1024;
   static constexpr std::uint64_t kRestBytes = 64 * DictionaryTrainer::kSampleBytes;
   static constexpr std::uint64_t kKeepBytes = 8 * kRestBytes;
+  static constexpr std::uint64_t kRefineBytes = 2 * kRestBytes;
+  static constexpr std::size_t kMaxLargeSamples = 8;
+  static constexpr std::size_t kRefinedGainPercent = 110;
+  static constexpr std::size_t kFewDictionaries = 4;
   static constexpr std::size_t kMaxPlaces = 4096;
   static constexpr Duration kIdle = std::chrono::minutes(10);
   static constexpr Duration kCheckEvery = std::chrono::seconds(30);
@@ -108,6 +117,7 @@ class DictionaryMaker {
   bool MakeRoom(Instant now);
   void ForgetIdle(Instant now);
   void Collect(Places::value_type* one, ByteSpan lines, Instant now);
+  std::size_t SampleBytesOf(const Place& place) const;
   bool WantsMaking(const Place& place) const;
   void Enqueue(Places::value_type* one);
   void Finish(Places::value_type* one);

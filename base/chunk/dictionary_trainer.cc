@@ -17,8 +17,9 @@ constexpr std::size_t kMinContentBytes = 8;     // zstd wants so many
 constexpr std::uint32_t kFirstFreeId = 32'768;  // RFC 8878 reserves the lower ones
 
 // Encoded into `with` instead of `without`: `with` is 0 when there was nothing to encode.
-bool Gains(std::size_t without, std::size_t with) {
-  return with > 0 && without * 100 >= with * DictionaryTrainer::kMinGainPercent;
+bool Gains(std::size_t without, std::size_t with,
+           std::size_t min_percent = DictionaryTrainer::kMinGainPercent) {
+  return with > 0 && without * 100 >= with * min_percent;
 }
 
 }  // namespace
@@ -94,8 +95,9 @@ std::shared_ptr<const Dictionary> DictionaryTrainer::BestOf(
   return Gains(encoded(nullptr), best_bytes) ? best : nullptr;
 }
 
-bool DictionaryTrainer::IsWorthIt(const Dictionary& fresh, const Dictionary& other) const {
-  return Gains(held_out_.EncodedBytes(&other), held_out_.EncodedBytes(&fresh));
+bool DictionaryTrainer::IsWorthIt(const Dictionary& fresh, const Dictionary& other,
+                                  std::size_t min_gain_percent) const {
+  return Gains(held_out_.EncodedBytes(&other), held_out_.EncodedBytes(&fresh), min_gain_percent);
 }
 
 }  // namespace carillon

@@ -19,14 +19,19 @@ namespace carillon {
 // dictionary would make of chunks it was not made from.
 //
 // Pure: the same chunks make the same dictionary, of the same id. One caller at a time.
-// Memory: kSampleBytes and one chunk.
+// Memory: the sample and one chunk.
 class DictionaryTrainer {
  public:
   static constexpr std::size_t kSampleBytes = 128 * 1024;
+  // A larger sample has more common phrases than a dictionary can hold, and compresses no better.
+  static constexpr std::size_t kLargeSampleBytes = 512 * 1024;
   static constexpr std::size_t kHoldOut = 8;
   // Without a dictionary, chunks must take at least so many percent of what they take with it; and
   // with another dictionary, if there is one, of what they take with a new one.
   static constexpr std::size_t kMinGainPercent = 130;
+
+  explicit DictionaryTrainer(std::size_t sample_bytes = kSampleBytes)
+      : sample_bytes_(sample_bytes) {}
 
   // A chunk's lines, each ending in '\n'. Empty ones, those above kMaxRawBytesWithDictionary, and
   // all once it is ready change nothing.
@@ -34,11 +39,12 @@ class DictionaryTrainer {
 
   std::size_t seen_bytes() const { return samples_.size() + held_out_.size(); }
   // Enough was seen.
-  bool IsReady() const { return seen_bytes() >= kSampleBytes; }
+  bool IsReady() const { return seen_bytes() >= sample_bytes_; }
+  bool is_large() const { return sample_bytes_ > kSampleBytes; }
 
   // The dictionary's bytes, for Dictionary::Load; nullopt when none is worth it: too few lines, too
   // little in common, or too little gained. It contains only CommonText. `salt` changes the id.
-  // Requires: IsReady(). Cost: about 30 ms of CPU.
+  // Requires: IsReady(). Cost: about 30 ms of CPU, and 180 ms for a large sample.
   std::optional<Bytes> Train(std::uint32_t salt = 0) const;
 
   // Of `known`, none of which was made from these chunks: the one that makes all that was seen
@@ -47,7 +53,8 @@ class DictionaryTrainer {
       std::span<const std::shared_ptr<const Dictionary>> known) const;
 
   // Is `fresh`, of Train(), so much better than `other` that it is worth another dictionary?
-  bool IsWorthIt(const Dictionary& fresh, const Dictionary& other) const;
+  bool IsWorthIt(const Dictionary& fresh, const Dictionary& other,
+                 std::size_t min_gain_percent = kMinGainPercent) const;
 
  private:
   struct Chunks {
@@ -60,6 +67,7 @@ class DictionaryTrainer {
     std::size_t size() const { return lines.size(); }
   };
 
+  std::size_t sample_bytes_;
   std::size_t chunks_ = 0;
   Chunks samples_;
   std::vector<std::size_t> line_sizes_;  // of each line in samples_
