@@ -2,7 +2,7 @@
 
 import { others } from './counts.js';
 import { levels } from './levels.js';
-import { firstRecentStep, newsOf, recentRate, shownName, totalRate } from './news.js';
+import { firstRecentStep, lastingRateChange, newsOf, recentRate, shownName, totalRate } from './news.js';
 import { brief, count, finePercent, lasting, tenths } from './numbers.js';
 
 /** @typedef {import('./chart.js').Chart} Chart */
@@ -93,6 +93,14 @@ function changedPart(changes, chart) {
   };
 }
 
+/** A change of a rate that lasts has the figures of its sentence. @param {Change[]} changes of a row @param {Verdict | null} verdict */
+function lastingPart(changes, verdict) {
+  const change = lastingRateChange(changes);
+  if (!change) return {};
+  const to = verdict?.to;
+  return { now: change.level, usual: change.usual, recent: to ? { from: change.start, to } : undefined };
+}
+
 /** The errors or the durations of a series. @param {Change[]} changes of them @param {Chart} chart @param {Verdict} verdict @param {Lane} rate @returns {Lane} */
 function measureLane(changes, chart, verdict, { name, href }) {
   const { series, unit } = changes[0];
@@ -140,6 +148,7 @@ export function lanesOf(chart, verdict, hrefOf) {
         marked: stepsOfChanges(errors, chart),
       },
       ...(counts.length ? changedPart(counts, chart) : {}),
+      ...lastingPart(counts, verdict),
     };
     const changed = [errors, durations].filter((some) => some.some((one) => told.includes(one)));
     return [rate, ...(verdict ? changed.map((some) => measureLane(some, chart, verdict, rate)) : [])];
@@ -163,7 +172,7 @@ export function lanesOf(chart, verdict, hrefOf) {
   if (rows.length > 1 && ofAll.length) {
     const counts = rows[0].counts.map((_, at) => rows.reduce((sum, row) => sum + row.counts[at], 0));
     lanes.unshift(...lanesOfRow({ name: allEvents, counts, sum: 0 }, null, ofAll));
-    lanes[0] = { ...lanes[0], now: totalRate(chart), recent: undefined };
+    if (!lastingRateChange(ofAll)) lanes[0] = { ...lanes[0], now: totalRate(chart, news), recent: undefined };
   }
   return { lanes, leftOut: rows.length - shown.length };
 }

@@ -45,7 +45,8 @@ export function chartView({ bucket, filter, by, hrefOf }, act) {
 
   /** @param {Chart} chart @param {Verdict | null} verdict @returns {import('./dom.js').Child[]} */
   function sentence(chart, verdict) {
-    const [first] = newsOf(verdict);
+    const news = newsOf(verdict);
+    const [first] = news;
     const partial =
       (chart.partial || (first && verdict?.partial)) &&
       h('small', {}, ' Some events cannot be read now, so there may be more than these.');
@@ -59,7 +60,7 @@ export function chartView({ bucket, filter, by, hrefOf }, act) {
               : h('small', {}, 'Try a longer time range, or send an event: ', h('code', {}, firstEvent)),
             partial,
           ];
-    const amount = `${amountOf(chart, wanted(filter, 'type'))} `;
+    const amount = `${amountOf(chart, wanted(filter, 'type'), news)} `;
     const isAllSilent = first?.series === null && first.kind === 'silent' && first.end === null;
     if (first) return [!isAllSilent && amount, ...linked(first, chart.step), partial];
     const [usual, limits] = verdict ? calm(verdict) : ['', ''];

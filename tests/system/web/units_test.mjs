@@ -375,6 +375,27 @@ test('a changed measure has a lane of its own, and only it is marked', () => {
   );
 });
 
+test('a rate that has changed has the figure of its sentence, while the change lasts', () => {
+  const rows = ['a', 'b'].map((name) => ({ name, counts: [20, 20, 60, 100], sum: 200 }));
+  const chart = { from: 100, to: 140, step: 10, whole: 4, rows, live: true };
+  const shown = (changes, some = rows) => {
+    const series = [null, ...some.map(({ name }) => name)].map((name) => judged(name));
+    const verdict = { from: 100, to: 140, step: 10, series, changes };
+    const [{ name, now, usual, recent }] = lanesOf({ ...chart, rows: some }, verdict, String).lanes;
+    return [name, now, usual, recent.from, amountOf({ ...chart, rows: some }, '', newsOf(verdict))];
+  };
+  const rise = change('b', 'count', 'up', 2, 8, 120);
+  assert.match(told(rise, 10)[1], /at 4.0 times/);
+  assert.deepEqual(shown([rise]), ['b', 8, 2, 120, '18 events a second.']);
+  const earlier = { ...change('b', 'count', 'down', 3, 1, 100), end: 110 };
+  assert.deepEqual(shown([earlier, rise]), shown([rise]));
+  const ofAll = change(null, 'count', 'up', 4, 16, 120);
+  assert.deepEqual(shown([ofAll]), ['all events', 16, 4, 120, '16 events a second.']);
+  assert.deepEqual(shown([{ ...rise, series: null }], [rows[0]]), ['a', 8, 2, 120, '8.0 events a second.']);
+  for (const other of [{ end: 130 }, { kind: 'new' }, { kind: 'silent' }])
+    assert.deepEqual(shown([{ ...rise, ...other }]), ['b', 10, 2, 130, '20 events a second.']);
+});
+
 test('a chart begins before the changes that reach into it', () => {
   const startWith = (more) =>
     startBeforeChanges(
