@@ -234,6 +234,11 @@ bool Disk::PlanMerging(bool knows_time) {
                 .seals_checked_at = merging_.seals_checked_at};
   }
   merging_.rules.knows_time = knows_time;
+  if (merging_.survey && !space_.full() &&
+      merging_.schedule.MustPause(options_.clock->Now(), merging_.survey->entries_read(),
+                                  DiedBytesToSurvey())) {
+    return false;
+  }
   if (MeasureOldProgress() || SurveyStep()) return true;
   const MergePlan plan = ChooseMerge();
   segment_to_seal_ = plan.seal.value_or(SegmentId(0)).value();

@@ -150,10 +150,18 @@ void SurveySchedule::Begin(Instant now, std::uint64_t now_seconds) {
   began_seconds_ = now_seconds;
 }
 
+bool SurveySchedule::MustPause(Instant now, std::uint64_t entries, std::uint64_t died_bytes) const {
+  const auto seconds = static_cast<std::uint64_t>((now - began_at_) / std::chrono::seconds(1));
+  return died_bytes_ == 0 && died_bytes == 0 &&
+         entries > kUnpacedEntries + (seconds * kRoutineEntriesPerSecond);
+}
+
 void SurveySchedule::End(Instant now) {
   constexpr int kRestPerSurvey = 10;
   constexpr Duration kMaxRest = std::chrono::hours(1);
-  rests_until_ = now + std::min<Duration>(kRestPerSurvey * (now - began_at_), kMaxRest);
+  // A routine survey has rested between its steps.
+  const Duration took = died_bytes_ == 0 ? Duration::zero() : now - began_at_;
+  rests_until_ = now + std::min<Duration>(kRestPerSurvey * took, kMaxRest);
 }
 
 MergePlan PlanMerge(const std::vector<SegmentEntry>& segments, const MergeRules& rules) {

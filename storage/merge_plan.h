@@ -59,14 +59,22 @@ std::uint64_t StoredBytes(const SegmentEntry& segment, const SegmentWaste& waste
 
 // Decides when a disk surveys its dead bytes: after a start, once a day, and when enough records
 // have died. It waits a little for further deaths, so that a merge does not copy records that are
-// about to be dropped. One caller at a time.
+// about to be dropped. A survey without such deaths is routine, and goes slowly. One caller at a
+// time.
 class SurveySchedule {
  public:
+  // A routine survey reads so many index entries at once, and the others at this rate, which takes
+  // about a fiftieth of a core.
+  static constexpr std::uint64_t kUnpacedEntries = 1'000'000;
+  static constexpr std::uint64_t kRoutineEntriesPerSecond = 50'000;
+
   // `died_bytes` counts since the last survey began; 0: too few to matter.
   bool IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t died_bytes);
   // Whether IsDue is only waiting for its time.
   bool is_wanted() const { return wanted_since_.has_value(); }
   void Begin(Instant now, std::uint64_t now_seconds);
+  // Whether the running survey, which has read `entries`, must pause. `died_bytes`: as for IsDue.
+  bool MustPause(Instant now, std::uint64_t entries, std::uint64_t died_bytes) const;
   void End(Instant now);
 
  private:

@@ -43,6 +43,7 @@ StatusOr<SpaceSurvey> SpaceSurvey::Begin(const Index& index, std::uint64_t expir
 }
 
 SpaceSurvey::Tally* SpaceSurvey::TallyOf(SegmentId segment, std::uint64_t expire_at) {
+  ++entries_read_;
   const auto found = tallies_.find(segment);
   return found == tallies_.end() || IsExpired(expire_at, expired_to_) ? nullptr : &found->second;
 }

@@ -19,6 +19,7 @@ class SpaceSurvey {
   static StatusOr<SpaceSurvey> Begin(const Index& index, std::uint64_t expired_to);
 
   bool is_done() const { return partitions_.empty(); }
+  std::uint64_t entries_read() const { return entries_read_; }
   // Scans the next partition. Requires: !is_done(). After an error the survey is void.
   Status Step(const Index& index, const TtlChanges& changes);
   // The segments that have dead bytes or dead chunks. Requires: is_done().
@@ -38,10 +39,12 @@ class SpaceSurvey {
     std::uint64_t LiveBytes() const;
   };
 
-  // Null: the record has expired, or its segment is newer than the survey.
+  // Called once for each entry. Null: the record has expired, or its segment is newer than the
+  // survey.
   Tally* TallyOf(SegmentId segment, std::uint64_t expire_at);
 
   std::uint64_t expired_to_ = 0;
+  std::uint64_t entries_read_ = 0;
   std::vector<PartitionId> partitions_;  // still to scan
   std::map<SegmentId, Tally> tallies_;
 };
