@@ -1,13 +1,16 @@
 #include "base/check.h"
 
-#include <cstdio>
 #include <cstdlib>
+
+#include <fmt/format.h>
+
+#include "base/process/log_output.h"
 
 namespace carillon {
 
 void CheckFailed(const char* condition, const char* file, int line) noexcept {
-  std::fprintf(stderr, "%s:%d: CHECK failed: %s\n", file, line, condition);
-  std::fflush(stderr);
+  PrintAfterLog(fmt::format("{}:{}: CHECK failed: {}\n", file, line, condition));
+  FlushLog();
   std::abort();
 }
 

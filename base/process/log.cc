@@ -1,11 +1,21 @@
 #include "base/process/log.h"
 
+#include <signal.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cstdio>
+#include <cstdlib>
 #include <memory>
+#include <mutex>
 #include <string>
 
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include "base/process/log_output.h"
+#include "base/process/log_queue.h"
 #include "base/text/controls.h"
 
 namespace carillon {
@@ -28,10 +38,21 @@ spdlog::level::level_enum ToSpdlog(LogLevel level) {
   return spdlog::level::err;
 }
 
+// Set by StartLogging. It is never destroyed: its thread may hang in a write.
+std::atomic<LogQueue*> log_queue{nullptr};
+
+class StandardErrorSink final : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    PrintAfterLog({line.data(), line.size()});
+  }
+  void flush_() override {}
+};
+
 std::shared_ptr<spdlog::logger>& Logger() {
   static std::shared_ptr<spdlog::logger> logger = [] {
-    auto made = std::make_shared<spdlog::logger>("carillon",
-                                                 std::make_shared<spdlog::sinks::stderr_sink_mt>());
+    auto made = std::make_shared<spdlog::logger>("carillon", std::make_shared<StandardErrorSink>());
     made->set_pattern(kTextPattern, spdlog::pattern_time_type::utc);
     made->set_level(spdlog::level::warn);
     return made;
@@ -56,13 +77,57 @@ std::string Escape(std::string_view message) {
 
 bool json_lines = false;
 
+std::string NoticeOfDropped(const char* pattern, std::uint64_t lines) {
+  const std::string text =
+      fmt::format("dropped {} log lines, because standard error was not read in time", lines);
+  spdlog::memory_buf_t line;
+  spdlog::pattern_formatter(pattern, spdlog::pattern_time_type::utc)
+      .format({"carillon", spdlog::level::warn, text}, line);
+  return fmt::to_string(line);
+}
+
+// The queue's thread goes on while this one waits. SA_RESETHAND has restored the default action.
+void FlushLogAndCrash(int signal) {
+  FlushLog();
+  (void)::raise(signal);
+}
+
+void FlushLogAtEnd() {
+  (void)std::atexit(FlushLog);
+  for (const int signal : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV}) {
+    struct sigaction action {};
+    // A sanitizer has a handler of its own.
+    if (::sigaction(signal, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) continue;
+    action.sa_handler = FlushLogAndCrash;
+    action.sa_flags = static_cast<int>(SA_RESETHAND);
+    (void)::sigaction(signal, &action, nullptr);
+  }
+}
+
 }  // namespace
+
+void PrintAfterLog(std::string_view text) {
+  if (LogQueue* const queue = log_queue) return queue->Add(text);
+  (void)std::fwrite(text.data(), 1, text.size(), stderr);
+}
+
+void FlushLog() {
+  if (const LogQueue* const queue = log_queue) (void)queue->Flush(std::chrono::seconds(1));
+}
+
+std::uint64_t DroppedLogLines() {
+  const LogQueue* const queue = log_queue;
+  return queue == nullptr ? 0 : queue->dropped();
+}
 
 void StartLogging(const LogOptions& options) {
   json_lines = options.json;
-  Logger()->set_pattern(options.json ? kJsonPattern : kTextPattern, spdlog::pattern_time_type::utc);
+  const char* const pattern = options.json ? kJsonPattern : kTextPattern;
+  Logger()->set_pattern(pattern, spdlog::pattern_time_type::utc);
   Logger()->set_level(ToSpdlog(options.level));
-  Logger()->flush_on(spdlog::level::info);
+  if (log_queue != nullptr) return;
+  log_queue = new LogQueue(STDERR_FILENO, std::bind_front(NoticeOfDropped, pattern));
+  FlushLogAtEnd();
 }
 
 void SetLogLevel(LogLevel level) {

@@ -6,8 +6,9 @@
 
 #include "base/status.h"
 
-// Structured lines for people and machines. Call StartLogging once in main; before it, and in
-// tests, warnings and errors go to standard error as text. Threads: any.
+// Structured lines for people and machines. Call StartLogging once in main. From then on no call
+// waits for standard error (base/process/log_queue.h). Before it, and in tests, warnings and errors
+// are written at once, as text. Threads: any.
 namespace carillon {
 
 enum class LogLevel { kDebug, kInfo, kWarning, kError };

@@ -11,6 +11,8 @@
 #include <string>
 #include <system_error>
 
+#include "base/process/log_output.h"
+
 namespace carillon {
 namespace {
 
@@ -68,7 +70,9 @@ std::span<const ProcessNumber> ProcessNumbers() {
       {"process_start_time_seconds", "When the process began, in seconds since 1970.", false,
        StartedAt},
       {"process_open_fds", "File descriptors that are open.", false, OpenFiles},
-      {"process_max_fds", "File descriptors that may be open.", false, MostFiles}};
+      {"process_max_fds", "File descriptors that may be open.", false, MostFiles},
+      {"process_log_lines_dropped_total", "Log lines that standard error did not take in time.",
+       true, [] { return static_cast<double>(DroppedLogLines()); }}};
   return kNumbers;
 }
 
