@@ -38,6 +38,14 @@ std::string LineOf(const AuditEntry& entry, WallTime now, std::uint64_t left_out
   return json.EndObject().Take() + "\n";
 }
 
+// Best effort: the store syncs the same directory, and reports a disk that fails.
+void SyncNameOf(const std::filesystem::path& file) {
+  const int directory = ::open(file.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (directory < 0) return;
+  (void)::fsync(directory);
+  (void)::close(directory);
+}
+
 }  // namespace
 
 AuditLog::AuditLog(const std::filesystem::path& directory) : path_(directory / "audit.log") {
@@ -76,15 +84,17 @@ void AuditLog::Loop() {
 void AuditLog::Append(const std::string& lines) {
   std::error_code no_file;
   const auto size = std::filesystem::file_size(path_, no_file);
-  if (!no_file && size + lines.size() > kMaxFileBytes) {
+  const bool is_full = !no_file && size + lines.size() > kMaxFileBytes;
+  if (is_full) {
     if (const Status status = Rotate(); !status.ok()) LogWarning("{}", Message(status));
   }
   const int file = ::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, kOwnerOnly);
   const ssize_t written = file < 0 ? -1 : ::write(file, lines.data(), lines.size());
-  if (written != static_cast<ssize_t>(lines.size())) {
+  if (written != static_cast<ssize_t>(lines.size()) || ::fdatasync(file) != 0) {
     LogError("{}: cannot write {} bytes: {}", path_.string(), lines.size(), std::strerror(errno));
   }
   if (file >= 0) (void)::close(file);  // the write has said what there is to say
+  if (no_file || is_full) SyncNameOf(path_);
 }
 
 Status AuditLog::Rotate() const {

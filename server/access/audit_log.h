@@ -23,8 +23,8 @@ struct AuditEntry {
 
 // Logs the changes and the refused calls of this node: one JSON object per line, in `audit.log` of
 // a directory (docs/operating/USERS.md, "Audit log"). It never logs secrets or events.
-// Threads: any. A background thread writes the lines, so no call waits for the disk. Lines that
-// cannot be written are lost, and the node's log reports that.
+// Threads: any. A background thread writes and syncs the lines, so no call waits for the disk.
+// Lines that cannot be written are lost, and the node's log reports that.
 class AuditLog {
  public:
   static constexpr std::size_t kMaxFileBytes = std::size_t{16} << 20;  // then it is rotated
