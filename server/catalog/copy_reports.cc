@@ -14,6 +14,7 @@ namespace {
 constexpr char kCopyReportType[] = "report";
 // A node whose clock is slow stores reports under earlier seconds.
 constexpr std::uint64_t kCopyLookBackSeconds = 600;
+constexpr std::uint64_t kCopyReportOverdueSeconds = 30;  // a service reports every 15 s
 
 ChunkKey CopyKeyOf(const std::string& name) {
   return {.dc = "1", .cell = "copy", .type = kCopyReportType, .subtype = name};
@@ -23,14 +24,16 @@ v1::Copy WithState(v1::Copy copy, std::uint64_t now) {
   if (IsFromFuture(copy.current_at(), now)) copy.clear_current_at();
   if (IsFromFuture(copy.created_at(), now)) copy.set_created_at(copy.reported_at());
   const bool is_silent = now > copy.reported_at() + copy.max_lag_seconds();
-  const std::uint64_t until = is_silent ? now : copy.reported_at();
   const std::uint64_t since = copy.current_at() != 0 ? copy.current_at() : copy.created_at();
-  copy.set_lag_seconds(until - std::min(until, since));
+  const auto lag_at = [since](std::uint64_t time) { return time - std::min(time, since); };
+  // Between two reports of a running service, the lag is that of the last one.
+  const bool is_overdue = is_silent || now > copy.reported_at() + kCopyReportOverdueSeconds;
+  copy.set_lag_seconds(lag_at(is_overdue ? now : copy.reported_at()));
   if (is_silent) {
     copy.set_state("silent");
   } else if (!copy.trouble().empty()) {
     copy.set_state("failing");
-  } else if (copy.lag_seconds() > copy.max_lag_seconds()) {
+  } else if (lag_at(copy.reported_at()) > copy.max_lag_seconds()) {
     copy.set_state("behind");
   } else {
     copy.set_state(copy.current_at() == 0 ? "starting" : "ok");

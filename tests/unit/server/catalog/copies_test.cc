@@ -57,8 +57,10 @@ TEST_F(CopiesTest, TheStateFollowsFromTheLastReportAndItsAge) {
   EXPECT_EQ(StateAndLag(), "behind 61");
   copy_.set_current_at(host_.now - 2);
   ASSERT_EQ(Report(), StatusCode::kOk);
-  host_.now += 60;
+  host_.now += 30;
   EXPECT_EQ(StateAndLag(), "ok 2");
+  host_.now += 30;  // the next report is overdue
+  EXPECT_EQ(StateAndLag(), "ok 62");
   host_.now -= 100;  // the clock of another node
   copy_.set_trouble("down");
   ASSERT_EQ(Report(), StatusCode::kOk);
