@@ -49,6 +49,26 @@ const std::string* BucketOfChunkAccess(const Effect& effect) {
   return nullptr;
 }
 
+// These two return null unless their argument reads a bucket for a client.
+const std::string* BucketOfRead(const Effect& effect) {
+  if (const auto* read = std::get_if<ReadChunk>(&effect)) return &read->bucket;
+  if (const auto* scan = std::get_if<ScanSeconds>(&effect)) return &scan->bucket;
+  return nullptr;
+}
+const std::string* BucketOfRead(const PeerMessage& message) {
+  if (const auto* read = std::get_if<ReplicaRead>(&message)) return &read->bucket;
+  if (const auto* scan = std::get_if<ReplicaScan>(&message)) return &scan->bucket;
+  return nullptr;
+}
+
+// Whether one replica acknowledges the writes of `bucket`, which may be null. Each replica may then
+// have the only copy of a chunk.
+bool HasOnlyCopies(const ClusterState& state, const std::string* bucket) {
+  const BucketProperties* const properties =
+      bucket == nullptr ? nullptr : state.FindBucket(*bucket);
+  return properties != nullptr && properties->AcksWanted() == 1;
+}
+
 }  // namespace
 
 void Node::Handle(DiskStallInput input) {
@@ -63,7 +83,8 @@ void Node::AbandonDiskOperations() {
   if (!disks_.has_withdrawn() && !disks_.is_overdue()) return;
   const Duration patience = disks_.has_withdrawn() ? Duration::zero() : DiskStall::kGiveUpAfter;
   const Status error = DiskHangsError(NameOf(*state_, options_.self));
-  for (const auto& [operation, owner] : operations_.Abandon(scene_.time.now - patience)) {
+  for (const auto& [operation, owner] :
+       operations_.Abandon(scene_.time.now - patience, scene_.time.now - DiskStall::kGiveUpAfter)) {
     const auto deliver = [&, request = owner.request](auto failure) {
       if constexpr (requires { failure.status; }) Deliver(request, std::move(failure));
     };
@@ -76,19 +97,29 @@ void Node::AbandonDiskOperations() {
 void Node::ScreenDiskEffects(std::size_t first) {
   constexpr Duration kFailAfter = std::chrono::milliseconds(1);
   // Each abandoned operation stays in a queue of the disk.
-  const bool refuses = disks_.has_withdrawn() || operations_.abandoned() > options_.max_requests;
+  const bool is_jammed = operations_.abandoned() > options_.max_requests;
   const auto is_refused = [&](const Effect& effect) {
     const DiskOperation operation = std::visit(DiskOperationOf(), effect);
     if (operation.make_failure == nullptr) return false;
+    const bool is_needed = HasOnlyCopies(*state_, BucketOfRead(effect));
+    const bool refuses = is_jammed || (disks_.has_withdrawn() && !is_needed);
     if (refuses) {
       refused_.push_back(
           operation.make_failure(operation.id, DiskHangsError(NameOf(*state_, options_.self))));
     } else {
-      operations_.MarkOnDisk(operation.id, operation.make_failure);
+      operations_.MarkOnDisk(operation.id, operation.make_failure, is_needed);
     }
     return refuses;
   };
   const auto begin = effects_->begin() + static_cast<std::ptrdiff_t>(first);
+  // The other nodes take such a reply, and still count this node as degraded (AnsweredForDisks).
+  for (auto effect = begin; disks_.has_withdrawn() && effect != effects_->end(); ++effect) {
+    auto* const answer = std::get_if<AnswerPeer>(&*effect);
+    if (answer != nullptr && (std::holds_alternative<ReadReply>(answer->reply.value) ||
+                              std::holds_alternative<ScanReply>(answer->reply.value))) {
+      answer->reply.version = {};
+    }
+  }
   effects_->erase(std::remove_if(begin, effects_->end(), is_refused), effects_->end());
   if (!refused_.empty()) alarms_.emplace(scene_.time.now + kFailAfter, kDisks);
 }
@@ -114,7 +145,7 @@ bool Node::AnsweredForDisks(const PeerRequest& input) {
       std::holds_alternative<JoinCluster>(input.message)) {
     return false;
   }
-  if (disks_.has_withdrawn()) {
+  if (disks_.has_withdrawn() && !HasOnlyCopies(*state_, BucketOfRead(input.message))) {
     effects_->emplace_back(AnswerPeer{
         .request = input.request,
         .reply = {.status = DiskHangsError(NameOf(*state_, options_.self)), .version = {}}});

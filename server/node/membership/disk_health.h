@@ -16,7 +16,8 @@ inline constexpr std::string_view kDiskProbe = "disks?";
 inline constexpr std::string_view kDisksHealthy = "disks ok";
 
 // Decides whether a node with a hanging disk *withdraws*. A withdrawn node fails its disk
-// operations at once, and the other nodes treat it as down. It still coordinates requests.
+// operations at once, and the other nodes treat it as down. It still coordinates requests,
+// and tries the reads of buckets with `w` 1, whose only copies it may have.
 //
 // A node withdraws only while each of its partitions has a majority of replicas with healthy disks,
 // and asks them again at every report of the stall. So no node withdraws if all disks are slow

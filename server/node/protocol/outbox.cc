@@ -92,10 +92,12 @@ void Operations::Remember(const Owner& owner, Instant now) {
       {.request = owner.request, .peer = owner.peer, .began = owner.began, .ended = now});
 }
 
-std::map<OperationId, Operations::Owner> Operations::Abandon(Instant began_by) {
+std::map<OperationId, Operations::Owner> Operations::Abandon(Instant began_by,
+                                                             Instant needed_began_by) {
   std::map<OperationId, Owner> marked;
   for (auto& [operation, owner] : owners_) {
-    if (owner.make_failure == nullptr || owner.is_abandoned || owner.began > began_by) continue;
+    if (owner.make_failure == nullptr || owner.is_abandoned) continue;
+    if (owner.began > (owner.is_needed ? needed_began_by : began_by)) continue;
     owner.is_abandoned = true;
     marked.emplace(OperationId(operation), owner);
   }

@@ -50,6 +50,7 @@ class Operations {
     std::optional<PartitionId> foreign = {};  // a write of a line that this node keeps for others
     MakeFailure make_failure = nullptr;       // null: the operation cannot be abandoned
     bool is_abandoned = false;  // it still runs, but its request was told that it failed
+    bool is_needed = false;     // a read that no other node can do instead
   };
 
   OperationId Begin(RequestId request, std::optional<NodeId> peer, AskedFor asked, Instant now) {
@@ -64,12 +65,14 @@ class Operations {
   void MarkForeign(OperationId operation, PartitionId partition) {
     owners_.at(operation.value()).foreign = partition;
   }
-  void MarkOnDisk(OperationId operation, MakeFailure make_failure) {
-    owners_.at(operation.value()).make_failure = make_failure;
+  void MarkOnDisk(OperationId operation, MakeFailure make_failure, bool is_needed) {
+    Owner& owner = owners_.at(operation.value());
+    owner.make_failure = make_failure;
+    owner.is_needed = is_needed;
   }
   // Marks the disk operations that began by `began_by` as abandoned, and returns the newly marked
-  // ones. Cost: a look at each operation under way.
-  std::map<OperationId, Owner> Abandon(Instant began_by);
+  // ones. For the needed ones, `needed_began_by` counts. Cost: a look at each operation under way.
+  std::map<OperationId, Owner> Abandon(Instant began_by, Instant needed_began_by);
   std::size_t abandoned() const { return abandoned_; }  // that are still under way
   // The operation is over. nullopt: it was not under way.
   std::optional<Owner> End(OperationId operation, Instant now) {

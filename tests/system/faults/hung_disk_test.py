@@ -15,9 +15,9 @@ def post(member, numbers):
         return client.request("POST", "/v1/events", lines)
 
 
-def query(member, factor):
+def query(member, factor, bucket="events"):
     """Another factor defeats the cache of results."""
-    sql = f"SELECT sum(n * {factor}) FROM events WHERE time > '-1h'"
+    sql = f"SELECT sum(n * {factor}) FROM {bucket} WHERE time > '-1h'"
     with member.client() as client:
         return client.request("POST", "/v1/query", json.dumps({"sql": sql}))
 
@@ -39,6 +39,25 @@ class HungDiskTest(slow_disk.SlowDiskCluster):
         self.await_well()
         self.assertTrue(is_ready(sick))
         self.assertEqual(query(sick, 3).json()["rows"], [[1560]])
+
+    def test_a_withdrawn_node_serves_the_only_copies(self):
+        healthy, sick, _ = self.make_cluster(3)
+        healthy.node.output("bucket", "create", "once", "--n-val", "1")
+        self.await_well()
+        now = int(time.time())
+        lines = "".join(json.dumps({"timestamp": now - n, "n": n}) + "\n" for n in range(25))
+        with healthy.client() as client:
+            self.assertEqual(client.request("POST", "/v1/events?bucket=once", lines).status, 200)
+        sick.disk.delay(syncs=HANGS)
+        self.assertEqual(post(healthy, range(25)).status, 200)
+        self.await_named(healthy, "other replicas do its work")
+        self.await_named(healthy, "node2 is degraded")
+        for factor, member in enumerate((healthy, sick, healthy), 1):
+            self.assertEqual(len(collector.read_events(member, "once")), 25)
+            self.assertEqual(query(member, factor, "once").json().get("rows"), [[300 * factor]])
+            self.assertIn(b"node2 is degraded", healthy.cli("ring", "status").stdout)
+        sick.disk.delay()
+        self.await_well()
 
     def test_a_single_node_and_a_collector_fail_clearly(self):
         node, = self.make_cluster(1)
