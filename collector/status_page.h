@@ -55,6 +55,7 @@ class StatusPage {
     const ClusterClock* clock = nullptr;        // may be null
     std::uint64_t spool_limit_bytes = 0;
     std::string version;
+    std::uint64_t process_id = 0;  // random
   };
   StatusPage(Sources sources, Instant now);
 

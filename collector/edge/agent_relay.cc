@@ -44,7 +44,7 @@ std::string SourceProblemsOf(simdjson::dom::object report) {
   return json + "]";
 }
 
-// Returns the name and the report as the cluster gets them.
+// Returns a key that identifies the agent, and the report as the cluster gets it.
 StatusOr<std::pair<std::string, std::string>> RelayedReport(std::string_view tenant,
                                                             std::string_view report) {
   constexpr std::size_t kMaxDepth = 8;  // the nodes put the report into a document of theirs
@@ -72,7 +72,9 @@ StatusOr<std::pair<std::string, std::string>> RelayedReport(std::string_view ten
     if (!is_reserved) object.Add(key, simdjson::minify(value));
   }
   object.End();
-  return std::pair(std::move(name), std::move(json));
+  std::string_view process_id;  // cloned machines have one name
+  if (root["process_id"].get(process_id) != simdjson::SUCCESS) process_id = {};
+  return std::pair(fmt::format("{} {}", name, process_id), std::move(json));
 }
 
 }  // namespace

@@ -123,7 +123,8 @@ StatusOr<CollectorReports::Report> CollectorReports::Parse(std::string_view repo
                 .is_relayed = ValueAt<bool>(json, "/relayed"),
                 .holds_events = ValueAt<double>(json, "/spool/chunks_waiting") > 0 ||
                                 ValueAt<double>(json, "/spool/dead_letter_bytes") > 0,
-                .heard = {}};
+                .heard = {},
+                .process_id = StringAt(json, "/process_id")};
 }
 
 Status CollectorReports::Hear(std::string_view report, Instant now) {
@@ -146,9 +147,12 @@ Status CollectorReports::Take(Report report, Instant now) {
     return a.is_relayed && b.is_relayed && are_close && a.uptime != b.uptime ? a.uptime > b.uptime
                                                                              : a.heard > b.heard;
   };
-  const auto known = by_name_.find(report.name);
-  if (known == by_name_.end()) {
-    if (by_name_.size() >= kMaxCollectors && !MakeRoom(report, now)) {
+  const Key key(report.name, report.spool_id, report.process_id);
+  report.spool_used_since = report.heard - report.uptime;
+  if (!EraseReplaced(&report)) return OkStatus();
+  const auto known = reports_.find(key);
+  if (known == reports_.end()) {
+    if (reports_.size() >= kMaxCollectors && !MakeRoom(report, now)) {
       return ResourceExhausted("too many collectors: the limit is {}", kMaxCollectors);
     }
     ++changes_;
@@ -158,16 +162,44 @@ Status CollectorReports::Take(Report report, Instant now) {
              known->second.is_forgotten != report.is_forgotten) {
     ++changes_;
   }
-  Report& kept = by_name_[report.name];
-  kept = std::move(report);
+  reports_[key] = std::move(report);
   return OkStatus();
+}
+
+// Of two processes with one name, the later replaces the earlier unless both ran at once. A restart
+// replaces no collector with another spool that ran beside an earlier start.
+bool CollectorReports::EraseReplaced(Report* report) {
+  const auto replaces = [](const Report& later, const Report& earlier) {
+    constexpr Duration kMaxDelay = std::chrono::seconds(5);  // of a report through a collector
+    const Instant since =
+        later.spool_id == earlier.spool_id ? later.heard - later.uptime : later.spool_used_since;
+    return earlier.heard < later.heard &&
+           (later.is_forgotten || earlier.heard <= since + kMaxDelay);
+  };
+  const auto first = [&] { return reports_.lower_bound(Key(report->name, "", "")); };
+  const auto has_name = [&](auto at) {
+    return at != reports_.end() && at->second.name == report->name;
+  };
+  for (auto at = first(); has_name(at); ++at) {
+    const Report& known = at->second;
+    if (known.spool_id != report->spool_id || known.is_forgotten || report->is_forgotten) continue;
+    report->spool_used_since = std::min(report->spool_used_since, known.spool_used_since);
+  }
+  for (auto at = first(); has_name(at);) {
+    const Report& known = at->second;
+    const bool is_same =
+        known.spool_id == report->spool_id && known.process_id == report->process_id;
+    if (!is_same && replaces(known, *report)) return false;
+    at = !is_same && replaces(*report, known) ? reports_.erase(at) : std::next(at);
+  }
+  return true;
 }
 
 // Removes the oldest report that is not shown, or else the oldest of all if it is not current.
 bool CollectorReports::MakeRoom(const Report& report, Instant now) {
   const std::vector<const Report*> shown = Shown(now);
   const std::set<const Report*> is_shown(shown.begin(), shown.end());
-  const auto least = std::ranges::min_element(by_name_, {}, [&](const auto& one) {
+  const auto least = std::ranges::min_element(reports_, {}, [&](const auto& one) {
     return std::tuple(is_shown.contains(&one.second), !one.second.is_relayed, one.second.heard);
   });
   const Report& old = least->second;
@@ -175,14 +207,14 @@ bool CollectorReports::MakeRoom(const Report& report, Instant now) {
       old.heard >= report.heard || (is_shown.contains(&old) && IsCurrent(old, now));
   const bool is_other_rank = is_shown.contains(&old) && old.is_relayed != report.is_relayed;
   if (is_other_rank ? report.is_relayed : is_needed) return false;
-  by_name_.erase(least);
+  reports_.erase(least);
   return true;
 }
 
 std::string CollectorReports::Encode(Instant now, std::size_t max_bytes) const {
   const std::lock_guard lock(mutex_);
   std::vector<const Report*> reports;
-  for (const auto& [name, report] : by_name_) {
+  for (const auto& [key, report] : reports_) {
     if (now - report.heard <= kKept) reports.push_back(&report);
   }
   std::sort(reports.begin(), reports.end(), [](const Report* a, const Report* b) {
@@ -219,7 +251,7 @@ void CollectorReports::HandleExchanged(Instant at) {
   if (!exchanged_ || at - *exchanged_ > kCollectorSilence) exchanging_since_ = at;
   exchanged_ = std::max(at, exchanged_.value_or(at));
   changes_ +=
-      std::erase_if(by_name_, [at](const auto& one) { return at - one.second.heard > kKept; });
+      std::erase_if(reports_, [at](const auto& one) { return at - one.second.heard > kKept; });
 }
 
 std::uint64_t CollectorReports::changes() const {
@@ -231,12 +263,12 @@ std::vector<const CollectorReports::Report*> CollectorReports::Shown(Instant now
   // A report is up to a second old when it is sent, so a start seems later than it was. A copied
   // spool has the same id, but its collector reports after the other's start.
   std::map<std::string_view, const Report*> newest_of_spool;
-  for (const auto& [name, report] : by_name_) {
+  for (const auto& [key, report] : reports_) {
     const Report*& newest = newest_of_spool[report.spool_id];
     if (newest == nullptr || newest->heard < report.heard) newest = &report;
   }
   std::vector<const Report*> shown;
-  for (const auto& [name, report] : by_name_) {
+  for (const auto& [key, report] : reports_) {
     const Report* const newest = newest_of_spool.at(report.spool_id);
     const bool is_replaced = !report.spool_id.empty() && newest != &report &&
                              report.heard <= newest->heard - newest->uptime;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "base/status.h"
@@ -16,12 +17,13 @@ namespace carillon {
 
 // The newest status report of each collector. A collector asks a node for the list of tenants every
 // second, rotating among its endpoints, and sends its own status with that request. A report is the
-// JSON object of the collector's /status, and its `name` identifies the collector. Nodes exchange
-// their reports (CollectorExchange), so each node knows all collectors.
+// JSON object of the collector's /status. Its `name`, `spool.id`, and `process_id` together
+// identify the collector, because cloned machines share the first two. Nodes exchange their reports
+// (CollectorExchange), so each node knows all collectors.
 //
 // A collector is *silent* if no node has had a report for kCollectorSilence, unless it has
 //   * said goodbye: `not_ready` of its last report is "stopping",
-//   * been replaced: a collector of another name has started on its spool (`spool.id`), or
+//   * been replaced: a collector has started since under its name, or on its spool, or
 //   * been forgotten by an admin: a report with "forgotten":true stands for it.
 // The reports of such collectors are kept too, because they outrank the older reports that a
 // returning node still has.
@@ -83,18 +85,24 @@ class CollectorReports {
     bool is_relayed = false;    // of an agent that reports through a collector
     bool holds_events = false;  // waiting chunks or dead letters
     Instant heard;
+    std::string process_id = {};  // empty: a version before 0.8
+    // When the first process that is known on this spool and under this name has started.
+    Instant spool_used_since = {};
   };
+  using Key = std::tuple<std::string, std::string, std::string>;  // name, spool, process
 
   static StatusOr<Report> Parse(std::string_view report);
   static bool IsCurrent(const Report& report, Instant now);
   // These need mutex_ held.
   Status Take(Report report, Instant now);
+  // False: `report` itself is replaced.
+  bool EraseReplaced(Report* report);
   bool MakeRoom(const Report& report, Instant now);
   std::vector<const Report*> Shown(Instant now) const;
   bool IsSilent(const Report& report) const;
 
   mutable std::mutex mutex_;
-  std::map<std::string, Report> by_name_;
+  std::map<Key, Report> reports_;
   std::optional<Instant> exchanged_;  // the last HandleExchanged
   Instant exchanging_since_;          // the first one after a gap
   std::uint64_t changes_ = 0;

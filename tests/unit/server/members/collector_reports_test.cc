@@ -198,5 +198,38 @@ TEST_F(CollectorReportsTest, AgentsBehindACollectorGiveWayToCollectors) {
   EXPECT_THAT(first_.Json(now_ + hours(1)), HasSubstr("edge"));
 }
 
+std::string RunningAs(std::string_view spool, std::string_view process, int uptime) {
+  return fmt::format(
+      R"({{"name":"a","spool":{{"id":"{}"}},"process_id":"{}","uptime_seconds":{}}})", spool,
+      process, uptime);
+}
+
+TEST_F(CollectorReportsTest, ClonesOfOneNameDoNotHideEachOther) {
+  for (const char* spool : {"1", "2"}) {
+    CollectorReports reports;
+    EXPECT_TRUE(reports.Hear(RunningAs("1", "dies", 100), now_).ok());
+    for (int second = 0; second <= 60; second += 5) {
+      EXPECT_TRUE(
+          reports.Hear(RunningAs(spool, "runs", 100 + second), now_ + seconds(second)).ok());
+      reports.HandleExchanged(now_ + seconds(second));
+    }
+    EXPECT_THAT(reports.Json(now_), testing::AllOf(HasSubstr("dies"), HasSubstr("runs")));
+    EXPECT_THAT(reports.Advice(now_ + seconds(60)), SizeIs(1));
+  }
+}
+
+TEST_F(CollectorReportsTest, ARestartReplacesItsPredecessorButNoClone) {
+  EXPECT_TRUE(first_.Hear(RunningAs("1", "clone", 100), now_).ok());
+  EXPECT_TRUE(first_.Hear(RunningAs("2", "before", 100), now_ + seconds(1)).ok());
+  const std::string outdated = first_.Encode(now_ + seconds(1), kAll);
+  EXPECT_TRUE(first_.Hear(RunningAs("2", "after", 1), now_ + seconds(20)).ok());
+  first_.Merge(outdated, now_ + seconds(1));
+  EXPECT_THAT(first_.Json(now_), testing::AllOf(HasSubstr("clone"), HasSubstr("after"),
+                                                testing::Not(HasSubstr("before"))));
+  // A container that starts with an empty spool.
+  EXPECT_TRUE(first_.Hear(RunningAs("3", "new", 1), now_ + seconds(40)).ok());
+  EXPECT_THAT(first_.Json(now_), testing::Not(HasSubstr("after")));
+}
+
 }  // namespace
 }  // namespace carillon
