@@ -28,6 +28,7 @@ enum class ErrorReason : std::uint8_t {
   kEpochAhead,      // a write to a second that is in the future by the receiver's clock
   kPartialList,     // too few replicas respond for a complete list
   kQueryTooLarge,   // a query has met its limit of memory or rows
+  kOverQuota,       // a write exceeds a quota that an admin has set
 
   // Only clients act on these, so the node that makes such an error does not set the reason.
   kNoBucket,      // the request names a bucket that does not exist
@@ -41,6 +42,7 @@ enum class ErrorReason : std::uint8_t {
   kNoEvents,       // a request to a collector has no events
   kMatchFound,     // a Riak put with if_none_match has found a value
   kNamesLine,      // the message already names a line of a configuration
+  kClientsFault,   // the client has caused an error whose code suggests a failure of the server
 };
 
 struct ErrorFacts {

@@ -1,7 +1,6 @@
 #include "collector/collector.h"
 
 #include <signal.h>
-#include <sys/random.h>
 
 #include <atomic>
 #include <cstdio>
@@ -11,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/loopback.h"
-#include "base/model/chunk_key.h"
+#include "base/process/log_output.h"
 #include "base/process/process_tuning.h"
 #include "base/process/quick_build.h"
 #include "base/process/resource_limits.h"
@@ -30,6 +29,7 @@
 #include "collector/edge/stream_server.h"
 #include "collector/edge/tenant_directory.h"
 #include "collector/forward_client.h"
+#include "collector/own_problems.h"
 #include "collector/pipeline/pipeline.h"
 #include "collector/pipeline_numbers.h"
 #include "collector/quota_keeper.h"
@@ -43,6 +43,7 @@
 #include "collector/user_agent_rules.h"
 #include "ring/report/collector_status.h"
 #include "ring/report/member_problems.h"
+#include "ring/report/problem_log.h"
 #include "storage/disk_watchdog.h"
 
 namespace carillon {
@@ -56,7 +57,7 @@ constexpr char kRelp[] = "relp";
 
 // Blocks the signals that are waited for in every thread, so that only the wait sees them.
 sigset_t BlockSignals() {
-  ::signal(SIGPIPE, SIG_IGN);
+  for (const int of_a_write : {SIGPIPE, SIGXFSZ}) ::signal(of_a_write, SIG_IGN);
   sigset_t signals;
   sigemptyset(&signals);
   for (const int one : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, one);
@@ -208,6 +209,7 @@ class Collector {
 
   void SayReady() const {
     const PipelineStats stats = pipeline_->stats();
+    FlushLog();
     std::printf(
         "carillon-collector: %zu tenants, spool %s (%lu requests and %lu chunks left from "
         "before)\n",
@@ -247,6 +249,7 @@ class Collector {
         return OkStatus();
       }
       RETURN_IF_ERROR(pipeline_->stats().failure);
+      RETURN_IF_ERROR(CheckSpoolExists(SpoolOf(config_)));
       const StatusOr<bool> read =
           received == SIGHUP ? StatusOr<bool>(ReloadNow()) : tenants_->ReloadIfChanged();
       if (!read.ok()) {
@@ -257,6 +260,7 @@ class Collector {
       }
       PollUserAgents();
       LogClockError();
+      LogIntakeProblems();
       certificates_->Poll();
       page_->Sample(SystemClock().Now());
       Report();
@@ -393,8 +397,21 @@ class Collector {
     }
   }
 
+  ClusterProblems IntakeProblems() const {
+    return ProblemsOfIntake(metrics_.LastingFailures(), pipeline_->stats().write_error);
+  }
+
+  // The other problems are logged where they are found.
+  void LogIntakeProblems() {
+    for (const auto& line : problem_log_.Observe(IntakeProblems(), SystemClock().Now())) {
+      LogLine(line.level, line.text);
+    }
+  }
+
   ClusterProblems Problems() const {
-    ClusterProblems problems = certificates_->Problems();
+    ClusterProblems problems = IntakeProblems();
+    for (ClusterProblem& problem : certificates_->Problems())
+      problems.push_back(std::move(problem));
     if (auto problem = user_agents_.Problem()) problems.push_back(*std::move(problem));
     for (ClusterProblem& problem : agent_->Problems()) problems.push_back(std::move(problem));
     for (ClusterProblem& problem :
@@ -418,6 +435,7 @@ class Collector {
     if (!stats.failure.ok()) return ToString(stats.failure);  // first: a failure is no goodbye
     if (stopping_) return kCollectorStopping;
     if (const Status spool = CheckSpool(); !spool.ok()) return std::string(Message(spool));
+    if (!stats.write_error.ok()) return WriteErrorText(stats.write_error);
     return stats.is_full ? "the spool is full" : "";
   }
 
@@ -445,11 +463,15 @@ class Collector {
                             .problems = [this] { return Problems(); },
                             .clock = &clock_,
                             .spool_limit_bytes = config_.spool_mib * kMiB,
-                            .version = CARILLON_VERSION},
+                            .version = CARILLON_VERSION,
+                            .process_id = process_id_},
         SystemClock().Now());
     metrics_.AddNumber("ring_reachable",
                        "1 if the cluster has answered in the last few seconds, otherwise 0.",
                        [this] { return Contact().reachable ? 1.0 : 0.0; });
+    metrics_.AddFamily("problems",
+                       "The problems that this collector reports, by kind and severity.",
+                       [this] { return SamplesOfProblems(Problems()); });
     metrics_.AddNumber("tenants", "Tenants that the collector knows.",
                        [this] { return static_cast<double>(tenants_->Current()->table->size()); });
     metrics_.AddNumber(
@@ -481,7 +503,7 @@ class Collector {
                               : ContactOf(*others_, !IsAlone(config_), stats);
   }
 
-  // HOST:PORT: no other collector has the same.
+  // HOST:PORT. Cloned machines have the same name, so the status also has the process's id.
   std::string Name() const {
     const std::string& address = server_->address();
     return MachineName() + address.substr(address.rfind(':'));
@@ -505,6 +527,8 @@ class Collector {
   std::atomic<bool> stopping_{false};
   ClusterClock clock_{UnsettledTime::kIgnore};
   bool is_clock_wrong_ = false;  // as the log has it
+  ProblemLog problem_log_;
+  const std::uint64_t process_id_ = RandomSeed();
   AgentRelay relay_{&clock_};
   std::unique_ptr<AgentReporter> reporter_;  // null unless it sends to collectors
   CollectorMetrics metrics_;
@@ -553,20 +577,6 @@ Status CheckCollector(const CollectorConfig& config, const std::string& file) {
                    TenantDirectory::Open(TenantsFile(config, file), config.open, &metrics));
   UserAgentRules(config.user_agent_rules)
       .Poll(WantsUserAgents(*tenants->Current()->table), SystemClock().Now());
-  return OkStatus();
-}
-
-Status CreateKey(const std::string& tenant) {
-  RETURN_IF_ERROR(CheckName("tenant", tenant));
-  std::string random(kWriteKeyBytes, '\0');
-  if (::getrandom(random.data(), random.size(), 0) != static_cast<ssize_t>(random.size())) {
-    return Unavailable("cannot create a key: the system's random number generator failed");
-  }
-  const std::string key = WriteKeyText(random);
-  std::printf("key %s\n", key.c_str());
-  std::printf(
-      "It is shown this once. Add to the tenants:\n\n[[tenants.%s.keys]]\nsha256 = \"%s\"\n",
-      tenant.c_str(), ToHex(HashOf(key)).c_str());
   return OkStatus();
 }
 

@@ -10,9 +10,6 @@ namespace carillon {
 // CollectorCommand. An optional part that does not work yet is only logged as a warning.
 Status CheckCollector(const CollectorConfig& config, const std::string& file);
 
-// Makes a write key and says, on standard output, what it is and which lines make it the tenant's.
-Status CreateKey(const std::string& tenant);
-
 // Opens, serves until SIGTERM or SIGINT, and stops in order: sockets, answers, pipeline.
 Status RunCollector(const CollectorConfig& config, const std::string& file);
 

@@ -1,11 +1,16 @@
 // carillon-collector: between those who have single events and the ring that wants seconds.
+#include <sys/random.h>
+
 #include <cstdio>
 #include <string>
 
+#include "base/model/chunk_key.h"
+#include "base/process/log_output.h"
 #include "base/process/process_tuning.h"
 #include "collector/collector.h"
 #include "collector/command_line.h"
 #include "collector/drain.h"
+#include "collector/tenant/write_key.h"
 
 namespace carillon {
 namespace {
@@ -15,8 +20,23 @@ constexpr int kExitUsage = 2;
 
 int ExitCode(const Status& status) {
   if (status.ok()) return 0;
-  std::fprintf(stderr, "carillon-collector: %s\n", std::string(Message(status)).c_str());
+  PrintAfterLog(fmt::format("carillon-collector: {}\n", Message(status)));
   return status.code() == StatusCode::kInvalidArgument ? kExitUsage : kExitFailed;
+}
+
+// Makes a write key and says, on standard output, what it is and which lines make it the tenant's.
+Status CreateKey(const std::string& tenant) {
+  RETURN_IF_ERROR(CheckName("tenant", tenant));
+  std::string random(kWriteKeyBytes, '\0');
+  if (::getrandom(random.data(), random.size(), 0) != static_cast<ssize_t>(random.size())) {
+    return Unavailable("cannot create a key: the system's random number generator failed");
+  }
+  const std::string key = WriteKeyText(random);
+  std::printf("key %s\n", key.c_str());
+  std::printf(
+      "It is shown this once. Add to the tenants:\n\n[[tenants.%s.keys]]\nsha256 = \"%s\"\n",
+      tenant.c_str(), ToHex(HashOf(key)).c_str());
+  return OkStatus();
 }
 
 Status Do(const CollectorCommand& command) {

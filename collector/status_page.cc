@@ -103,7 +103,7 @@ std::string ProblemsJson(const ClusterProblems& problems) {
     text += Object([&](JsonObjectWriter* object) {
       object->AddText("kind", problem.kind.name());
       object->AddText("severity", ToString(problem.severity));
-      object->AddText("text", problem.text);
+      object->AddText("text", TextWithBuckets(problem));
       object->AddText("next", problem.next);
     });
   }
@@ -175,6 +175,7 @@ std::string StatusPage::Render(Instant now) const {
   JsonObjectWriter object(&text);
   object.AddText("version", sources_.version);
   object.AddText("name", sources_.name());
+  object.AddText("process_id", fmt::format("{:016x}", sources_.process_id));
   AddNumber(&object, "uptime_seconds", Seconds(now - began_));
   object.AddText("not_ready", not_ready);
   if (sources_.problems) object.Add("problems", ProblemsJson(sources_.problems()));

@@ -11,7 +11,7 @@
 #include "base/status.h"
 
 // Events in and out of a chunk's value: NDJSON (one event a line, each ending in '\n') in one zstd
-// frame, level 1 (docs/FORMATS.md). To the ring and the storage the value is opaque; only the two
+// frame (docs/FORMATS.md). To the ring and the storage the value is opaque; only the two
 // ends look inside. A frame may need a dictionary: then it names its id.
 //
 // All functions: any thread (each keeps its own zstd contexts).

@@ -35,6 +35,7 @@ constexpr auto kReasonMarks = std::to_array<ReasonMark>({
     {StatusCode::kFailedPrecondition, "stale route: ", ErrorReason::kStaleRing},
     {StatusCode::kFailedPrecondition, " chunks are not stored, ", ErrorReason::kChunkNotStored},
     {StatusCode::kFailedPrecondition, ", the commit says ", ErrorReason::kChunkDiffers},
+    {StatusCode::kResourceExhausted, " is over its quota", ErrorReason::kOverQuota},
     {StatusCode::kOutOfRange, kAheadMark, ErrorReason::kEpochAhead},
     {StatusCode::kUnavailable, kAheadMark, ErrorReason::kEpochAhead},
     {StatusCode::kUnavailable, kConnectMark, ErrorReason::kClosedAtOnce, "Connection reset"},

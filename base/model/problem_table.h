@@ -15,6 +15,7 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"writes_fail", Severity::kCritical},
     {"reads_fail", Severity::kCritical},
     {"reads_partial", Severity::kCritical},
+    {"connections_refused", Severity::kCritical},
     {"no_majority", Severity::kCritical},
     {"replicas_down", Severity::kWarning},
     {"suspect", Severity::kWarning},

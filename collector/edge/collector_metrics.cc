@@ -71,21 +71,27 @@ TenantCounters* CollectorMetrics::OfTenant(const std::string& tenant) {
   return tenants_.back().second.get();
 }
 
-void CollectorMetrics::CountRequest(std::string_view dialect, StatusCode code) {
+void CollectorMetrics::CountRequest(std::string_view dialect, const Status& status,
+                                    std::string_view bucket) {
+  failures_.Add({.traffic = Traffic::kWrites, .bucket = bucket}, status, SystemClock().Now());
   const auto row = static_cast<std::size_t>(std::find(dialects_.begin(), dialects_.end(), dialect) -
                                             dialects_.begin());
-  const auto column = std::min(static_cast<std::size_t>(code), kCodes - 1);
+  const auto column = std::min(static_cast<std::size_t>(status.code()), kCodes - 1);
   Count(&requests_[row * kCodes + column]);
 }
 
-void CollectorMetrics::CountRefusal(int status) {
+void CollectorMetrics::CountRefusal(int status, std::string_view text) {
+  if (status == 503) {
+    failures_.Add({.traffic = Traffic::kWrites}, Unavailable("{}", text), SystemClock().Now());
+  }
   const auto place = static_cast<std::size_t>(std::max(status - kFirstRefusal, 0));
   if (place < refusals_.size()) Count(&refusals_[place]);
 }
 
-void CollectorMetrics::CountConnection(bool accepted) {
-  Count(accepted ? &accepted_ : &shed_);
-  if (accepted) Count(&open_);
+void CollectorMetrics::CountConnection(const Status& refusal) {
+  failures_.Add({.traffic = Traffic::kConnections}, refusal, SystemClock().Now());
+  Count(refusal.ok() ? &accepted_ : &shed_);
+  if (refusal.ok()) Count(&open_);
 }
 
 void CollectorMetrics::AddNumber(const std::string& name, const std::string& help,

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/process/failure_watch.h"
 #include "base/status.h"
 #include "base/time/clock.h"
 
@@ -75,10 +76,16 @@ class CollectorMetrics {
   TenantCounters* OfTenant(const std::string& tenant);
 
   // A request of a dialect (a name given to the constructor; else kNoDialect) is answered.
-  void CountRequest(std::string_view dialect, StatusCode code);
-  // A request that was not read to its end, with the HTTP status of its answer.
-  void CountRefusal(int status);
-  void CountConnection(bool accepted);
+  // `bucket`: of its tenant; empty: not known.
+  void CountRequest(std::string_view dialect, const Status& status, std::string_view bucket = {});
+  // A request that was not read to its end, with the HTTP status and the text of its answer.
+  void CountRefusal(int status, std::string_view text = {});
+  // `refusal`: why the connection was turned away; OK: it was accepted.
+  void CountConnection(const Status& refusal);
+  // Of the requests and connections that were counted above.
+  std::vector<LastingFailure> LastingFailures() const {
+    return failures_.Lasting(SystemClock().Now());
+  }
   void ConnectionEnds() { open_.fetch_sub(1, std::memory_order_relaxed); }
   void CountWrongKey() { wrong_keys_.fetch_add(1, std::memory_order_relaxed); }
   void CountTimeout() { timeouts_.fetch_add(1, std::memory_order_relaxed); }
@@ -111,6 +118,7 @@ class CollectorMetrics {
   std::atomic<std::uint64_t> shed_{0};
   std::atomic<std::uint64_t> timeouts_{0};
   std::atomic<std::uint64_t> wrong_keys_{0};
+  FailureWatch failures_;
   mutable std::mutex mutex_;
   std::vector<std::pair<std::string, std::unique_ptr<TenantCounters>>> tenants_;
   template <typename Value>

@@ -53,7 +53,7 @@ class EdgeHost final : public ServerHost {
   const EdgeHostOptions& options() const { return options_; }
   CollectorMetrics* metrics() const { return options_.metrics; }
 
-  void CountConnection(bool taken) override { metrics()->CountConnection(taken); }
+  void CountConnection(const Status& refusal) override { metrics()->CountConnection(refusal); }
   void CountEnd() override { metrics()->ConnectionEnds(); }
   void CountTimeout() override { metrics()->CountTimeout(); }
 

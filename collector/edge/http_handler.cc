@@ -215,7 +215,7 @@ void HttpHandler::AnswerWith(Exchange* exchange, Status status) {
 }
 
 void HttpHandler::SayWhatIsHere(Exchange* exchange) {
-  host_->metrics()->CountRequest(CollectorMetrics::kNoDialect, StatusCode::kNotFound);
+  host_->metrics()->CountRequest(CollectorMetrics::kNoDialect, NotFound("no route"));
   if (const auto refusal = RefuseOtherOtlp(*exchange)) return Write(exchange, *refusal);
   const std::string methods = MethodsOf(exchange);
   if (methods.empty()) return Write(exchange, ProblemAnswer(404, NothingHere(*exchange)));
@@ -346,14 +346,16 @@ void HttpHandler::Answer(HttpExchange* completed) {
   if (LetWait(exchange)) return;
   OfferToMirror(*exchange);
   exchange->origin_refused = outcome.status.code() == StatusCode::kPermissionDenied;
-  host_->metrics()->CountRequest(exchange->dialect->name(), outcome.status.code());
+  host_->metrics()->CountRequest(
+      exchange->dialect->name(), outcome.status,
+      exchange->admission ? exchange->admission->bucket() : std::string_view());
   Write(exchange, exchange->dialect->Answer(*exchange, outcome));
 }
 
 void HttpHandler::Refuse(HttpExchange* refused, int status, std::string_view text) {
   auto* exchange = static_cast<Exchange*>(refused);
   if (!exchange->request.method().empty()) exchange->FinishHead();
-  host_->metrics()->CountRefusal(status);
+  host_->metrics()->CountRefusal(status, text);
   const Status why = StatusOfRefusal(status, text);
   const bool is_known =
       !why.ok() && !exchange->path.empty() && host_->options().reception != nullptr;

@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "base/process/log.h"
+#include "base/reason.h"
 #include "base/text/units.h"
 #include "collector/edge/large_request.h"
 
@@ -33,10 +34,17 @@ std::optional<EdgeOutcome> TakeQuota(const Tenant& tenant, TenantState* state, c
                                      const TenantKey* key, const Clock& clock) {
   const auto wait = state->Take(use, key, clock);
   if (!wait.has_value()) return std::nullopt;
-  return EdgeOutcome{.status = ResourceExhausted("tenant '{}' is over its quota", tenant.name),
-                     .retry_after = *wait,
-                     .day_is_used_up = state->ExceedsDay(use),
-                     .may_wait = true};
+  return EdgeOutcome{
+      .status = WithReason(ResourceExhausted("tenant '{}' is over its quota", tenant.name),
+                           ErrorReason::kOverQuota),
+      .retry_after = *wait,
+      .day_is_used_up = state->ExceedsDay(use),
+      .may_wait = true};
+}
+
+Status NotAcknowledged(const Status& why) {
+  return Restate(why, StatusCode::kUnavailable,
+                 fmt::format("the events are not acknowledged: {}", Message(why)));
 }
 
 // Keeps nothing of the request but what `scratch` points to.
@@ -113,9 +121,10 @@ std::optional<Duration> KeyWatch::Count(std::string_view address, Instant now) {
 EdgeOutcome Reception::WrongKey(const EventSource& source, std::string_view why) const {
   const auto wait = watch_.Count(source.address, clock_->Now());
   if (!wait.has_value()) return {.status = MakeStatus(StatusCode::kUnauthenticated, why)};
-  return {
-      .status = ResourceExhausted("{}; too many such requests came from {}", why, source.address),
-      .retry_after = *wait};
+  return {.status = WithReason(
+              ResourceExhausted("{}; too many such requests came from {}", why, source.address),
+              ErrorReason::kClientsFault),
+          .retry_after = *wait};
 }
 
 EdgeOutcome Reception::Identify(const EventSource& source, Admission* admission) const {
@@ -215,7 +224,7 @@ void Reception::Keep(const Admission& admission, const EventSource& source, Sent
                 }
                 // A full spool is no fault of the client's: it is told to come back, like when we
                 // stop.
-                done({.status = Unavailable("the events are not acknowledged: {}", Message(status)),
+                done({.status = NotAcknowledged(status),
                       .retry_after = intake->RetryAfter(),
                       .may_wait = status.code() == StatusCode::kResourceExhausted,
                       .events = events});
@@ -268,8 +277,7 @@ void Reception::KeepChunk(const Admission& admission, const EventSource& source,
         if (status.ok() || status.code() == StatusCode::kInvalidArgument) {
           return done({.status = status});
         }
-        done({.status = Unavailable("the events are not acknowledged: {}", Message(status)),
-              .retry_after = retry_after});
+        done({.status = NotAcknowledged(status), .retry_after = retry_after});
       });
 }
 

@@ -43,6 +43,12 @@ struct Admission {
   std::size_t tenant = 0;
   bool key_is_known = false;       // the key that was shown is somebody's
   const TenantKey* key = nullptr;  // that key, in `snapshot`
+
+  // The tenant's default bucket; empty: no tenant is known.
+  std::string_view bucket() const {
+    if (snapshot == nullptr || tenant >= snapshot->table->size()) return {};
+    return snapshot->table->tenant(tenant).bucket;
+  }
 };
 
 // Addresses that show wrong keys. Threads: any.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/process/log.h"
+#include "base/reason.h"
 
 namespace carillon {
 namespace {
@@ -87,7 +88,7 @@ void StreamConnection::Read() {
       LogWarning("{}: invalid message from {}: {}", options_->dialect, socket_.address(),
                  Message(fed));
     }
-    host_->metrics()->CountRequest(options_->dialect, fed.code());
+    host_->metrics()->CountRequest(options_->dialect, WithReason(fed, ErrorReason::kClientsFault));
     last_ = true;
   }
   Continue();
@@ -143,7 +144,7 @@ void StreamConnection::Try(const BatchPtr& batch) {
 }
 
 void StreamConnection::HandleOutcome(const BatchPtr& batch, const EdgeOutcome& outcome) {
-  host_->metrics()->CountRequest(options_->dialect, outcome.status.code());
+  host_->metrics()->CountRequest(options_->dialect, outcome.status, batch->admission.bucket());
   const StatusCode code = outcome.status.code();
   const bool may_pass = code == StatusCode::kResourceExhausted || code == StatusCode::kUnavailable;
   if (may_pass && IsOfSomebody(batch->admission) && !batch->comes_again() &&

@@ -101,7 +101,7 @@ void SyslogDatagrams::Keep(std::shared_ptr<SentEvents> events, const std::string
 void SyslogDatagrams::HandleOutcome(const SentEvents& events, const Admission& admission,
                                     const std::string& address, const Status& status) {
   EdgeHost* host = context_.host;
-  host->metrics()->CountRequest(context_.options->dialect, status.code());
+  host->metrics()->CountRequest(context_.options->dialect, status, admission.bucket());
   if (status.ok()) return;
   const std::size_t lost = events.size() - events.rejected();
   if (admission.snapshot != nullptr && admission.tenant < admission.snapshot->table->size()) {

@@ -313,6 +313,8 @@ void Packer::WriteReady(std::vector<ReadyChunk> ready) {
   std::vector<NewChunk> chunks;
   for (ReadyChunk& one : ready) chunks.push_back(std::move(one.chunk));
   const auto waiting = parts_.outbox->Append(chunks);
+  if (parts_.write_errors != nullptr)
+    parts_.write_errors->Add(waiting.status(), options_.clock->Now());
   if (!waiting.ok()) {
     if (parts_.outbox->broken()) Fail(waiting.status());
     const Status refused = Unavailable("outbox: {}", Message(waiting.status()));

@@ -30,6 +30,7 @@
 #include "collector/pipeline/outbox_writer.h"
 #include "collector/pipeline/request_batcher.h"
 #include "collector/pipeline/sender.h"
+#include "collector/pipeline/write_errors.h"
 
 namespace carillon {
 
@@ -49,8 +50,9 @@ struct PackerParts {
   Sender* sender = nullptr;
   Deduplicator* deduplicator = nullptr;
   CommitWatch* watch = nullptr;
-  SpoolCopier* copier = nullptr;    // null: chunks are sent as soon as they are on this disk
-  ChunkArchive* archive = nullptr;  // null: committed chunks leave the outbox at once
+  SpoolCopier* copier = nullptr;        // null: chunks are sent as soon as they are on this disk
+  ChunkArchive* archive = nullptr;      // null: committed chunks leave the outbox at once
+  WriteErrors* write_errors = nullptr;  // may be null; hears of the writes of ready chunks
 };
 
 // A chunk that came as one. `done` hears once whether it is on the disk, or, with a `stored_by`,

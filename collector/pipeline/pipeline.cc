@@ -131,6 +131,7 @@ class SpoolPipeline final : public Pipeline {
   const PipelineOptions options_;
   std::unique_ptr<FileLock> lock_;
   TenantCounts counts_;
+  WriteErrors write_errors_{options_.files, options_.directory};
   std::atomic<bool> draining_{false};
   std::atomic<bool> full_{false};            // the last refusal was for want of space
   std::atomic<std::uint64_t> unwritten_{0};  // bytes on their way to the intake log
@@ -317,7 +318,8 @@ void SpoolPipeline::MakeParts(IntakeRecovery recovery) {
                   .deduplicator = deduplicator_.get(),
                   .watch = &watch_,
                   .copier = copier_.get(),
-                  .archive = options_.archive},
+                  .archive = options_.archive,
+                  .write_errors = &write_errors_},
       std::move(recovery),
       [this](std::string_view tenant, std::size_t bytes, std::uint64_t number) {
         counts_.Release(tenant, bytes);
@@ -354,11 +356,10 @@ Status SpoolPipeline::CheckSpace(std::uint64_t bytes) {
   const std::uint64_t archived = options_.archive == nullptr ? 0 : options_.archive->bytes();
   const std::uint64_t used =
       intake_->bytes() + outbox_->bytes() + dead_letters_->bytes() + archived + unwritten_;
-  if (used + bytes <= options_.max_spool_bytes && outbox_->waiting() < kMaxBacklogChunks) {
-    full_ = false;
-    return OkStatus();
-  }
-  full_ = true;
+  const bool fits =
+      used + bytes <= options_.max_spool_bytes && outbox_->waiting() < kMaxBacklogChunks;
+  full_ = !fits;
+  if (fits) return OkStatus();
   return ResourceExhausted("the spool is full: {} bytes, {} chunks", used, outbox_->waiting());
 }
 
@@ -446,6 +447,7 @@ void SpoolPipeline::UnreserveAck(AckLevel level, std::size_t events) {
 void SpoolPipeline::HandleKept(const PendingRequest& request, const Status& kept,
                                std::uint64_t number) {
   unwritten_ -= request.bytes;
+  if (!draining_) write_errors_.Add(kept, options_.clock->Now());
   if (request.token) {
     kept.ok() ? sealer_->HandleKept(*request.token, number) : sealer_->End(*request.token);
   }
@@ -551,6 +553,7 @@ PipelineStats SpoolPipeline::stats() const {
   stats.oldest = std::chrono::seconds(now - std::min(now, outbox_->OldestCreated().value_or(now)));
   stats.chunks_waiting = outbox_->waiting();
   stats.spool_id = spool_id_;
+  stats.write_error = write_errors_.Current(options_.clock->Now());
   stats.is_full =
       stats.spool_bytes() >= options_.max_spool_bytes || stats.chunks_waiting >= kMaxBacklogChunks;
   stats.live_chunks_sent = sent.live_chunks;

@@ -79,6 +79,7 @@ struct TenantIntake {
 struct PipelineStats {
   std::uint64_t spool_id = 0;  // the same after a restart, and another in every other spool
   bool is_full = false;        // the spool takes no more requests
+  Status write_error;          // why the spool cannot be written now (WriteErrors); OK: it can
 
   TenantIntake accepted;  // of all tenants
   // At most kMaxTenantStats names; those that came later are together under kOtherTenants.

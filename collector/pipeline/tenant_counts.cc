@@ -2,6 +2,8 @@
 
 #include "base/check.h"
 
+#include "base/reason.h"
+
 namespace carillon {
 
 // With mutex_ held.
@@ -21,9 +23,12 @@ Status TenantCounts::Reserve(std::string_view tenant, std::uint64_t bytes,
   if (waiting_bytes_ > 0 && (!fits || before + bytes > max_bytes / 2)) {
     ++all_.refused;
     ++Find(tenant)->refused;
-    return ResourceExhausted(
-        "too much data in progress: {} bytes wait for the spool, {} of them from tenant {}",
-        waiting_bytes_, before, tenant);
+    // The hint says that this only slows the client down (FailureWatch).
+    return WithFacts(
+        ResourceExhausted(
+            "too much data in progress: {} bytes wait for the spool, {} of them from tenant {}",
+            waiting_bytes_, before, tenant),
+        {.retry_after_ms = 1});
   }
   waiting_bytes_ += bytes;
   if (found == waiting_.end()) {

@@ -130,10 +130,9 @@ bool Listener::ShedOne() {
   }
   if (reserve_ >= 0) ::close(reserve_);
   const int accepted = reserve_ >= 0 ? ::accept4(descriptor_, nullptr, nullptr, SOCK_CLOEXEC) : -1;
-  if (accepted >= 0) {
-    ::close(accepted);
-    shed_();
-  }
+  // Without a reserve, the client waits in vain, which is as bad.
+  if (accepted >= 0 || reserve_ < 0 || errno == EMFILE || errno == ENFILE) shed_();
+  if (accepted >= 0) ::close(accepted);
   reserve_ = OpenReserve();
   return accepted >= 0;
 }

@@ -20,7 +20,7 @@ class Listener final : public LoopMember, public std::enable_shared_from_this<Li
  public:
   using Handler = std::function<void(int descriptor)>;  // takes the descriptor over
 
-  // Binds and listens. `shed` is called for each connection that is closed for lack of descriptors.
+  // Binds and listens. `shed` is called whenever a client cannot get in for lack of descriptors.
   // UNAVAILABLE: a system call failed.
   static StatusOr<std::shared_ptr<Listener>> Open(SocketLoop* loop, const SocketAddress& at,
                                                   int backlog, Handler handler,

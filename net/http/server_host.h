@@ -44,9 +44,9 @@ class ServerHost {
   }
   bool takes_plain() const { return options_.takes_plain; }
 
-  // For metrics: a connection was accepted, or refused at the limit; a connection has ended; a
-  // connection was closed because its client was too slow.
-  virtual void CountConnection(bool taken) = 0;
+  // For metrics: a connection was accepted (OK), or turned away for `refusal`; a connection has
+  // ended; a connection was closed because its client was too slow.
+  virtual void CountConnection(const Status& refusal) = 0;
   virtual void CountEnd() = 0;
   virtual void CountTimeout() = 0;
 
@@ -54,7 +54,7 @@ class ServerHost {
   // False: the limit is reached.
   bool TakeConnection() {
     const bool taken = connections_.Take(1).ok();
-    CountConnection(taken);
+    CountConnection(taken ? OkStatus() : AllConnectionsUsed(limits().max_connections));
     return taken;
   }
   void GiveConnection() {

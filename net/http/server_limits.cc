@@ -13,4 +13,12 @@ Duration IdlePatience(const ServerLimits& limits, std::size_t connections) {
   return least + (limits.idle_timeout - least) / scarce * static_cast<std::int64_t>(free);
 }
 
+Status AllConnectionsUsed(std::size_t max_connections) {
+  return Unavailable("clients use all {} connections: raise max_connections", max_connections);
+}
+
+Status OutOfDescriptors() {
+  return Unavailable("out of file descriptors: raise the limit (ulimit -n, LimitNOFILE)");
+}
+
 }  // namespace carillon

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/status.h"
 #include "base/time/clock.h"
 
 namespace carillon {
@@ -36,5 +37,9 @@ inline constexpr Duration kStalledReaderTimeout = std::chrono::seconds(5);
 // How long a connection may be idle while `connections` are open. It is idle_timeout up to three
 // quarters of max_connections, and then falls linearly to least_idle_timeout at the limit.
 Duration IdlePatience(const ServerLimits& limits, std::size_t connections);
+
+// Why a server turns a new connection away. Both are UNAVAILABLE.
+Status AllConnectionsUsed(std::size_t max_connections);
+Status OutOfDescriptors();
 
 }  // namespace carillon

@@ -37,7 +37,7 @@ StatusOr<std::unique_ptr<SocketServer>> SocketServer::Open(const SocketServerOpt
       };
       ASSIGN_OR_RETURN(const auto listener,
                        Listener::Open(&lane->loop, at, options.backlog, serve,
-                                      [host] { host->CountConnection(false); }));
+                                      [host] { host->CountConnection(OutOfDescriptors()); }));
       at = server->address_ = listener->address();  // with its port, for the others
       listener->Start();
     }

@@ -9,6 +9,7 @@
 #include "ring/changes/bucket_change.h"
 #include "ring/changes/readmission.h"
 #include "ring/report/availability.h"
+#include "ring/report/member_problems.h"
 #include "ring/report/ring_summary.h"
 #include "ring/state/member_index.h"
 

@@ -101,6 +101,36 @@ ClusterProblems ProblemsOfStalls(const std::string& node, const std::vector<Disk
   return problems;
 }
 
+ClusterProblems ProblemsOfFailures(const std::string& node,
+                                   const std::vector<LastingFailure>& failures) {
+  ClusterProblems problems;
+  const std::string target = node.empty() ? "" : " to " + node;
+  for (const LastingFailure& one : failures) {
+    const auto add = [&](const ProblemKind& kind, const std::string& subject) {
+      problems.push_back(
+          {.kind = kind,
+           .node = node,
+           .buckets = one.buckets,
+           .text = fmt::format("{} have failed for {}, {} of {}; the last error: {}", subject,
+                               FormatSeconds(std::chrono::duration<double>(one.length).count()),
+                               one.failures, one.attempts, EscapeControls(one.error)),
+           .next = node.empty() ? "journalctl -u carillon-collector, on its machine" : kShowLog});
+    };
+    switch (one.traffic) {
+      case Traffic::kWrites:
+        add(KnownKind("writes_fail"), "writes" + target);
+        break;
+      case Traffic::kReads:
+        add(KnownKind("reads_fail"), node.empty() ? "reads" : "reads from " + node);
+        break;
+      case Traffic::kConnections:
+        add(KnownKind("connections_refused"), "new connections" + target);
+        break;
+    }
+  }
+  return problems;
+}
+
 bool RefusesWrites(const ClusterProblem& problem) {
   return problem.kind == kDiskFull || problem.kind == kDiskFailed;
 }

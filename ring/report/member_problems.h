@@ -7,6 +7,7 @@
 
 #include "base/ids.h"
 #include "base/model/disk_stall.h"
+#include "base/model/lasting_failure.h"
 #include "ring/report/problem.h"
 #include "ring/state/cluster_state.h"
 
@@ -35,6 +36,10 @@ ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts)
 // node leaves its work to other replicas.
 ClusterProblems ProblemsOfStalls(const std::string& node, const std::vector<DiskStall>& stalls,
                                  bool has_withdrawn);
+
+// Reports the requests and connections that keep failing. `node` is empty for a collector.
+ClusterProblems ProblemsOfFailures(const std::string& node,
+                                   const std::vector<LastingFailure>& failures);
 
 // Whether `problem` means that its node refuses new data on at least one disk.
 bool RefusesWrites(const ClusterProblem& problem);

@@ -40,15 +40,18 @@ bool IsClusterWell(const ClusterProblems& problems) {
   return VerdictOf(problems) != HealthVerdict::kUnhealthy;
 }
 
-std::string ToString(const ClusterProblem& problem) {
+std::string TextWithBuckets(const ClusterProblem& problem) {
   constexpr std::size_t kMaxNamed = 8;
   const std::size_t all = problem.buckets.size();
-  if (all == 0) return fmt::format("{}; next: {}", problem.text, problem.next);
+  if (all == 0) return problem.text;
   const std::span named(problem.buckets.data(), std::min(all, kMaxNamed));
-  return fmt::format("{} ({} {}{}); next: {}", problem.text, all == 1 ? "bucket" : "buckets",
+  return fmt::format("{} ({} {}{})", problem.text, all == 1 ? "bucket" : "buckets",
                      fmt::join(named, ", "),
-                     all > kMaxNamed ? fmt::format(", and {} more", all - kMaxNamed) : "",
-                     problem.next);
+                     all > kMaxNamed ? fmt::format(", and {} more", all - kMaxNamed) : "");
+}
+
+std::string ToString(const ClusterProblem& problem) {
+  return fmt::format("{}; next: {}", TextWithBuckets(problem), problem.next);
 }
 
 std::string ProblemLines(const ClusterProblems& problems) {

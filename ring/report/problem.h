@@ -34,6 +34,8 @@ HealthVerdict VerdictOf(const ClusterProblems& problems);
 // Whether all problems are only advice.
 bool IsClusterWell(const ClusterProblems& problems);
 
+// "TEXT (buckets a, b)".
+std::string TextWithBuckets(const ClusterProblem& problem);
 // "TEXT (buckets a, b); next: COMMAND".
 std::string ToString(const ClusterProblem& problem);
 // One line for each problem: "SEVERITY: TEXT (buckets a, b); next: COMMAND".

@@ -8,6 +8,7 @@
 #include "base/loopback.h"
 #include "base/model/retry_hint.h"
 #include "base/model/system_buckets.h"
+#include "base/reason.h"
 #include "net/login/authorization.h"
 #include "net/login/password.h"
 #include "net/login/token.h"
@@ -212,7 +213,9 @@ StatusOr<CallerRef> AccessGate::CheckPassword(const UserSection& users, const st
     return wrong_.WaitOf(who, options_.clock->Now());
   }();
   if (wait > Duration::zero()) {
-    return WithRetryHint(ResourceExhausted("too many wrong passwords"), wait);
+    return WithRetryHint(
+        WithReason(ResourceExhausted("too many wrong passwords"), ErrorReason::kClientsFault),
+        wait);
   }
   const auto found = users.users.find(name);
   const auto stored = found == users.users.end() ? StatusOr<StoredPassword>(Decoy())

@@ -86,6 +86,15 @@ void RequestTrace::SetObject(std::string_view object) {
   if (object_ != object) object_ = object;
 }
 
+std::string RequestTrace::object() const {
+  const std::lock_guard lock(mutex_);
+  return object_;
+}
+
+std::string BucketOf(const Visit& visit) {
+  return visit.trace == nullptr ? visit.object : visit.trace->object();
+}
+
 void RequestTrace::SetSubject(std::string_view subject) {
   const std::lock_guard lock(mutex_);
   if (subject_.empty()) subject_ = subject;

@@ -57,6 +57,7 @@ class RequestTrace {
   // Sets the name of what the request accesses, usually a bucket. It replaces the name with which
   // the request was admitted (Visit::object).
   void SetObject(std::string_view object);
+  std::string object() const;
   // Sets the key, the SQL, or the range of seconds of the request. Of several keys, the first is
   // kept.
   void SetSubject(std::string_view subject);
@@ -108,6 +109,9 @@ class RequestTrace {
   Work work_;
   std::vector<RequestWait> waits_;
 };
+
+// The bucket or view that a call accesses, as far as it is known by now; may be empty.
+std::string BucketOf(const Visit& visit);
 
 // A callback for RequestTrace::AddWait, for code that must not depend on traces. An `ended` of
 // nullopt means that the wait continues. Null if `trace` is null.

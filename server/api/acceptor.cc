@@ -21,6 +21,7 @@
 #include "base/process/work.h"
 #include "net/frames/frame.h"
 #include "net/http/listener.h"
+#include "net/http/server_limits.h"
 #include "net/http/socket_address.h"
 
 namespace carillon {
@@ -247,7 +248,8 @@ bool Acceptor::FindPlace(Handed* connection, Instant now) {
     if (idlest != nullptr) End(idlest);
   }
   const bool has_place = place.Resize(1).ok();
-  metrics_->CountConnection("grpc", has_place);
+  metrics_->CountConnection("grpc",
+                            has_place ? OkStatus() : AllConnectionsUsed(options_.max_connections));
   metrics_->SetConnections("grpc", clients_->used());
   if (!has_place && (logged_ == Instant() || now - logged_ > std::chrono::seconds(10))) {
     logged_ = now;
@@ -310,7 +312,7 @@ void Acceptor::RefuseForWantOfDescriptors() {
   const int fd = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
   if (fd >= 0) (void)::close(fd);
   reserve_ = OpenReserve();
-  metrics_->CountConnection("grpc", false);
+  metrics_->CountConnection("grpc", OutOfDescriptors());
   LogWarning(
       "a connection is refused: out of file descriptors; raise the limit (ulimit -n, LimitNOFILE)");
   // Somebody else took the reserve: do not spin on a listener that stays ready.

@@ -22,6 +22,7 @@ ChunkStream::ChunkStream(std::string_view method, Encode encode, NodeLoop* node,
 
 grpc::ServerWriteReactor<grpc::ByteBuffer>* ChunkStream::Start(RequestId request, Input input,
                                                                StandingRight right) {
+  bucket_ = BucketOf(right.visit());
   if (const Status room = reader_->Hold(kLeastReadBytes); !room.ok()) return Refuse(room);
   self_ = shared_from_this();
   request_ = request;
@@ -83,7 +84,7 @@ void ChunkStream::WriteNext() {
 
 void ChunkStream::FinishWith(const Status& status) {
   if (std::exchange(finished_, true)) return;
-  metrics_->ObserveRequest("grpc", method_, status.code(), SystemClock().Now() - began_);
+  metrics_->ObserveRequest({"grpc", method_, bucket_, SystemClock().Now() - began_}, status);
   Finish(ToGrpc(status));
 }
 

@@ -62,6 +62,7 @@ class ChunkStream final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   grpc::CallbackServerContext* const context_;
   const Instant began_;
   RequestId request_;
+  std::string bucket_;
   std::shared_ptr<ChunkStream> self_;  // until OnDone
 
   std::mutex mutex_;

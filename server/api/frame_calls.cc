@@ -29,26 +29,29 @@ class FrameCalls::Pending {
   Pending(std::string_view method, Metrics* metrics, Done done)
       : method_(method), metrics_(metrics), done_(std::move(done)), began_(SystemClock().Now()) {}
 
+  void SetBucket(const Visit& visit) { bucket_ = visit.object; }
+
   void Answer(StatusOr<Rope> response) const {
-    Count(response.status().code());
+    Count(response.status());
     done_(std::move(response));
   }
   // The response of GetChunk: the call is well, whatever is said of the chunk.
   void Answer(wire::GetChunksResponse response) const {
     metrics_->CountValueBytesOut(response.value.size());
-    Count(static_cast<StatusCode>(response.code));
+    Count(MakeStatus(static_cast<StatusCode>(response.code), response.message));
     done_(wire::Encode(response));
   }
 
  private:
-  void Count(StatusCode code) const {
-    metrics_->ObserveRequest(kApi, method_, code, SystemClock().Now() - began_);
+  void Count(const Status& status) const {
+    metrics_->ObserveRequest({kApi, method_, bucket_, SystemClock().Now() - began_}, status);
   }
 
   const std::string_view method_;
   Metrics* const metrics_;
   const Done done_;
   const Instant began_;
+  std::string bucket_;
 };
 
 namespace {
@@ -150,11 +153,12 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
 }
 
 void FrameCalls::PutChunk(SharedBytes message, const Shown& shown, Done done) {
-  const Pending pending("PutChunk", metrics_, std::move(done));
+  Pending pending("PutChunk", metrics_, std::move(done));
   auto request = wire::DecodePutChunkRequest(Rope(std::move(message)));
   const auto visit =
       gate_->Enter(shown, "PutChunk", request.ok() ? ObjectOf(request->bucket, request->key) : "");
   if (!visit.ok()) return pending.Answer(visit.status());
+  pending.SetBucket(*visit);
   if (!request.ok()) return pending.Answer(request.status());
   metrics_->CountValueBytesIn(request->value.size());
   const RequestId id = node_->NewRequest();
@@ -171,10 +175,11 @@ void FrameCalls::PutChunk(SharedBytes message, const Shown& shown, Done done) {
 }
 
 void FrameCalls::CommitSecond(const SharedBytes& message, const Shown& shown, Done done) {
-  const Pending pending("CommitSecond", metrics_, std::move(done));
+  Pending pending("CommitSecond", metrics_, std::move(done));
   const auto request = ParseRequest<v1::CommitSecondRequest>(Rope(message));
   auto visit = gate_->Enter(shown, "CommitSecond", request.ok() ? ObjectOfCommit(*request) : "");
   if (!visit.ok()) return pending.Answer(visit.status());
+  pending.SetBucket(*visit);
   if (!request.ok()) return pending.Answer(request.status());
   auto commit = FromProto(*request);
   if (!commit.ok()) return pending.Answer(commit.status());
@@ -198,11 +203,12 @@ void FrameCalls::CommitSecond(const SharedBytes& message, const Shown& shown, Do
 }
 
 void FrameCalls::GetChunk(const SharedBytes& message, const Shown& shown, Done done) {
-  const Pending pending("GetChunk", metrics_, std::move(done));
+  Pending pending("GetChunk", metrics_, std::move(done));
   auto request = ParseRequest<v1::GetChunkRequest>(Rope(message));
   const auto visit = gate_->Enter(shown, "GetChunk",
                                   request.ok() ? ObjectOf(request->bucket(), request->key()) : "");
   if (!visit.ok()) return pending.Answer(visit.status());
+  pending.SetBucket(*visit);
   if (!request.ok()) return pending.Answer(request.status());
   const RequestId id = node_->NewRequest();
   GetChunksInput input{.request = id, .bucket = request->bucket(), .keys = {}, .credit = 1};

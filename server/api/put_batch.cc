@@ -1,10 +1,12 @@
 #include "server/api/put_batch.h"
 
 #include <atomic>
+#include <mutex>
 #include <utility>
 
 #include "base/checksum.h"
 #include "base/model/error_reason.h"
+#include "base/process/failure_watch.h"
 #include "base/process/flush_scope.h"
 #include "server/api/codec.h"
 
@@ -47,8 +49,10 @@ StatusOr<Commit> CommitOf(const v1::CommitSecondRequest& request, const std::str
 // A batch under way. Each answer fills in its own part of the response.
 class RunningBatch : public std::enable_shared_from_this<RunningBatch> {
  public:
-  RunningBatch(NodeLoop* node, v1::PutChunksRequest request, NodeLoop::TraceRef trace,
-               std::function<void(v1::PutChunksResponse)> done)
+  // `worst`: the error of a part, preferably a failure of the server; OK: all are stored.
+  using Done = std::function<void(v1::PutChunksResponse, const Status& worst)>;
+
+  RunningBatch(NodeLoop* node, v1::PutChunksRequest request, NodeLoop::TraceRef trace, Done done)
       : node_(node),
         request_(std::move(request)),
         trace_(std::move(trace)),
@@ -91,7 +95,7 @@ class RunningBatch : public std::enable_shared_from_this<RunningBatch> {
 
   void Finish() {
     response_.set_state_version(version_);
-    done_(std::move(response_));
+    done_(std::move(response_), worst_);
   }
 
   // Of so many answers, and the caller's own EndOne. Returns the first of their ids.
@@ -117,6 +121,8 @@ class RunningBatch : public std::enable_shared_from_this<RunningBatch> {
     if (!answer.status.ok()) {
       outcome->set_message(std::string(Message(answer.status)));
       outcome->set_reason(std::string(ErrorReasonOf(answer.status)));
+      const std::lock_guard lock(mutex_);
+      if (!IsServerFailure(worst_)) worst_ = answer.status;
     }
     if (const auto* written = std::get_if<WriteAnswer>(&answer.value)) {
       ToProto(written->cost, outcome->mutable_cost());
@@ -129,8 +135,10 @@ class RunningBatch : public std::enable_shared_from_this<RunningBatch> {
   NodeLoop* const node_;
   v1::PutChunksRequest request_;
   const NodeLoop::TraceRef trace_;
-  const std::function<void(v1::PutChunksResponse)> done_;
+  const Done done_;
   v1::PutChunksResponse response_;
+  std::mutex mutex_;  // guards worst_ while parts are unanswered
+  Status worst_;
   std::atomic<int> unanswered_ = 0;
   std::atomic<std::uint64_t> version_ = 0;
 };
@@ -142,9 +150,9 @@ void PutBatch(NodeLoop* node, Metrics* metrics, const char* api, v1::PutChunksRe
   const int size = request.chunks_size() + request.commits_size();
   if (size == 0 || size > kMaxBatchChunks) return done(RefusalOf(size, request.number()));
   for (const auto& chunk : request.chunks()) metrics->CountValueBytesIn(chunk.value().size());
-  auto finish = [metrics, api, began = SystemClock().Now(),
-                 done = std::move(done)](v1::PutChunksResponse response) {
-    metrics->ObserveRequest(api, "PutChunks", StatusCode::kOk, SystemClock().Now() - began);
+  auto finish = [metrics, api, bucket = request.bucket(), began = SystemClock().Now(),
+                 done = std::move(done)](v1::PutChunksResponse response, const Status& worst) {
+    metrics->ObserveBatch({api, "PutChunks", bucket, SystemClock().Now() - began}, worst);
     done(std::move(response));
   };
   std::make_shared<RunningBatch>(node, std::move(request), trace, std::move(finish))->PutAll();

@@ -20,7 +20,7 @@ PutStream* PutStream::Start(NodeLoop* node, Metrics* metrics, AccessGate* gate,
   if (may.ok()) {
     stream->StartRead(&stream->incoming_);
   } else {
-    metrics->ObserveRequest("grpc", "PutChunks", may.code(), Duration::zero());
+    metrics->ObserveRequest({.api = "grpc", .method = "PutChunks"}, may);
     stream->Finish(ToGrpc(may));
   }
   return stream.get();

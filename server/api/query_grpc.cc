@@ -87,6 +87,7 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
   void Start(QueryService* queries, const v1::QueryRequest& request, const AccessGate* gate,
              const Visit& visit) {
     self_ = shared_from_this();
+    visit_ = visit;
     const auto texts = std::make_shared<std::deque<std::string>>();
     QueryRequest order{.sql = request.sql(), .texts = texts};
     order.all = request.all();
@@ -147,7 +148,8 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
     const std::lock_guard lock(mutex_);
     end_ = memory == nullptr ? answer.status() : reader_->Hold(memory->size());
     if (end_->ok()) answer_ = *std::move(answer);
-    metrics_->ObserveRequest("grpc", "Query", end_->code(), SystemClock().Now() - began_);
+    const std::string bucket = BucketOf(std::exchange(visit_, {}));
+    metrics_->ObserveRequest({"grpc", "Query", bucket, SystemClock().Now() - began_}, *end_);
     if (!message_) GoOn();
   }
 
@@ -200,6 +202,7 @@ class QueryStream final : public grpc::ServerWriteReactor<v1::QueryResponse>,
 
   Metrics* const metrics_;
   const Instant began_;
+  Visit visit_;  // until the query has ended
   std::shared_ptr<QueryStream> self_;
   std::mutex mutex_;
   std::optional<ReaderWatch::Reader> reader_;  // until OnDone

@@ -6,6 +6,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include "base/ingest/body_unpacker.h"
+#include "base/reason.h"
 #include "proto/byte_buffer.h"
 #include "proto/wire.h"
 #include "proto/wire_reader.h"
@@ -55,7 +56,9 @@ StatusOr<Rope> UnpackRequest(const grpc::ByteBuffer& buffer) {
   const Status status = BodyUnpacker().Unpack(
       is_gzip ? ContentCoding::kGzip : ContentCoding::kDeflate, bytes.Flatten(),
       {.max_bytes = wire::kMaxMessageBytes, .max_ratio = wire::kMaxMessageBytes}, &unpacked);
-  if (status.code() == StatusCode::kOutOfRange) return ResourceExhausted("{}", Message(status));
+  if (status.code() == StatusCode::kOutOfRange) {
+    return WithReason(ResourceExhausted("{}", Message(status)), ErrorReason::kClientsFault);
+  }
   if (!status.ok()) return bytes;
   return Rope(std::move(unpacked));
 }

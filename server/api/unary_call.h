@@ -74,7 +74,8 @@ class UnaryCall {
 
   // `note`: what the call has changed, for the audit log.
   grpc::ServerUnaryReactor* Finish(const Status& status, const std::string& note = {}) const {
-    metrics_->ObserveRequest("grpc", method_, status.code(), SystemClock().Now() - began_);
+    metrics_->ObserveRequest({"grpc", method_, BucketOf(visit_), SystemClock().Now() - began_},
+                             status);
     gate_->Report(visit_, status, note);
     if (const std::string_view reason = ErrorReasonOf(status); !reason.empty()) {
       context_->AddTrailingMetadata(kReasonTrailer, std::string(reason));

@@ -13,6 +13,7 @@
 #include "base/model/listings.h"
 #include "base/model/removed_chunk.h"
 #include "base/process/log.h"
+#include "base/reason.h"
 #include "base/text/units.h"
 #include "server/http/warning_header.h"
 
@@ -230,7 +231,7 @@ BodyStream::Piece EventStream::PassOver(const StreamItem& item, const Status& st
   const bool is_unreachable = allows_partial_ && (code == StatusCode::kUnavailable ||
                                                   code == StatusCode::kDeadlineExceeded);
   if (!passes_over_ || !(is_final || is_unreachable)) return FailedPiece(item, status);
-  if (is_strict_) return FailedPiece(item, DataLoss("{}", Message(status)));
+  if (is_strict_) return FailedPiece(item, Restate(status, StatusCode::kDataLoss, Message(status)));
   if (unreadable_++ == 0) {
     first_unreadable_ = item.key;
     LogWarning("http: the response skips the unreadable chunk {}: {}", item.key, Message(status));
@@ -265,7 +266,9 @@ BodyStream::Piece EventStream::Resume(StatusOr<Bytes> fetched) {
 
 BodyStream::Piece EventStream::Decode(const StreamItem& item, const Dictionary* dictionary) {
   auto decoded = DecodeChunkValue(item.value.view(), dictionary);
-  if (!decoded.ok()) return PassOver(item, decoded.status());
+  // The checksum has held, so these are the bytes that a client has put.
+  if (!decoded.ok())
+    return PassOver(item, WithReason(decoded.status(), ErrorReason::kClientsFault));
   metrics_->CountValueBytesOut(item.value.size());
   decoded_bytes_ += decoded->size();
   // Whatever put it there, one event is one line.

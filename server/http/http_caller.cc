@@ -51,9 +51,8 @@ StatusOr<Visit> EnterByHttp(AccessGate* gate, const RouteMatch& match,
 
 Reply Watched(const AccessGate* gate, Visit visit, Reply reply) {
   return [gate, visit = std::move(visit), reply = std::move(reply)](HttpResponse response) {
-    const Status status =
-        response.code == StatusCode::kOk ? OkStatus() : MakeStatus(response.code, "");
-    gate->Report(visit, status);
+    gate->Report(visit, response.outcome);
+    response.bucket = BucketOf(visit);
     if (response.stream) {
       if (visit.trace != nullptr) visit.trace->SetOpenEnded();
       response.stream = std::make_unique<AuthorizedStream>(std::move(response.stream),

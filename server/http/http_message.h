@@ -37,7 +37,8 @@ struct HttpRequest {
 
 struct HttpResponse {
   int status = 200;
-  StatusCode code = StatusCode::kOk;  // for the metrics
+  Status outcome;      // for the metrics and the audit log
+  std::string bucket;  // for the metrics; may be empty
   std::string content_type;
   std::vector<std::pair<std::string, std::string>> headers;  // beyond those every response has
   SharedBytes body;

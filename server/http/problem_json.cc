@@ -45,7 +45,7 @@ HttpResponse Problem(int http_status, const Status& status, std::string_view mor
   HttpResponse response =
       TextResponse(kProblemType, ProblemJson(http_status, status.code(), Message(status), members));
   response.status = http_status;
-  response.code = status.code();
+  response.outcome = status;
   if (http_status == 401) {  // browsers ask for a password then
     response.headers.push_back({"WWW-Authenticate", R"(Basic realm="Carillon", charset="UTF-8")"});
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/process/log.h"
+#include "base/reason.h"
 #include "net/http/http_connection.h"
 #include "server/http/problem_json.h"
 
@@ -75,8 +76,8 @@ RouteHost::RouteHost(RouteContext context, const HttpServerOptions& options, boo
         return context;
       }()) {}
 
-void RouteHost::CountConnection(bool taken) {
-  context_.core->metrics()->CountConnection("http", taken);
+void RouteHost::CountConnection(const Status& refusal) {
+  context_.core->metrics()->CountConnection("http", refusal);
   CountEnd();
 }
 
@@ -89,7 +90,8 @@ void RouteService::RouteExchange::Clear() {
   HttpExchange::Clear();
   match = {};
   visit = {};
-  code = StatusCode::kOk;
+  outcome = OkStatus();
+  bucket.clear();
   gone = nullptr;
 }
 
@@ -171,7 +173,8 @@ Reply RouteService::ReplyTo(const HttpExchange& exchange) {
 
 void RouteService::Respond(HttpExchange* answered, HttpResponse response) {
   auto* exchange = static_cast<RouteExchange*>(answered);
-  exchange->code = response.code;
+  exchange->outcome = std::move(response.outcome);
+  if (!response.bucket.empty()) exchange->bucket = std::move(response.bucket);
   exchange->gone = nullptr;
   exchange->BeginAnswer(response.status, response.content_type);
   bool says_how_long = false;
@@ -189,7 +192,8 @@ void RouteService::Respond(HttpExchange* answered, HttpResponse response) {
 
 void RouteService::Refuse(HttpExchange* exchange, int status, std::string_view text) {
   if (status == 408) {
-    Respond(exchange, Problem(status, MakeStatus(StatusCode::kDeadlineExceeded, text)));
+    Respond(exchange, Problem(status, WithReason(MakeStatus(StatusCode::kDeadlineExceeded, text),
+                                                 ErrorReason::kClientsFault)));
   } else if (status == 501) {
     Respond(exchange, Problem(MakeStatus(StatusCode::kUnimplemented, text)));
   } else if (status == 503) {
@@ -211,9 +215,9 @@ void RouteService::End(HttpExchange* ended, const Status& status) {
   if (!status.ok() && status.code() != StatusCode::kCancelled) {
     LogError("http: the response body of {} ended early: {}", name, ToString(status));
   }
-  host_->context().core->metrics()->ObserveRequest("http", name,
-                                                   status.ok() ? exchange->code : status.code(),
-                                                   SystemClock().Now() - exchange->began);
+  host_->context().core->metrics()->ObserveRequest(
+      {"http", name, exchange->bucket, SystemClock().Now() - exchange->began},
+      status.ok() ? exchange->outcome : status);
 }
 
 }  // namespace carillon

@@ -27,7 +27,7 @@ class RouteHost final : public ServerHost {
   const Routes& routes() const { return routes_; }
   const RouteContext& context() const { return context_; }
 
-  void CountConnection(bool taken) override;
+  void CountConnection(const Status& refusal) override;
   void CountEnd() override;
   void CountTimeout() override {}
 
@@ -60,8 +60,9 @@ class RouteService final : public HttpService {
 
     RouteMatch match;
     Visit visit;
-    StatusCode code = StatusCode::kOk;  // of the response
-    std::function<void()> gone;         // called if it ends without a response; may be null
+    Status outcome;  // of the response
+    std::string bucket;
+    std::function<void()> gone;  // called if it ends without a response; may be null
   };
 
   std::unique_ptr<HttpExchange> NewExchange() override { return std::make_unique<RouteExchange>(); }

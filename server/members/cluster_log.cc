@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/contains.h"
 #include "base/text/units.h"
 #include "ring/report/ring_summary.h"
 
@@ -26,27 +25,10 @@ ClusterLog::Line HealthLine(const std::string& name, Health health, int changes)
   return {is_expected && changes == 1 ? LogLevel::kInfo : LogLevel::kWarning, std::move(text)};
 }
 
-LogLevel LogLevelOf(Severity severity) {
-  switch (severity) {
-    case Severity::kInfo:
-      return LogLevel::kInfo;
-    case Severity::kWarning:
-      return LogLevel::kWarning;
-    case Severity::kCritical:
-      break;
-  }
-  return LogLevel::kError;
-}
-
 // Too few replicas are normal while the change that adds them is staged or running.
 bool IsPlanned(const ClusterState& state, const ClusterProblem& problem) {
   const bool is_changing = state.IsMoving() ? !state.paused : !state.staged.empty();
   return is_changing && problem.kind == "few_homes";
-}
-
-// "disk_full on node2".
-std::string ProblemName(const std::string& kind, const std::string& node) {
-  return node.empty() ? kind : fmt::format("{} on {}", kind, node);
 }
 
 }  // namespace
@@ -72,10 +54,10 @@ ClusterLog::Lines ClusterLog::Observe(const ClusterView& view, const ClusterProb
   ClusterProblems logged = problems;
   std::erase_if(logged, [&](const ClusterProblem& problem) {
     // A problem that is in the log already stays open until it ends.
-    return IsPlanned(*view.state, problem) &&
-           !problems_.contains({problem.kind.name(), problem.node});
+    return std::ranges::count(kKindsWithOwnLines, problem.kind.name()) > 0 ||
+           (IsPlanned(*view.state, problem) && !problems_.IsOpen(problem));
   });
-  ObserveProblems(logged, now, &lines);
+  for (Line& line : problems_.Observe(logged, now)) lines.push_back(std::move(line));
   return lines;
 }
 
@@ -133,39 +115,6 @@ void ClusterLog::ObserveCommits(const ClusterView& view, Instant now, Lines* lin
     lines->push_back({.text = fmt::format("ring: moving {} (version {})",
                                           Counted(moving, "partition"), version_)});
   }
-}
-
-void ClusterLog::ObserveProblems(const ClusterProblems& problems, Instant now, Lines* lines) {
-  std::map<KindAndNode, ClusterProblems> groups;
-  for (const ClusterProblem& problem : problems) {
-    if (std::ranges::count(kKindsWithOwnLines, problem.kind.name()) > 0) continue;
-    groups[{problem.kind.name(), problem.node}].push_back(problem);
-  }
-  for (const auto& [key, group] : groups) {
-    OpenProblems& open = problems_.try_emplace(key, OpenProblems{.began = now}).first->second;
-    const bool has_grown = group.size() > open.most;
-    std::vector<std::string> texts;
-    for (const ClusterProblem& problem : group) {
-      if (problem.severity > open.highest || (has_grown && !Contains(open.texts, problem.text))) {
-        lines->push_back(
-            {LogLevelOf(problem.severity),
-             fmt::format("problem {}: {}", ProblemName(key.first, key.second), ToString(problem))});
-      }
-      open.highest = std::max(open.highest, problem.severity);
-      texts.push_back(problem.text);
-    }
-    open.texts = std::move(texts);
-    open.most = std::max(open.most, group.size());
-    open.last_seen = now;
-  }
-  std::erase_if(problems_, [&](const auto& entry) {
-    const auto& [key, open] = entry;
-    if (now - open.last_seen < kProblemEndsAfter) return false;
-    std::string text = fmt::format("problem {} has ended", ProblemName(key.first, key.second));
-    if (open.last_seen > open.began) text += ", after " + ElapsedText(open.last_seen - open.began);
-    lines->push_back({.text = std::move(text)});
-    return true;
-  });
 }
 
 }  // namespace carillon

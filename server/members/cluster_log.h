@@ -6,9 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/process/log.h"
 #include "ring/report/cluster_view.h"
-#include "ring/report/problem.h"
+#include "ring/report/problem_log.h"
 
 namespace carillon {
 
@@ -24,13 +23,8 @@ class ClusterLog {
   // logged in each kHealthInterval, with the node's current health and the number of changes.
   static constexpr int kHealthBurst = 6;
   static constexpr Duration kHealthInterval = std::chrono::minutes(1);
-  // A problem has ended when it has been absent for so long.
-  static constexpr Duration kProblemEndsAfter = std::chrono::seconds(30);
 
-  struct Line {
-    LogLevel level = LogLevel::kInfo;
-    std::string text;
-  };
+  using Line = ProblemLog::Line;
   using Lines = std::vector<Line>;
 
   // Takes `state` as the starting point for comparisons, and assumes that all its nodes are alive
@@ -48,26 +42,15 @@ class ClusterLog {
     int changes = 0;          // of `health`, since the last line
     Instant paid_until = {};  // rate limit: each logged line adds kHealthInterval
   };
-  // The problems of one kind on one node. Their texts contain figures that keep changing, so a text
-  // does not identify a problem.
-  struct OpenProblems {
-    Instant began = {};
-    Instant last_seen = {};
-    Severity highest = Severity::kInfo;
-    std::size_t most = 0;                 // at one time
-    std::vector<std::string> texts = {};  // when they were last seen
-  };
-  using KindAndNode = std::pair<std::string, std::string>;
 
   void ObserveMembers(const ClusterView& view, Instant now, Lines* lines);
   void ObserveCommits(const ClusterView& view, Instant now, Lines* lines);
-  void ObserveProblems(const ClusterProblems& problems, Instant now, Lines* lines);
 
   std::map<NodeId, KnownMember> members_;
   bool is_outside_ = false;  // this node is not in the cluster
   StateVersion version_;
   std::optional<Instant> change_began_;  // nullopt: no change of the ring is under way
-  std::map<KindAndNode, OpenProblems> problems_;
+  ProblemLog problems_;
 };
 
 }  // namespace carillon

@@ -61,7 +61,9 @@ class PendingFrame {
     if (ended_.exchange(true)) return;
     --served_->under_way;
     if (metrics_ != nullptr) {
-      metrics_->ObserveRequest("peer", kind_, code, SystemClock().Now() - began_);
+      metrics_->ObserveRequest(
+          {.api = "peer", .method = kind_, .took = SystemClock().Now() - began_},
+          MakeStatus(code, ""));
     }
     // Who does not take replies for so long gets no more.
     if (!served_->connection->Send(kind, id_, std::move(body))) {

@@ -2,6 +2,7 @@
 
 #include <map>
 #include <mutex>
+#include <optional>
 
 #include <prometheus/counter.h>
 #include <prometheus/gauge.h>
@@ -9,13 +10,24 @@
 #include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
 
+#include "base/process/failure_watch.h"
 #include "base/process/process_usage.h"
+#include "server/access/access_table.h"
 
 namespace carillon {
 namespace {
 
 const prometheus::Histogram::BucketBoundaries kLatencySeconds = {
     0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10};
+
+// nullopt: the call neither reads nor writes a bucket for a client.
+std::optional<Traffic> TrafficOf(std::string_view call) {
+  const AccessRule* const rule = FindAccessRule(call);
+  const Need need = rule == nullptr ? Need::kMember : rule->need;
+  if (need == Need::kWrite || need == Need::kWriteSome) return Traffic::kWrites;
+  const bool reads = need == Need::kRead || need == Need::kReadSome || need == Need::kReadOrWrite;
+  return reads ? std::optional(Traffic::kReads) : std::nullopt;
+}
 
 // Asks a function at each scrape.
 class AskedNumbers final : public prometheus::Collectable {
@@ -131,6 +143,7 @@ struct Metrics::Families {
   std::mutex mutex;
   std::map<std::pair<std::string, std::string>, OfMethod, std::less<>> methods;
   std::function<double()> peer_bytes;  // also guarded by `mutex`
+  FailureWatch failures;
 };
 
 Metrics::Metrics() : families_(std::make_unique<Families>()) {
@@ -146,9 +159,29 @@ Metrics::Metrics() : families_(std::make_unique<Families>()) {
 }
 Metrics::~Metrics() = default;
 
-void Metrics::ObserveRequest(std::string_view api, std::string_view method, StatusCode code,
-                             Duration took) {
-  const std::pair<std::string, std::string> key(api, method);
+void Metrics::ObserveRequest(const Request& request, const Status& status) {
+  CountRequest(request, status.code());
+  WatchRequest(request, status);
+}
+
+void Metrics::ObserveBatch(const Request& request, const Status& worst) {
+  CountRequest(request, StatusCode::kOk);
+  WatchRequest(request, worst);
+}
+
+void Metrics::WatchRequest(const Request& request, const Status& status) {
+  const std::optional<Traffic> traffic = TrafficOf(request.method);
+  if (!traffic) return;
+  families_->failures.Add({.traffic = *traffic, .bucket = request.bucket, .took = request.took},
+                          status, SystemClock().Now());
+}
+
+std::vector<LastingFailure> Metrics::LastingFailures() const {
+  return families_->failures.Lasting(SystemClock().Now());
+}
+
+void Metrics::CountRequest(const Request& request, StatusCode code) {
+  const std::pair<std::string, std::string> key(request.api, request.method);
   const std::lock_guard lock(families_->mutex);
   Families::OfMethod& of_method = families_->methods[key];
   if (of_method.latency == nullptr) {
@@ -161,7 +194,7 @@ void Metrics::ObserveRequest(std::string_view api, std::string_view method, Stat
         {{"api", key.first}, {"method", key.second}, {"code", std::string(CodeName(code))}});
   }
   counter->Increment();
-  of_method.latency->Observe(std::chrono::duration<double>(took).count());
+  of_method.latency->Observe(std::chrono::duration<double>(request.took).count());
 }
 
 void Metrics::CountValueBytesIn(std::uint64_t bytes) {
@@ -194,9 +227,10 @@ void Metrics::CountRejectedEvents(std::uint64_t events) {
   families_->rejected_events.Increment(static_cast<double>(events));
 }
 
-void Metrics::CountConnection(std::string_view api, bool accepted) {
+void Metrics::CountConnection(std::string_view api, const Status& refusal) {
+  families_->failures.Add({.traffic = Traffic::kConnections}, refusal, SystemClock().Now());
   families_->connections
-      .Add({{"api", std::string(api)}, {"result", accepted ? "accepted" : "refused"}})
+      .Add({{"api", std::string(api)}, {"result", refusal.ok() ? "accepted" : "refused"}})
       .Increment();
 }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/model/lasting_failure.h"
 #include "base/status.h"
 #include "base/time/clock.h"
 
@@ -23,9 +24,18 @@ class Metrics {
   Metrics(const Metrics&) = delete;
   Metrics& operator=(const Metrics&) = delete;
 
-  // One request is over: `api` is "grpc" or "http", `method` of a fixed set.
-  void ObserveRequest(std::string_view api, std::string_view method, StatusCode code,
-                      Duration took);
+  struct Request {
+    std::string_view api;          // "grpc", "http", "frames", or "peer"
+    std::string_view method;       // of a fixed set; a client's call has its name in access_table.h
+    std::string_view bucket = {};  // empty: none, or not known
+    Duration took{};
+  };
+  // A request has ended. Every port calls this once for each request, so that no failure of a read
+  // or a write escapes LastingFailures.
+  void ObserveRequest(const Request& request, const Status& status);
+  // The same for a batch that is answered with OK. `worst`: the error of one of its parts, or OK.
+  void ObserveBatch(const Request& request, const Status& worst);
+  std::vector<LastingFailure> LastingFailures() const;
   // Bytes of chunk values taken from and given to clients.
   void CountValueBytesIn(std::uint64_t bytes);
   void CountValueBytesOut(std::uint64_t bytes);
@@ -37,7 +47,8 @@ class Metrics {
   // Events of POST /v1/events.
   void CountAcceptedEvents(std::uint64_t events);
   void CountRejectedEvents(std::uint64_t events);
-  void CountConnection(std::string_view api, bool accepted);
+  // `refusal`: why the connection was turned away; OK: it was accepted.
+  void CountConnection(std::string_view api, const Status& refusal);
   void SetConnections(std::string_view api, std::size_t open);
 
   // `carillon_build_info{version=...}`. Call once.
@@ -65,6 +76,9 @@ class Metrics {
   std::string Render() const;
 
  private:
+  void CountRequest(const Request& request, StatusCode code);
+  void WatchRequest(const Request& request, const Status& status);
+
   struct Families;
   const std::unique_ptr<Families> families_;
 };

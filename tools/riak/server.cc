@@ -17,7 +17,7 @@ constexpr Duration kStopGrace = std::chrono::seconds(2);
 class QuietHost final : public ServerHost {
  public:
   QuietHost() : ServerHost({}) {}
-  void CountConnection(bool /*taken*/) override {}
+  void CountConnection(const Status& /*refusal*/) override {}
   void CountEnd() override {}
   void CountTimeout() override {}
 };

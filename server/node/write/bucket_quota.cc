@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/model/retry_hint.h"
+#include "base/reason.h"
 
 namespace carillon {
 
@@ -23,7 +24,8 @@ Status BucketQuota::Take(const std::string& name, const BucketProperties& bucket
     allowance.refused_at = now;
     allowance.refused_under = quota;
     return WithRetryHint(
-        ResourceExhausted("bucket {} is over its quota of {} bytes/s", name, quota),
+        WithReason(ResourceExhausted("bucket {} is over its quota of {} bytes/s", name, quota),
+                   ErrorReason::kOverQuota),
         std::chrono::milliseconds((want - have) * 1000 / quota + 1));
   }
   allowance.since = now;

@@ -33,7 +33,7 @@ class StatusPageTest : public testing::Test {
                                      now_);
   }
   void Requests(int count, StatusCode code = StatusCode::kOk) {
-    for (int i = 0; i < count; ++i) metrics_.CountRequest("native", code);
+    for (int i = 0; i < count; ++i) metrics_.CountRequest("native", MakeStatus(code, ""));
     metrics_.OfTenant("acme")->events_accepted += static_cast<std::uint64_t>(count) * 10;
   }
   void Pass(int seconds) {

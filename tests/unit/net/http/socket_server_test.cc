@@ -80,7 +80,7 @@ TEST(SocketLoopTest, DropsWorkOfThoseWhoOutliveIt) {
 class Host final : public ServerHost {
  public:
   Host() : ServerHost(Options()) {}
-  void CountConnection(bool /*taken*/) override {}
+  void CountConnection(const Status& /*refusal*/) override {}
   void CountEnd() override {}
   void CountTimeout() override {}
 };

@@ -16,7 +16,7 @@ using Kind = BodyStream::Piece::Kind;
 class Host final : public ServerHost {
  public:
   explicit Host(const ServerLimits& limits) : ServerHost({.limits = limits}) {}
-  void CountConnection(bool /*taken*/) override {}
+  void CountConnection(const Status& /*refusal*/) override {}
   void CountEnd() override {}
   void CountTimeout() override {}
 };

@@ -123,7 +123,7 @@ TEST_F(ClusterLogTest, LogsAProblemOnceThoughItFlapsAndItsTextChanges) {
   problems_ = {Problem("late by 5 s")};
   EXPECT_THAT(Observe(), IsEmpty());
   problems_.clear();
-  EXPECT_THAT(Observe(ClusterLog::kProblemEndsAfter - seconds(1)), IsEmpty());
+  EXPECT_THAT(Observe(ProblemLog::kProblemEndsAfter - seconds(1)), IsEmpty());
   EXPECT_THAT(Observe(seconds(1)), ElementsAre("I problem hook on n1 has ended, after 4.0 s"));
   problems_ = {Problem("late again")};
   EXPECT_THAT(Observe(), ElementsAre("W problem hook on n1: late again; next: look"));
@@ -162,7 +162,7 @@ TEST_F(ClusterLogTest, GivesNoDurationForAProblemThatItSawOnce) {
   problems_ = {{.kind = ReceivedKind("hook"), .node = "n1", .text = "it fails", .next = "look"}};
   Observe();
   problems_.clear();
-  EXPECT_THAT(Observe(ClusterLog::kProblemEndsAfter),
+  EXPECT_THAT(Observe(ProblemLog::kProblemEndsAfter),
               ElementsAre("I problem hook on n1 has ended"));
 }
 

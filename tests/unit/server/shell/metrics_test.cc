@@ -56,13 +56,16 @@ struct Exposition {
 class MetricsTest : public testing::Test {
  protected:
   void UseAll() {
-    metrics_.ObserveRequest("grpc", "PutChunk", StatusCode::kOk, std::chrono::milliseconds(3));
-    metrics_.ObserveRequest("grpc", "PutChunk", StatusCode::kNotFound, std::chrono::seconds(20));
-    metrics_.ObserveRequest("http", "events", StatusCode::kOk, std::chrono::microseconds(1));
+    metrics_.ObserveRequest({"grpc", "PutChunk", "events", std::chrono::milliseconds(3)},
+                            MakeStatus(StatusCode::kOk, ""));
+    metrics_.ObserveRequest({"grpc", "PutChunk", "events", std::chrono::seconds(20)},
+                            MakeStatus(StatusCode::kNotFound, ""));
+    metrics_.ObserveRequest({"http", "events", "events", std::chrono::microseconds(1)},
+                            MakeStatus(StatusCode::kOk, ""));
     metrics_.CountValueBytesIn(100);
     metrics_.CountValueBytesOut(7);
-    metrics_.CountConnection("http", true);
-    metrics_.CountConnection("http", false);
+    metrics_.CountConnection("http", OkStatus());
+    metrics_.CountConnection("http", Unavailable("full"));
     metrics_.SetConnections("http", 4);
     metrics_.AddGauge("segments", "Segment files.", [] { return 3.0; });
     metrics_.AddCounter("log_syncs_total", "Syncs.", [] { return 9.0; });
@@ -154,9 +157,10 @@ TEST_F(MetricsTest, LosesNothingWhenManyThreadsObserveAndScrape) {
     threads.emplace_back([&, t] {
       const StatusCode code = t % 2 == 0 ? StatusCode::kOk : StatusCode::kNotFound;
       for (int i = 0; i < kEach; ++i) {
-        metrics_.ObserveRequest("grpc", "Get", code, std::chrono::milliseconds(1));
+        metrics_.ObserveRequest({"grpc", "Get", "events", std::chrono::milliseconds(1)},
+                                MakeStatus(code, ""));
         metrics_.CountValueBytesIn(2);
-        metrics_.CountConnection("grpc", true);
+        metrics_.CountConnection("grpc", OkStatus());
         metrics_.SetConnections("grpc", 1);
         if (i % 100 == 0) rendered_bytes += metrics_.Render().size();
       }
