@@ -8,4 +8,9 @@ namespace carillon {
 // "127.example.com:80".
 bool IsLoopback(const std::string& address);
 
+// Whether an address stands for all interfaces of a machine: "0.0.0.0:80", "[::]:80".
+inline bool IsWildcard(const std::string& address) {
+  return address.starts_with("0.0.0.0:") || address.starts_with("[::]:");
+}
+
 }  // namespace carillon

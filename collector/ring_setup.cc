@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/reason.h"
+#include "base/time/backoff.h"
 #include "client/admin/cluster_admin.h"
 #include "collector/collector_client.h"
 #include "collector/forward_client.h"
@@ -45,6 +47,12 @@ StatusOr<std::vector<TenantFollower::Ask>> TenantAsksOf(const CollectorConfig& c
         answer = admin->Tenants(known, status, reports);
         return answer.ok();
       });
+      if (IsAway(answer.status()) && known.cluster.IsNil()) {
+        answer = Restate(answer.status(), answer.status().code(),
+                         fmt::format("{}; `endpoint` must be a node's gRPC port (7480 unless set), "
+                                     "and `certs` must be set if the nodes use TLS",
+                                     Message(answer.status())));
+      }
       if (!answer.ok()) return answer;
       const Instant asked = clock->Now();
       // After an error, the last ttls stay in force.

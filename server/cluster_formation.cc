@@ -5,12 +5,15 @@
 #include <atomic>
 #include <future>
 #include <memory>
+#include <set>
 #include <thread>
 
 #include <fmt/ranges.h>
 
+#include "base/contains.h"
 #include "base/model/problem_table.h"
 #include "base/process/log.h"
+#include "base/process/log_pace.h"
 #include "base/random.h"
 #include "server/api/acceptor.h"
 #include "server/node/membership/formation.h"
@@ -80,7 +83,7 @@ StatusOr<std::vector<std::string>> ProbeUntilDecided(const std::vector<std::stri
                                                      const Uuid& process, const TlsDoor& door,
                                                      const std::function<bool()>& is_stopped) {
   using Step = FormationStep::Kind;
-  std::string logged;
+  std::set<std::string> logged;
   for (; !is_stopped(); std::this_thread::sleep_for(kFormationPause)) {
     const std::vector<PeerReply> replies = ProbeSeeds(seeds, process, door);
     std::vector<SeedAnswer> answers;
@@ -94,17 +97,21 @@ StatusOr<std::vector<std::string>> ProbeUntilDecided(const std::vector<std::stri
       case Step::kFound:
         return named;
       case Step::kAwaitSeeds:
-        reason = fmt::format("waiting for {} ({})", fmt::join(named, ", "),
-                             Message(replies[step.seeds.front()].status));
+        reason = fmt::format("waiting for {} ({}); if that lasts, check `join` and the firewalls",
+                             fmt::join(named, ", "), Message(replies[step.seeds.front()].status));
         break;
       case Step::kAwaitFounder:
         reason = fmt::format("waiting for {} to create the cluster", seeds.front());
+        if (std::ranges::count(answers, process, &SeedAnswer::process) == 0) {
+          reason +=
+              "; `join` does not list this node, but all nodes need one list that has them all";
+        }
         break;
       case Step::kAwaitDistinct:
         reason = fmt::format("`join` names a node twice: remove {}", fmt::join(named, ", "));
         break;
     }
-    if (std::exchange(logged, reason) != reason) LogInfo("forming a cluster: {}", reason);
+    if (logged.insert(reason).second) LogInfo("forming a cluster: {}", reason);
   }
   return Cancelled("stopped by a signal");
 }
@@ -165,7 +172,13 @@ StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const M
     LogWarning("joining at {}: {}", seed, ToString(state.status()));
     failure = Annotate(state.status(), fmt::format("joining at {}", seed));
     const StatusCode code = failure.code();
-    if (code != StatusCode::kUnavailable && code != StatusCode::kDeadlineExceeded) break;
+    if (code != StatusCode::kUnavailable && code != StatusCode::kDeadlineExceeded) return failure;
+  }
+  if (seeds.size() > 1 && Contains(seeds, self.address)) {
+    LogWarning(
+        "no node in `join` has admitted this one; to form a new cluster, all need empty data "
+        "directories and expected_nodes = {}",
+        seeds.size());
   }
   return failure;
 }
@@ -183,20 +196,73 @@ TaskGroup::Task SeedSearchOf(const ServerConfig& config, const std::string& addr
   return {.name = "search for the cluster", .first_pause = kSearchEvery, .step = step};
 }
 
+TaskGroup::Task AddressCheckOf(const ServerConfig& config, ServerCore* core, PeerTransport* peers) {
+  static constexpr Duration kCheckEvery = std::chrono::seconds(5);
+  // Without `to`, whichever node is there may answer.
+  const auto ask = [core, peers](const std::string& address, std::function<void(PeerReply)> done) {
+    const SharedState state = core->node()->state();
+    peers->Ask({.address = address,
+                .sender = {.cluster = state->cluster,
+                           .node = core->self(),
+                           .generation = state->generation,
+                           .version = state->version},
+                .message = EchoRequest{},
+                .timeout = kProbeTimeout},
+               std::move(done));
+  };
+  const auto pace = std::make_shared<LogPace>(1, std::chrono::minutes(1));
+  const auto reaches_itself = std::make_shared<std::atomic<bool>>(false);
+  const auto step = [=, seeds = JoinAddresses(config), advertised = config.advertise,
+                     expected_nodes = config.expected_nodes] {
+    const ClusterView view = core->View();
+    const bool is_alone = view.state->members.size() == 1;
+    if (IsFormed(*view.state, expected_nodes) && std::ranges::all_of(view.health, IsWell))
+      return kTaskDone;
+    // Behind NAT only the others may reach that address, so it is checked only while they do not.
+    if (!advertised.empty() && !*reaches_itself) {
+      ask(advertised, [=](const PeerReply& reply) {
+        *reaches_itself = reply.version != StateVersion(0);
+        if (*reaches_itself || !pace->Take(SystemClock().Now())) return;
+        LogWarning("this node cannot reach itself at advertise = {}: {}", advertised,
+                   Message(reply.status));
+      });
+    }
+    for (const std::string& seed : is_alone ? seeds : std::vector<std::string>()) {
+      ask(seed, [=](const PeerReply& reply) {
+        if (reply.version == StateVersion(0) || reply.status.ok() ||
+            !pace->Take(SystemClock().Now()))
+          return;
+        LogWarning(
+            "{} in `join` belongs to another cluster, and clusters do not merge: keep one, and "
+            "start the other nodes with empty data directories",
+            seed);
+      });
+    }
+    return kCheckEvery;
+  };
+  return {.name = "check of the addresses", .first_pause = kCheckEvery / 2, .step = step};
+}
+
 FormationKeeper::FormationKeeper(ServerCore* core, Scheduler* scheduler, std::size_t expected_nodes)
     : node_(core->node()),
       expected_nodes_(expected_nodes),
       check_formed_(FormedCheckOf(node_, expected_nodes)),
       tasks_(scheduler) {
-  core->AddProblemSource([check = check_formed_](const std::string& node) -> ClusterProblems {
-    const Status formed = check();
-    if (formed.ok()) return {};
-    return {{.kind = KnownKind("forming"),
-             .node = node,
-             .text = fmt::format("{} refuses writes while {}", node, Message(formed)),
-             .next = "carillon ring members",
-             .stops_node = true}};
-  });
+  core->AddProblemSource(
+      [core, expected_nodes, check = check_formed_](const std::string& node) -> ClusterProblems {
+        const Status formed = check();
+        if (formed.ok()) return {};
+        std::string awaited;
+        core->node()->Look([&](const Node& it) {
+          awaited = AwaitedByFormation(it.state(), expected_nodes, RunningMembersOf(it));
+        });
+        return {{.kind = KnownKind("forming"),
+                 .node = node,
+                 .text = fmt::format("{} refuses writes while {}; it waits for {}", node,
+                                     Message(formed), awaited),
+                 .next = "carillon ring members",
+                 .stops_node = true}};
+      });
 }
 
 void FormationKeeper::Start() {

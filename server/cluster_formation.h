@@ -35,6 +35,10 @@ StatusOr<SharedState> JoinAtSeeds(const std::vector<std::string>& seeds, const M
 TaskGroup::Task SeedSearchOf(const ServerConfig& config, const std::string& address,
                              ServerCore* core, PeerTransport* peers);
 
+// Returns the task that logs why a node cannot get together with the others: `advertise` does not
+// lead to it, or a node in `join` has another cluster. It ends once the cluster is formed and well.
+TaskGroup::Task AddressCheckOf(const ServerConfig& config, ServerCore* core, PeerTransport* peers);
+
 // Commits the first ring plan of a new cluster once `expected_nodes` nodes run, and keeps the node
 // from being ready until the cluster is formed. Threads: one caller at a time.
 class FormationKeeper {

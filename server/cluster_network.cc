@@ -49,12 +49,27 @@ void ClusterNetwork::Receive(const std::string& from, const Bytes& bytes) {
   auto message = DecodeGossip(cluster_, bytes);
   if (!message.ok()) return;
   if (PeerSink* const sink = sink_; sink != nullptr) {
+    client_->HandleDatagram(message->from);
     return sink->HandleGossip(*std::move(message), from);
   }
   const std::lock_guard lock(probe_mutex_);
   if (!probe_) return;
   probe_->Handle(*message);
   probe_heard_.notify_all();
+}
+
+void ClusterNetwork::HandlePeer(PeerSender sender, PeerMessage message,
+                                std::function<void(PeerReply)> done) {
+  PeerSink* const sink = sink_;
+  if (sink == nullptr) return;
+  std::optional<GossipMessage> gossip = client_->TakeGossip(message);
+  if (!gossip) return sink->HandlePeer(sender, std::move(message), std::move(done));
+  HandleGossip(*std::move(gossip), {});
+  done({.status = OkStatus(), .value = EchoReply{}});
+}
+
+void ClusterNetwork::HandleGossip(GossipMessage message, std::string address) {
+  if (PeerSink* const sink = sink_) sink->HandleGossip(std::move(message), std::move(address));
 }
 
 bool ClusterNetwork::IsRunningAt(const std::string& address, const NodeId& self) {

@@ -21,14 +21,14 @@ namespace carillon {
 // order of a start, when the cluster is known and the node is not there yet; stopped in reverse.
 //
 // Threads: one caller; what comes in arrives on threads of its parts.
-class ClusterNetwork {
+class ClusterNetwork final : public PeerSink {
  public:
   // `address`: HOST:PORT of the gRPC listener, whose number UDP takes too. `gossip_key`: 64
   // hexadecimal digits, a file with them, or empty (gossip_seal.h).
   // `door`: of this node, and how it speaks to others.
   ClusterNetwork(std::string address, std::string gossip_key, const TlsDoor& door)
       : address_(std::move(address)), gossip_key_(std::move(gossip_key)), door_(door) {}
-  ~ClusterNetwork() { Stop(); }
+  ~ClusterNetwork() override { Stop(); }
 
   // What it returns lives until this is destroyed. Errors: the key, or the port.
   StatusOr<PeerTransport*> Open(const Uuid& cluster);
@@ -36,6 +36,13 @@ class ClusterNetwork {
   PeerTransport* peers() { return client_.get(); }
   // Who hears what comes in; before it, gossip is dropped.
   void SetSink(PeerSink* sink) { sink_ = sink; }
+  // These pass their message on to that sink. Gossip that has come over TCP arrives there as
+  // gossip. Any thread.
+  void HandlePeer(PeerSender sender, PeerMessage message,
+                  std::function<void(PeerReply)> done) override;
+  void HandleGossip(GossipMessage message, std::string address) override;
+  // As GossipPaths::HeardOnlyOverTcp. Any thread.
+  std::vector<NodeId> HeardOnlyOverTcp() const { return client_->HeardOnlyOverTcp(); }
   // Looks the members' names up, where their addresses are names: all when the state is another
   // one, and otherwise those that do not respond, which may have returned with another IP address.
   // May take seconds.

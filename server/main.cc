@@ -16,9 +16,9 @@
 #include <CLI/CLI.hpp>
 
 #include "base/chunk/basic_bucket_store.h"
-#include "base/loopback.h"
 #include "base/model/chunk_key.h"
 #include "base/process/log.h"
+#include "base/process/log_output.h"
 #include "base/process/process_tuning.h"
 #include "base/process/quick_build.h"
 #include "base/process/resource_limits.h"
@@ -48,6 +48,7 @@
 #include "server/query/run/matching_seconds.h"
 #include "server/shell/rights_watch.h"
 #include "server/shell/server_core.h"
+#include "server/start_warnings.h"
 
 namespace carillon {
 namespace {
@@ -55,11 +56,6 @@ namespace {
 constexpr int kExitFailed = 1;
 constexpr int kExitUsage = 2;
 constexpr auto kStopGrace = std::chrono::seconds(5);
-
-// Whether only programs of this machine can connect.
-bool ListensHere(const ServerConfig& config) {
-  return IsLoopback(config.listen) && (config.http.empty() || IsLoopback(config.http));
-}
 
 MemoryPlan MemoryPlanOf(const ServerConfig& config) {
   MemoryPlan plan = MemoryPlan::For(
@@ -155,7 +151,7 @@ sigset_t SetOf(std::initializer_list<int> signals) {
 // Blocks the signals that a node hears in every thread, so that only AwaitStop sees them. Returns
 // those that stop it.
 sigset_t BlockSignals() {
-  ::signal(SIGPIPE, SIG_IGN);
+  for (const int of_a_write : {SIGPIPE, SIGXFSZ}) ::signal(of_a_write, SIG_IGN);
   const sigset_t heard = SetOf({SIGTERM, SIGINT, SIGHUP});
   ::pthread_sigmask(SIG_BLOCK, &heard, nullptr);
   return SetOf({SIGTERM, SIGINT});
@@ -193,7 +189,7 @@ int AwaitStop(const std::function<void()>& reload) {
 }
 
 int Fail(const Status& status) {
-  std::fprintf(stderr, "carillond: %s\n", std::string(Message(status)).c_str());
+  PrintAfterLog(fmt::format("carillond: {}\n", Message(status)));
   return status.code() == StatusCode::kInvalidArgument ? kExitUsage : kExitFailed;
 }
 
@@ -201,25 +197,6 @@ int Fail(const Status& status) {
 bool IsStopped(const sigset_t& signals) {
   constexpr timespec kNoTime{};
   return ::sigtimedwait(&signals, nullptr, &kNoTime) > 0;
-}
-
-// A member that the configuration tells the node at `address` to join; empty: none but itself. A
-// node with `expected_nodes` is alone until the others have joined it.
-std::string OtherSeed(const ServerConfig& config, const std::string& address) {
-  if (config.expected_nodes != 0) return "";
-  for (const std::string& seed : JoinAddresses(config)) {
-    if (seed != address) return seed;
-  }
-  return "";
-}
-
-// A node that has a ring does not leave it for another one by itself.
-void SayIfAlone(const ClusterState& state, const ServerConfig& config, const std::string& address) {
-  if (OtherSeed(config, address).empty() || state.members.size() > 1) return;
-  LogWarning(
-      "--join {} is ignored: this node is alone in cluster {} already, and only a node with empty "
-      "data directories joins another",
-      OtherSeed(config, address), state.cluster);
 }
 
 // A copy of a node's data directory that was started elsewhere must not pass for its restart.
@@ -230,7 +207,8 @@ Status CheckRunsOnce(const ClusterState& state, const NodeId& self, const std::s
   if (!network->IsRunningAt(member->address, self)) return OkStatus();
   return FailedPrecondition(
       "{} runs at {}: this data directory is a copy of that node's, and only one of the two may "
-      "run; destroy this copy, or stop that process first",
+      "run; to add a node, empty this data directory and start with --join; to move the node, stop "
+      "that process first",
       member->name, member->address);
 }
 
@@ -255,24 +233,11 @@ void PlanDescriptors(const ServerConfig& config, ServerCoreOptions* core) {
       allowed, needed);
 }
 
-void WarnIfOpen(const ServerConfig& config, const ClusterState& state) {
-  if (ListensHere(config) || !config.insecure_listen_anywhere) return;
-  if (state.users.users.empty()) {
-    LogWarning(
-        "insecure_listen_anywhere: anyone who reaches this node may read, write, and change "
-        "everything, until there is a user (carillon user create NAME)");
-  } else {
-    LogWarning(
-        "insecure_listen_anywhere: without TLS, passwords and tokens can be read on the network");
-  }
-}
-
 Status CheckStart(const ServerConfig& config, const std::string& address, ServerCore* core,
                   ClusterNetwork* network) {
   const SharedState state = core->node()->state();
   RETURN_IF_ERROR(CheckRunsOnce(*state, core->self(), address, network));
-  SayIfAlone(*state, config, address);
-  WarnIfOpen(config, *state);
+  WarnOfConfig(config, *state, core->self(), address);
   return OkStatus();
 }
 
@@ -280,6 +245,7 @@ Status CheckStart(const ServerConfig& config, const std::string& address, Server
 void SayReady(const ServerConfig& config, ServerCore* core, const GrpcServer& grpc,
               const HttpServer* http) {
   const StoreStats stats = core->store().stats();
+  FlushLog();
   std::printf("carillond %s: node %s, cluster state %lu, %lu segments, %lu records recovered\n",
               config.name.c_str(), ToString(core->self().value()).c_str(),
               core->node()->state()->version.value(), stats.segments, stats.records_recovered);
@@ -409,8 +375,8 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
                    StartHttp(config, door, core.get(), &queries, &members, &catalog));
   calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,
                                        &members, &groups, core->budgets().responses);
-  peers = PeerServer::Start(core->node(), calls.get(), core->metrics(), core->self(),
-                            FrameThreads(), door, core->gate());
+  peers = PeerServer::Start(&network, calls.get(), core->metrics(), core->self(), FrameThreads(),
+                            door, core->gate());
   ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),
                                                       &queries, &groups, &members, door, &catalog));
   network.LearnAddresses(core->View());
@@ -425,6 +391,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   TaskGroup checks(&runtime.scheduler);
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
   checks.Add(SeedSearchOf(config, core_options.address, core.get(), network.peers()));
+  checks.Add(AddressCheckOf(config, core.get(), network.peers()));
   checks.Add({.name = "list of collectors", .step = [&collectors] { return collectors.Step(); }});
   checks.Add(AnnouncementsOf(core.get()));
   checks.Add(ReleaseOfFreeMemory());
@@ -442,6 +409,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
 
 Status Run(const ServerConfig& config, const ReadConfig& read_again) {
   const sigset_t signals = BlockSignals();
+  WarnIfUnreachable(config);
   ASSIGN_OR_RETURN(const auto certificates, NodeCertificates::Open(config));
   const auto is_stopped = [&] {
     certificates->Poll();  // the wait may outlast them

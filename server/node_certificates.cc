@@ -24,7 +24,7 @@ ClusterProblem GossipKeyProblem(const std::string& node) {
           .text = fmt::format("{} uses TLS, but derives the key of its gossip from the cluster's "
                               "id, which is no secret: give all nodes the same gossip.key",
                               node),
-          .next = "openssl rand -hex 32 > gossip.key"};
+          .next = "copy it from a node that has one, or else: openssl rand -hex 32 > gossip.key"};
 }
 
 }  // namespace

@@ -95,7 +95,17 @@ void RegisterStatus(const StatusParts& parts) {
     const bool may_report = core->requests() != nullptr && core->node()->state()->level >= kLevel7;
     return may_report ? core->requests()->Problems(node) : ClusterProblems();
   });
+  parts.core->AddProblemSource([parts](const std::string& node) {
+    const SharedState state = parts.core->node()->state();
+    // An older node would take this advice for a failure.
+    if (state->level < kLevel8) return ClusterProblems();
+    return ProblemsOfGossip(*state, node, parts.network->HeardOnlyOverTcp(),
+                            parts.network->hears_strangers());
+  });
   Metrics* const metrics = parts.core->metrics();
+  parts.core->AddProblemSource([metrics](const std::string& node) {
+    return ProblemsOfFailures(node, metrics->LastingFailures());
+  });
   metrics->AddCounters("cpu_seconds_total", "CPU time of the node, by kind of work.", "work",
                        CpuSecondsByWork);
   metrics->AddSamples(

@@ -62,6 +62,8 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"follower_waits", Severity::kInfo, HealthVerdict::kAllWell, AdviceSince::kRelease7},
     {"columns_lack_room", Severity::kInfo, HealthVerdict::kAllWell},
     {"columns_behind", Severity::kInfo, HealthVerdict::kAllWell},
+    {"gossip_blocked", Severity::kWarning, HealthVerdict::kAllWell},
+    {"address_unusable", Severity::kWarning, HealthVerdict::kAllWell},
     {"ids_unchecked", Severity::kWarning, HealthVerdict::kAllWell},
     {"collector_silent", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease6},
     {"source_unreadable", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease6},

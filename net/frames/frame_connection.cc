@@ -60,7 +60,10 @@ void FrameConnection::Start(OnFrame on_frame, OnClosed on_closed, OnGreeted on_g
   if (error) return End(Unavailable("{}", error.message()));
   handshake_ends_.expires_after(kHandshakeTimeout);
   handshake_ends_.async_wait([self = shared_from_this()](const boost::system::error_code& stopped) {
-    if (!stopped) self->Close(Unavailable("TLS: the peer did not complete the handshake"));
+    if (!stopped)
+      self->Close(
+          Unavailable("TLS: the peer did not complete the handshake; if that repeats, check the "
+                      "network's MTU"));
   });
   ShakeHands();
 }

@@ -114,13 +114,20 @@ StatusOr<TlsStream::Wait> TlsStream::ShakeHands() {
 Status TlsStream::Failure(int error) {
   const unsigned long code = ::ERR_peek_error();
   ::ERR_clear_error();
-  if (error != SSL_ERROR_SSL) return Unavailable("TLS: the peer closed the connection");
   const int reason = ERR_GET_REASON(code);
+  if (error != SSL_ERROR_SSL || reason == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
+    return Unavailable("TLS: the peer closed the connection; a node without `certs` does so");
+  }
   const char* text = ::ERR_reason_error_string(code);
   if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
-    return MakeStatus(StatusCode::kUnauthenticated,
-                      fmt::format("the peer's certificate is not trusted: {}",
-                                  ::X509_verify_cert_error_string(::SSL_get_verify_result(ssl_))));
+    const long result = ::SSL_get_verify_result(ssl_);
+    const bool is_foreign = result == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+                            result == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+    return MakeStatus(
+        StatusCode::kUnauthenticated,
+        fmt::format("the peer's certificate is not trusted: {}{}",
+                    ::X509_verify_cert_error_string(result),
+                    is_foreign ? "; it is from another authority than that of ca.crt" : ""));
   }
   // The other end's word on our certificate, or on our having none.
   if (reason >= SSL_AD_REASON_OFFSET) {

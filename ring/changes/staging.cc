@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/loopback.h"
 #include "base/model/chunk_key.h"
 #include "ring/changes/readmission.h"
 #include "ring/changes/unfinished_join.h"
@@ -47,9 +48,19 @@ Status CheckNew(const ClusterState& state, const Member& member) {
     }
     if (other.name == member.name) {
       return AlreadyExists(
-          "the name {0} is taken by node {1}. If this is {0} with an empty disk, {2}; otherwise "
-          "choose another name",
-          member.name, other.node, AdviceForEmptyDisk(state, other));
+          "the name {0} is taken by node {1} at {2}. If this is {0} with an empty disk, {3}; "
+          "otherwise "
+          "choose another name{4}",
+          member.name, other.node, other.address, AdviceForEmptyDisk(state, other),
+          other.role == MemberRole::kJoining ? ". If that node is the misnamed one, stop it, "
+                                               "remove it likewise, and empty its data directories"
+                                             : "");
+    }
+    if (other.address == member.address && IsWildcard(member.address)) {
+      return AlreadyExists(
+          "the address {} is taken by {}, and is a wildcard: set `advertise` on each node to the "
+          "address of its machine",
+          member.address, other.name);
     }
     if (other.address == member.address) {
       return AlreadyExists(

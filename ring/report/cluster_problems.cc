@@ -38,6 +38,10 @@ ClusterProblem AwayProblem(const ClusterView& view, std::size_t index) {
       problem.text += health.latency == Duration::zero()
                           ? ": it was admitted but has never responded; start it or remove it"
                           : " while joining; start it or remove it";
+      problem.text += fmt::format(
+          "; if it runs, check that it is at {} (`advertise`), and that the firewalls let that "
+          "port pass",
+          member.address);
       return problem;
     case MemberRole::kLeaving:
       if (OwnsOrWillOwn(*view.state, static_cast<std::uint16_t>(index))) {
@@ -78,10 +82,13 @@ std::optional<ClusterProblem> HealthProblem(const ClusterView& view, std::size_t
           .text = name + " is suspect: it will be marked dead unless it responds soon",
           .next = kShowMembers};
     case Health::kDegraded:
-      return ClusterProblem{.kind = KnownKind("degraded"),
-                            .node = name,
-                            .text = name + " is degraded: requests to it fail",
-                            .next = kShowMembers};
+      return ClusterProblem{
+          .kind = KnownKind("degraded"),
+          .node = name,
+          .text = fmt::format(
+              "{} is degraded: requests to it fail; read its log, and check that TCP passes to {}",
+              name, view.state->members[index].address),
+          .next = kShowMembers};
     case Health::kDead:
     case Health::kLeft:
       break;
@@ -140,13 +147,14 @@ std::optional<ClusterProblem> FewHomesProblem(const ClusterView& view) {
 std::optional<ClusterProblem> DuplicateProblem(const ClusterView& view, std::size_t index) {
   const std::optional<Duration>& duplicate = view.HealthOf(index).duplicate;
   if (!duplicate) return std::nullopt;
-  const std::string& name = view.state->members[index].name;
+  const Member& member = view.state->members[index];
+  const std::string& other = view.HealthOf(index).duplicate_address;
   return ClusterProblem{
       .kind = KnownKind("duplicate"),
-      .node = name,
-      .text = fmt::format("two processes run as {}, last seen {} ago: find and destroy the copy of "
-                          "its data directory",
-                          name, FormatSeconds(std::chrono::duration<double>(*duplicate).count())),
+      .node = member.name,
+      .text = fmt::format("two processes run as {}, last seen {} ago: {}", member.name,
+                          FormatSeconds(std::chrono::duration<double>(*duplicate).count()),
+                          AdviceOnCopies(member.address, other)),
       .next = kShowMembers};
 }
 
@@ -165,7 +173,25 @@ std::optional<ClusterProblem> ClosedBucketsProblem(const ClusterState& state) {
                         .next = std::move(next)};
 }
 
+// Whether `cause` explains why the requests that a node has counted in `counted` fail.
+bool Explains(const ClusterProblem& cause, const ClusterProblem& counted) {
+  const bool is_of_writes = counted.kind == "writes_fail";
+  if (counted.node.empty() || !(is_of_writes || counted.kind == "reads_fail")) return false;
+  if (cause.node == counted.node) return cause.stops_node || (is_of_writes && RefusesWrites(cause));
+  const bool is_outage =
+      cause.kind == counted.kind || (!is_of_writes && cause.kind == "reads_partial");
+  const auto is_named = [&](const std::string& bucket) { return Contains(cause.buckets, bucket); };
+  return cause.node.empty() && is_outage && std::ranges::all_of(counted.buckets, is_named);
+}
+
 }  // namespace
+
+std::string AdviceOnCopies(const std::string& used, const std::string& refused) {
+  return fmt::format(
+      "its data directory was copied; the cluster uses the process at {}, so keep that one, and "
+      "stop the {}",
+      used, refused.empty() || refused == used ? "other one" : "one at " + refused);
+}
 
 ClusterProblems ProblemsOfViewer(const ClusterView& view) {
   const std::string viewer = NameOf(*view.state, view.viewer);
@@ -208,6 +234,10 @@ ClusterProblems ProblemsOf(const ClusterView& view, const ClusterProblems& repor
                        .text = "the ring cannot change: " + view.frozen,
                        .next = "carillon help force-recover"});
   }
+  for (ClusterProblem& problem : ProblemsOfAddresses(state)) add(std::move(problem));
+  std::erase_if(problems, [causes = problems](const ClusterProblem& counted) {
+    return std::ranges::any_of(causes, [&](const auto& cause) { return Explains(cause, counted); });
+  });
   std::ranges::stable_sort(problems, std::greater(), &ClusterProblem::severity);
   return problems;
 }

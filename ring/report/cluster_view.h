@@ -34,6 +34,7 @@ struct MemberHealth {
   // Two processes were seen to run as it, so long ago; nullopt: not lately (kShowDuplicates).
   std::optional<Duration> duplicate;
   RingLevel level = kLevelUnknown;  // the newest that its program knows
+  std::string duplicate_address = {};  // of the process that the viewer refuses; empty: not known
 };
 
 // A pull under way: the viewer copies what it lacks of a partition from another node.

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <span>
 
+#include "base/loopback.h"
 #include "base/model/problem_table.h"
+#include "base/text/controls.h"
 #include "base/text/units.h"
 
 namespace carillon {
@@ -229,6 +231,50 @@ ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string&
            "{} is alone in a cluster of its own, although `join` names {}: remove `join`; or {}",
            node, facts.ignored_join, kWayBack),
        .next = fmt::format("carillon --endpoint {} ring status", facts.ignored_join)}};
+}
+
+ClusterProblems ProblemsOfAddresses(const ClusterState& state) {
+  ClusterProblems problems;
+  if (state.members.size() == 1) return problems;
+  const bool has_network = std::ranges::any_of(state.members, [](const Member& member) {
+    return !member.address.empty() && !IsLoopback(member.address) && !IsWildcard(member.address);
+  });
+  for (const Member& member : state.members) {
+    const bool is_wildcard = IsWildcard(member.address);
+    if (!is_wildcard && !(has_network && IsLoopback(member.address))) continue;
+    problems.push_back(
+        {.kind = KnownKind("address_unusable"),
+         .node = member.name,
+         .text = fmt::format("{} has the {} address {}, at which other machines cannot reach it",
+                             member.name, is_wildcard ? "wildcard" : "loopback", member.address),
+         .next = fmt::format("set `{}` to its machine's address, and restart it",
+                             is_wildcard ? "advertise" : "listen")});
+  }
+  return problems;
+}
+
+ClusterProblems ProblemsOfGossip(const ClusterState& state, const std::string& node,
+                                 const std::vector<NodeId>& senders, bool is_key_wrong) {
+  constexpr std::size_t kMaxNamed = 5;
+  std::vector<std::string_view> names;
+  std::string_view address;
+  for (const Member& member : state.members) {
+    if (member.name == node) address = member.address;
+    if (std::ranges::count(senders, member.node) > 0) names.push_back(member.name);
+  }
+  if (names.empty()) return {};
+  std::ranges::sort(names);
+  const std::string subject =
+      fmt::format("gossip from {}{} reaches {} only over TCP, so a dead node is noticed later",
+                  fmt::join(std::span(names.data(), std::min(names.size(), kMaxNamed)), ", "),
+                  names.size() > kMaxNamed ? ", and more" : "", node);
+  return {{.kind = KnownKind("gossip_blocked"),
+           .node = node,
+           .text = subject + (is_key_wrong ? ": their UDP packets have another gossip key"
+                                           : ": their UDP packets do not arrive"),
+           .next = is_key_wrong
+                       ? "give all nodes the same gossip.key or `gossip_key`, and restart them"
+                       : fmt::format("let UDP pass to {} in the firewalls", address)}};
 }
 
 }  // namespace carillon

@@ -80,4 +80,13 @@ struct SolitudeFacts {
 ClusterProblems ProblemsOfSolitude(const ClusterState& state, const std::string& node,
                                    const SolitudeFacts& facts);
 
+// Reports the members whose addresses other machines cannot use: a wildcard, or a loopback address
+// beside addresses of a network. Empty for a single node.
+ClusterProblems ProblemsOfAddresses(const ClusterState& state);
+
+// Reports that gossip from the nodes `senders` reaches `node` only over TCP. `is_key_wrong`:
+// datagrams arrive, but do not open.
+ClusterProblems ProblemsOfGossip(const ClusterState& state, const std::string& node,
+                                 const std::vector<NodeId>& senders, bool is_key_wrong);
+
 }  // namespace carillon

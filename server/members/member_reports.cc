@@ -8,6 +8,7 @@
 
 #include <simdjson.h>
 
+#include "base/loopback.h"
 #include "base/text/json_writer.h"
 #include "net/frames/call.h"
 #include "ring/report/ring_json.h"
@@ -114,12 +115,9 @@ void MemberReports::AskHttpAddresses(std::function<void(const HttpAddresses&)> d
 // Of one that listens everywhere, the host at which other nodes reach it.
 std::string MemberReports::HttpAddress(const Member& self) {
   const std::lock_guard lock(mutex_);
-  for (const std::string_view everywhere : {"0.0.0.0:", "[::]:"}) {
-    if (!http_address_.starts_with(everywhere)) continue;
-    return self.address.substr(0, self.address.rfind(':') + 1) +
-           http_address_.substr(everywhere.size());
-  }
-  return http_address_;
+  if (!IsWildcard(http_address_)) return http_address_;
+  return self.address.substr(0, self.address.rfind(':')) +
+         http_address_.substr(http_address_.rfind(':'));
 }
 
 std::string MemberReports::NodeJson() {

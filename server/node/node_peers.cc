@@ -146,6 +146,7 @@ bool Node::RefusedAsACopy(const PeerRequest& input) {
   if (!looks && ring_.IsCopy(input.sender)) {
     // A request is as good a word of a life as a packet: it may be the only one that a copy at
     // another address says before it hears what it is.
+    const auto* const join = std::get_if<JoinCluster>(&input.message);
     Outbox out = OutboxOf(kRing);
     ring_.HandleGossip({.kind = GossipKind::kGossip,
                         .from = input.sender.node,
@@ -154,7 +155,7 @@ bool Node::RefusedAsACopy(const PeerRequest& input) {
                         .state = {},
                         .target = {},
                         .rumors = {}},
-                       &out);
+                       &out, join == nullptr ? std::string() : join->member.address);
     effects_->push_back(AnswerPeer{
         .request = input.request,
         .reply = {.status = Unavailable("another process runs as node {}: its data directory was "
@@ -216,7 +217,7 @@ void Node::Handle(GossipReceived input) {
     return;
   }
   Outbox out = OutboxOf(kRing);
-  ring_.HandleGossip(input.message, &out);
+  ring_.HandleGossip(input.message, &out, input.address);
 }
 
 void Node::Reply(RequestId request, Status status, PeerValue value) {

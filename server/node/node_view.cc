@@ -34,8 +34,10 @@ MemberHealth HealthOf(const Member& member, const Node& node, Instant now) {
   health.latency = peer->latency;
   health.level = peer->level;
   const auto seen = node.ring().duplicates().find(member.node);
-  if (seen != node.ring().duplicates().end() && now - seen->second < kShowDuplicates) {
-    health.duplicate = std::max(now - seen->second, Duration::zero());
+  if (seen != node.ring().duplicates().end() && seen->second.seen &&
+      now - *seen->second.seen < kShowDuplicates) {
+    health.duplicate = std::max(now - *seen->second.seen, Duration::zero());
+    health.duplicate_address = seen->second.address;
   }
   return health;
 }

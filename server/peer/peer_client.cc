@@ -10,6 +10,11 @@
 namespace carillon {
 namespace {
 
+// Gossip over TCP is an EchoRequest: this prefix, a GossipPaths::Repeat, and the message. A node
+// before version 0.8 only echoes it.
+constexpr std::string_view kGossipPrefix = "gossip ";
+constexpr Duration kGossipTimeout = std::chrono::seconds(5);
+
 // What the contract has for a request that was not answered, whatever the reason.
 PeerReply Unanswered(const std::string& address, const Status& why) {
   if (why.code() == StatusCode::kDeadlineExceeded) {
@@ -71,7 +76,47 @@ void PeerClient::Ask(AskPeer ask, Done done) {
 
 void PeerClient::Send(SendGossip packet) {
   if (gossip_ == nullptr || packet.address.empty()) return;
-  gossip_->Send(packet.address, EncodeGossip(cluster_, packet.message));
+  const GossipMessage& message = packet.message;
+  const Bytes bytes = EncodeGossip(cluster_, message);
+  // Before the datagram goes out: the reply to it may arrive at once.
+  std::unique_lock lock(paths_mutex_);
+  const GossipPaths::Repeat repeat = paths_.HandleSend(message, SystemClock().Now());
+  lock.unlock();
+  gossip_->Send(packet.address, bytes);
+  if (repeat == GossipPaths::Repeat::kNone) return;
+  const PeerSender sender{.cluster = cluster_,
+                          .node = message.from,
+                          .generation = message.state.generation,
+                          .version = message.state.version,
+                          .boot = message.boot};
+  const PeerMessage echo =
+      EchoRequest{.payload = Bytes(kGossipPrefix) + static_cast<char>(repeat) + bytes};
+  links_.Ask(
+      packet.address, LaneOf(echo), FrameKind::kRequest, EncodePeerRequest(sender, echo),
+      kGossipTimeout, [](const StatusOr<SharedBytes>& /*reply*/) {}, MarkOf(message.to));
+}
+
+void PeerClient::HandleDatagram(const NodeId& from) {
+  const std::lock_guard lock(paths_mutex_);
+  paths_.HandleDatagram(from);
+}
+
+std::optional<GossipMessage> PeerClient::TakeGossip(const PeerMessage& message) {
+  const auto* const echo = std::get_if<EchoRequest>(&message);
+  if (echo == nullptr || !echo->payload.starts_with(kGossipPrefix)) return std::nullopt;
+  const ByteSpan rest = ByteSpan(echo->payload).substr(kGossipPrefix.size());
+  if (rest.empty()) return std::nullopt;
+  StatusOr<GossipMessage> gossip = DecodeGossip(cluster_, rest.substr(1));
+  if (!gossip.ok()) return std::nullopt;
+  const std::lock_guard lock(paths_mutex_);
+  paths_.HandleRepeat(gossip->from, static_cast<GossipPaths::Repeat>(rest.front()),
+                      SystemClock().Now());
+  return *std::move(gossip);
+}
+
+std::vector<NodeId> PeerClient::HeardOnlyOverTcp() const {
+  const std::lock_guard lock(paths_mutex_);
+  return paths_.HeardOnlyOverTcp(SystemClock().Now());
 }
 
 void PeerClient::Stop() {

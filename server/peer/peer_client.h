@@ -3,10 +3,14 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <mutex>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "net/frames/frame_links.h"
 #include "net/tls/tls_door.h"
+#include "ring/gossip/gossip_paths.h"
 #include "ring/state/cluster_state.h"
 #include "server/shell/gossip_socket.h"
 #include "server/shell/peer_transport.h"
@@ -23,8 +27,8 @@ struct PeerTraffic {
 };
 
 // A node's words to other nodes: frames over TCP for requests (server/peer/peer_server.h answers
-// them), UDP for gossip. Two connections a node: what live writes wait for does not stand behind
-// the values of a read or a sync.
+// them), UDP for gossip, and also TCP where datagrams are lost (GossipPaths). Two connections a
+// node: what live writes wait for does not stand behind the values of a read or a sync.
 //
 // A node is asked only if it is the one that is meant: another one at its address counts as nobody.
 // An ask fails as soon as its node is known to be away, and soon after its timeout at the latest;
@@ -42,6 +46,13 @@ class PeerClient final : public PeerTransport {
   void Ask(AskPeer ask, Done done) override;
   void Send(SendGossip packet) override;
 
+  // A datagram of the node `from` has arrived.
+  void HandleDatagram(const NodeId& from);
+  // The gossip that `message` carries, if another node's Send has repeated it over TCP.
+  std::optional<GossipMessage> TakeGossip(const PeerMessage& message);
+  // As GossipPaths::HeardOnlyOverTcp.
+  std::vector<NodeId> HeardOnlyOverTcp() const;
+
   // Ends what is under way with UNAVAILABLE, and whatever is asked later. Returns when every
   // `done` has been called.
   void Stop();
@@ -55,6 +66,8 @@ class PeerClient final : public PeerTransport {
   std::atomic<std::uint64_t> unanswered_{0};
   std::atomic<std::uint64_t> bytes_sent_{0};
   std::atomic<std::uint64_t> bytes_received_{0};
+  mutable std::mutex paths_mutex_;
+  GossipPaths paths_;
   FrameLinks links_;  // the last: what it ends counts
 };
 

@@ -13,6 +13,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/loopback.h"
+#include "base/process/log.h"
 #include "base/process/work.h"
 
 namespace carillon {
@@ -36,7 +38,8 @@ StatusOr<std::pair<std::string, std::string>> SplitAddress(const std::string& ad
 
 }  // namespace
 
-StatusOr<GossipSocket::Target> GossipSocket::LookUp(const std::string& address, bool numeric_only) {
+StatusOr<GossipSocket::Targets> GossipSocket::LookUp(const std::string& address, int family,
+                                                     bool numeric_only) {
   ASSIGN_OR_RETURN(const auto parts, SplitAddress(address));
   addrinfo hints{};
   hints.ai_socktype = SOCK_DGRAM;
@@ -44,11 +47,23 @@ StatusOr<GossipSocket::Target> GossipSocket::LookUp(const std::string& address, 
   addrinfo* found = nullptr;
   const int error = getaddrinfo(parts.first.c_str(), parts.second.c_str(), &hints, &found);
   if (error != 0) return Unavailable("{}: {}", address, gai_strerror(error));
-  Target target{};
-  std::memcpy(&target.address, found->ai_addr, found->ai_addrlen);
-  target.size = found->ai_addrlen;
+  Targets targets;
+  for (const addrinfo* one = found; one != nullptr && targets.size() < 2; one = one->ai_next) {
+    if (family != AF_UNSPEC && one->ai_family != family) continue;
+    if (!targets.empty() && targets.front().address.ss_family == one->ai_family) continue;
+    Target& target = targets.emplace_back();
+    std::memcpy(&target.address, one->ai_addr, one->ai_addrlen);
+    target.size = one->ai_addrlen;
+  }
   freeaddrinfo(found);
-  return target;
+  if (!targets.empty()) return targets;
+  return Unavailable("{} has no {} address, and this node listens on no other kind", address,
+                     family == AF_INET ? "IPv4" : "IPv6");
+}
+
+bool ResolvesToLoopback(const std::string& address) {
+  const auto targets = GossipSocket::LookUp(address, AF_UNSPEC, false);
+  return targets.ok() && IsLoopback(GossipSocket::ToText(targets->front()));
 }
 
 std::string GossipSocket::ToText(const Target& target) {
@@ -67,7 +82,8 @@ StatusOr<std::unique_ptr<GossipSocket>> GossipSocket::Open(const std::string& ad
                                                            const GossipSeal* seal,
                                                            GossipSocketOptions options,
                                                            Receive receive) {
-  ASSIGN_OR_RETURN(Target target, LookUp(address, false));
+  ASSIGN_OR_RETURN(const Targets targets, LookUp(address, AF_UNSPEC, false));
+  Target target = targets.front();
   const int socket_fd =
       socket(target.address.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const int wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -87,6 +103,7 @@ StatusOr<std::unique_ptr<GossipSocket>> GossipSocket::Open(const std::string& ad
   target.size = sizeof target.address;
   CHECK(getsockname(socket_fd, reinterpret_cast<sockaddr*>(&target.address), &target.size) == 0);
   opened->address_ = ToText(target);
+  if (!opened->address_.starts_with("[::]:")) opened->family_ = target.address.ss_family;
   opened->thread_ =
       StartThread(WorkKind::kUpkeep, "gossip", [self = opened.get()] { self->Run(); });
   return opened;
@@ -106,37 +123,42 @@ GossipSocket::~GossipSocket() {
 }
 
 Status GossipSocket::Learn(const std::string& address) {
-  ASSIGN_OR_RETURN(const Target target, LookUp(address, false));
+  ASSIGN_OR_RETURN(Targets targets, LookUp(address, family_, false));
   const std::lock_guard lock(mutex_);
   if (learned_.size() >= kMaxLearnedAddresses && !learned_.contains(address)) {
     return ResourceExhausted("the table of gossip addresses is full: it has {} entries",
                              learned_.size());
   }
-  learned_[address] = target;
+  learned_[address] = std::move(targets);
   return OkStatus();
 }
 
-std::optional<GossipSocket::Target> GossipSocket::TargetOf(const std::string& address) const {
+GossipSocket::Targets GossipSocket::TargetsOf(const std::string& address) const {
   {
     const std::lock_guard lock(mutex_);
     const auto known = learned_.find(address);
     if (known != learned_.end()) return known->second;
   }
-  const auto numeric = LookUp(address, true);
-  if (!numeric.ok()) return std::nullopt;
-  return *numeric;
+  return LookUp(address, family_, true).value_or(Targets());
 }
 
 void GossipSocket::Send(const std::string& address, ByteSpan message) {
-  const std::optional<Target> target = TargetOf(address);
-  if (!target) {
+  const Targets targets = TargetsOf(address);
+  if (targets.empty()) {
     ++send_failed_;
     return;
   }
   for (const Bytes& packet : seal_->SealAll(message)) {
-    const ssize_t sent = sendto(socket_, packet.data(), packet.size(), MSG_DONTWAIT,
-                                reinterpret_cast<const sockaddr*>(&target->address), target->size);
-    ++(sent == static_cast<ssize_t>(packet.size()) ? sent_ : send_failed_);
+    bool is_sent = false;
+    for (const Target& target : targets) {
+      is_sent |= sendto(socket_, packet.data(), packet.size(), MSG_DONTWAIT,
+                        reinterpret_cast<const sockaddr*>(&target.address), target.size) >= 0;
+    }
+    const int error = errno;
+    ++(is_sent ? sent_ : send_failed_);
+    if (!is_sent && send_errors_.Take(SystemClock().Now())) {
+      LogWarning("cannot send gossip to {} over UDP: {}", address, std::strerror(error));
+    }
   }
 }
 

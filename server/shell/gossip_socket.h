@@ -8,11 +8,12 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "base/bytes.h"
+#include "base/process/log_pace.h"
 #include "base/status.h"
 #include "base/time/clock.h"
 #include "server/shell/gossip_seal.h"
@@ -33,6 +34,10 @@ inline constexpr std::size_t kMaxLearnedAddresses = 4096;
 struct GossipSocketOptions {
   std::uint32_t packets_per_second = 20'000;  // taken from the outside
 };
+
+// Whether a socket that is bound to `address`, HOST:PORT, listens only on this machine. Looks the
+// name up, which may take seconds.
+bool ResolvesToLoopback(const std::string& address);
 
 // One UDP socket for gossip: what goes out is sealed, what comes in is opened, and what does not
 // open is dropped and counted. Decides nothing.
@@ -55,8 +60,9 @@ class GossipSocket {
   GossipSocket(const GossipSocket&) = delete;
   GossipSocket& operator=(const GossipSocket&) = delete;
 
-  // Looks the HOST of `address` up and remembers what it is now, for Send. May take seconds: call
-  // it when members change, not on the way of a packet. Numeric addresses need none.
+  // Looks the HOST of `address` up and remembers what it is now, for Send: one address of each
+  // family that the socket can reach. May take seconds: call it when members change, not on the way
+  // of a packet. Numeric addresses need none.
   // INVALID_ARGUMENT: not HOST:PORT. UNAVAILABLE: not found; what was known stays.
   // RESOURCE_EXHAUSTED: kMaxLearnedAddresses are known.
   Status Learn(const std::string& address);
@@ -69,6 +75,8 @@ class GossipSocket {
   GossipSocketCounters counters() const;
 
  private:
+  friend bool ResolvesToLoopback(const std::string& address);
+
   struct Target {
     sockaddr_storage address;
     socklen_t size;
@@ -79,8 +87,10 @@ class GossipSocket {
   void ReceiveAll();
   void HandlePacket(const Target& from, ByteSpan packet);
   bool TakeFromRate();
-  std::optional<Target> TargetOf(const std::string& address) const;
-  static StatusOr<Target> LookUp(const std::string& address, bool numeric_only);
+  using Targets = std::vector<Target>;
+  Targets TargetsOf(const std::string& address) const;
+  // The first address of each family, in the resolver's order. `family` may be AF_UNSPEC.
+  static StatusOr<Targets> LookUp(const std::string& address, int family, bool numeric_only);
   static std::string ToText(const Target& target);
 
   const int socket_;
@@ -89,8 +99,10 @@ class GossipSocket {
   const GossipSocketOptions options_;
   const Receive receive_;
   std::string address_;
+  int family_ = AF_UNSPEC;  // of the addresses that the socket can reach; [::] reaches both
   mutable std::mutex mutex_;
-  std::map<std::string, Target> learned_;
+  std::map<std::string, Targets> learned_;
+  LogPace send_errors_{1, std::chrono::minutes(10)};
   std::atomic<std::uint64_t> sent_{0};
   std::atomic<std::uint64_t> send_failed_{0};
   std::atomic<std::uint64_t> received_{0};

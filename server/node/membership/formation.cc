@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/units.h"
 #include "ring/changes/change_plan.h"
 
 namespace carillon {
@@ -52,6 +53,26 @@ bool IsFormed(const ClusterState& state, std::size_t expected_nodes) {
          std::ranges::none_of(state.placement, [](const PartitionHomes& partition) {
            return partition.homes.size() == 1;
          });
+}
+
+std::string AwaitedByFormation(const ClusterState& state, std::size_t expected_nodes,
+                               const std::set<NodeId>& running) {
+  for (const Member& member : state.members) {
+    if (running.contains(member.node)) continue;
+    return fmt::format(
+        "{} to respond at {}; if that lasts, check `advertise` on both nodes, and the firewalls",
+        member.name, member.address);
+  }
+  if (state.members.size() < expected_nodes) {
+    return fmt::format("{} to join: their logs say why they have not",
+                       Counted(expected_nodes - state.members.size(), "more node"));
+  }
+  if (state.IsMoving()) return state.paused ? "`carillon ring resume`" : "the first moves to end";
+  const Member* const founder = state.FindMember(VotersOf(state).front());
+  return fmt::format(
+      "{} to commit the first plan; if that lasts, read its log, and check that it has "
+      "expected_nodes = {}",
+      founder == nullptr ? "the first node" : founder->name, expected_nodes);
 }
 
 StatusOr<ClusterState> WithFirstPlan(const ClusterState& state, std::size_t expected_nodes,

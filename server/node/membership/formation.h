@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "ring/state/cluster_state.h"
@@ -55,6 +56,10 @@ FormationStep NextFormationStep(const Uuid& self, const std::vector<SeedAnswer>&
 // Whether a new cluster's first ring plan has copied every partition to its replicas. A cluster
 // that grows, shrinks to two nodes or more, or loses nodes stays formed.
 bool IsFormed(const ClusterState& state, std::size_t expected_nodes);
+
+// What a cluster that is not formed waits for, as a noun phrase. `running`: as below.
+std::string AwaitedByFormation(const ClusterState& state, std::size_t expected_nodes,
+                               const std::set<NodeId>& running);
 
 // Returns the next cluster state of a forming cluster: the first call saves the initial ring plan,
 // and the second commits it. `running`: the members that this node has heard from and believes

@@ -10,7 +10,8 @@ constexpr char kDisputed[] =
     "this process serves no requests";
 constexpr char kRuledOut[] =
     "this data directory is an old copy: the cluster has chosen another process as this node; this "
-    "process serves no requests: stop it and destroy the copy";
+    "process serves no requests: stop it, and keep the other one, which `carillon ring members` "
+    "lists";
 
 }  // namespace
 

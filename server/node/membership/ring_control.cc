@@ -1,6 +1,7 @@
 #include "server/node/membership/ring_control.h"
 
 #include "base/check.h"
+#include "ring/report/cluster_problems.h"
 
 namespace carillon {
 namespace {
@@ -39,6 +40,11 @@ void RingControl::AdoptMembers(const NodeTime& time) {
   std::vector<SwimMember> members;
   for (const Member& member : committed()->members) {
     members.push_back({.node = member.node, .address = member.address, .life = member.life});
+    // If a copy has taken the node's place, the original returns here, and tells no address.
+    const Peer* const before = swim_.table().Find(member.node);
+    if (before != nullptr && before->address != member.address) {
+      duplicates_[member.node].address = before->address;
+    }
   }
   swim_.SetMembers(time.now, std::move(members));
   swim_.SetState(StampOf(committed()));
@@ -82,10 +88,18 @@ void RingControl::HandleMessage(const NodeId& from, RegisterMessage message, Out
   Carry(std::move(effects), out);
 }
 
-void RingControl::HandleGossip(const GossipMessage& message, Outbox* out) {
+void RingControl::HandleGossip(const GossipMessage& message, Outbox* out,
+                               const std::string& address) {
   if (refused()) return;
   SwimEffects effects;
   swim_.HandlePacket(out->scene().time.now, message, &effects);
+  for (const SwimEffect& effect : effects) {
+    const auto* const conflict = std::get_if<IdentityConflict>(&effect);
+    if (conflict == nullptr || conflict->node == self_ || address.empty()) continue;
+    if (conflict->node == message.from && conflict->seen == message.boot) {
+      duplicates_[message.from].address = address;
+    }
+  }
   Carry(std::move(effects), out);
 }
 
@@ -265,10 +279,12 @@ void RingControl::Do(const WasPaused& /*effect*/, Outbox* /*out*/) {
 
 void RingControl::Do(const IdentityConflict& effect, Outbox* out) {
   if (effect.node == self_) return HearOfOther(effect.seen, out);
-  duplicates_[effect.node] = out->scene().time.now;
+  Duplicate& duplicate = duplicates_[effect.node];
+  duplicate.seen = out->scene().time.now;
+  const Member* const member = committed()->FindMember(effect.node);
   out->Do(Alarm{.text = fmt::format(
-                    "two processes run as node {}: find and destroy the copy of its data directory",
-                    effect.node.value())});
+                    "two processes run as node {}: {}", effect.node.value(),
+                    AdviceOnCopies(member == nullptr ? "" : member->address, duplicate.address))});
   AskForRuling(effect.node, effect.known, out);
 }
 

@@ -53,8 +53,12 @@ class RingControl {
   const IdentityGuard& guard() const { return guard_; }
   // This process must not act as its node.
   bool refused() const { return guard_.refused(); }
-  // As whom of the others two were seen to run, and when last.
-  const std::map<NodeId, Instant>& duplicates() const { return duplicates_; }
+  struct Duplicate {
+    std::optional<Instant> seen;  // last; nullopt: the node has only changed its address
+    std::string address;          // of the refused process; empty: not known
+  };
+  // As whom of the others two were seen to run.
+  const std::map<NodeId, Duplicate>& duplicates() const { return duplicates_; }
   // Whether another process than `sender` is known to be that node.
   bool IsCopy(const PeerSender& sender) const;
   // Whether a message brings a cluster state, or word that there is none newer.
@@ -69,7 +73,8 @@ class RingControl {
 
   // From another node; it is acknowledged, answers are messages of their own.
   void HandleMessage(const NodeId& from, RegisterMessage message, Outbox* out);
-  void HandleGossip(const GossipMessage& message, Outbox* out);
+  // `address`: of the sender; empty: not known.
+  void HandleGossip(const GossipMessage& message, Outbox* out, const std::string& address = {});
   // Others believe in another life of this node; {0, 0}: not known which.
   void HearOfOther(const BootId& other, Outbox* out);
   void Handle(const SavedDone& done, Outbox* out);
@@ -132,7 +137,7 @@ class RingControl {
   std::optional<SaveRegister> save_next_;
   Dispute saved_dispute_;
   Dispute saving_as_;
-  std::map<NodeId, Instant> duplicates_;
+  std::map<NodeId, Duplicate> duplicates_;
   bool asking_for_ruling_ = false;
   std::optional<Instant> wait_until_;  // refused: when to look for a ruling, and try saves, again
   std::uint64_t next_proposal_ = 1;

@@ -288,5 +288,37 @@ TEST(ClusterProblemsTest, PrintsOneLineForEachProblem) {
   EXPECT_THAT(ProblemLines({}), IsEmpty());
 }
 
+TEST(ClusterProblemsTest, AKnownCauseReplacesTheCountOfFailures) {
+  const std::vector<LastingFailure> failures = {{.buckets = {"events"},
+                                                 .length = std::chrono::seconds(31),
+                                                 .failures = 3,
+                                                 .attempts = 4,
+                                                 .error = "odd"}};
+  Situation situation(3);
+  situation.Report(ProblemsOfFailures("n20", failures));
+  EXPECT_THAT(
+      ToString(situation.Problems().at(0)),
+      HasSubstr(
+          "writes to n20 have failed for 31.0 s, 3 of 4; the last error: odd (bucket events)"));
+  situation.FillDisk(0);
+  EXPECT_THAT(situation.Summary(), testing::Contains("critical writes_fail of n20 events"));
+  situation.FillDisk(1);
+  EXPECT_THAT(situation.Summary(), testing::Not(testing::Contains(HasSubstr("writes_fail of"))));
+}
+
+TEST(ClusterProblemsTest, NamesAddressesThatOtherMachinesCannotUse) {
+  const auto advice = [](const std::vector<std::string>& addresses) {
+    Situation situation(addresses.size());
+    for (std::size_t i = 0; i < addresses.size(); ++i)
+      situation.state.members[i].address = addresses[i];
+    EXPECT_TRUE(IsClusterWell(ProblemsOfAddresses(situation.state)));
+    return ProblemLines(ProblemsOfAddresses(situation.state));
+  };
+  EXPECT_EQ(advice({"0.0.0.0:1"}), "");
+  EXPECT_EQ(advice({"127.0.0.1:1", "127.0.0.1:2"}), "");
+  EXPECT_THAT(advice({"[::]:1", "10.0.0.2:1"}), HasSubstr("set `advertise`"));
+  EXPECT_THAT(advice({"10.0.0.1:1", "127.0.0.1:1"}), HasSubstr("n20 has the loopback address"));
+}
+
 }  // namespace
 }  // namespace carillon

@@ -186,13 +186,17 @@ TEST(RingStatusTest, ShowsThatTwoRunAsOneMemberAndThatTheViewerIsRefused) {
   ClusterView view = ViewOfState(SampleState());
   EXPECT_THAT(JsonOf(view), HasSubstr("\"duplicate\":false"));
   view.health[1].duplicate = std::chrono::seconds(12);
+  view.health[1].duplicate_address = "10.0.0.9:7480";
   view.refusal = "this data directory is an old copy";
   EXPECT_THAT(
       TroublesOf(view),
       ElementsAre("n1 reports: this data directory is an old copy; next: carillon ring "
                   "members",
-                  "two processes run as n2, last seen 12.0 s ago: find and destroy the copy "
-                  "of its data directory; next: carillon ring members"));
+                  "two processes run as n2, last seen 12.0 s ago: its data directory was copied; "
+                  "the cluster uses the process at " +
+                      view.state->members[1].address +
+                      ", so keep that one, and stop the one at 10.0.0.9:7480; next: carillon ring "
+                      "members"));
   EXPECT_THAT(TextOf(view, {}), HasSubstr("alive, twice"));
   EXPECT_THAT(JsonOf(view), HasSubstr("\"duplicate\":true"));
   EXPECT_THAT(JsonOf(view), HasSubstr("\"refusal\":\"this data directory is an old copy\""));

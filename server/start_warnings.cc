@@ -1,0 +1,96 @@
+#include "server/start_warnings.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/loopback.h"
+#include "base/process/log.h"
+#include "server/shell/gossip_socket.h"
+
+namespace carillon {
+namespace {
+
+// A node that has a ring does not leave it for another one by itself.
+void SayIfAlone(const ClusterState& state, const ServerConfig& config, const std::string& address) {
+  if (OtherSeed(config, address).empty() || state.members.size() > 1) return;
+  LogWarning(
+      "--join {} is ignored: this node is alone in cluster {} already, and only a node with empty "
+      "data directories joins another",
+      OtherSeed(config, address), state.cluster);
+}
+
+// `name` and `rack` count only when a node joins. A difference may show a cloned machine.
+void WarnIfStoredDiffers(const ServerConfig& config, const Member& self) {
+  const ServerConfig defaults;
+  if (config.name != self.name && config.name != defaults.name) {
+    LogWarning(
+        "name = {0} is ignored: the data directory belongs to {1}, so this process runs as {1}. If "
+        "the directory is a copy, keep the process whose address `carillon ring members` lists for "
+        "{1}, and stop the other one. A new node needs empty data directories",
+        config.name, self.name);
+  }
+  if (config.rack != self.rack && config.rack != defaults.rack) {
+    LogWarning(
+        "rack = {0} is ignored: the ring has {1} in rack {2}; to move it, run `carillon ring rack "
+        "{1} {0}`",
+        config.rack, self.name, self.rack);
+  }
+}
+
+void WarnIfOpen(const ServerConfig& config, const ClusterState& state) {
+  if (ListensHere(config) || !config.insecure_listen_anywhere) return;
+  if (state.users.users.empty()) {
+    LogWarning(
+        "insecure_listen_anywhere: anyone who reaches this node may read, write, and change "
+        "everything, until there is a user (carillon user create NAME)");
+  } else {
+    LogWarning(
+        "insecure_listen_anywhere: without TLS, passwords and tokens can be read on the network");
+  }
+}
+
+}  // namespace
+
+bool ListensHere(const ServerConfig& config) {
+  return IsLoopback(config.listen) && (config.http.empty() || IsLoopback(config.http));
+}
+
+std::string OtherSeed(const ServerConfig& config, const std::string& address) {
+  if (config.expected_nodes != 0) return "";
+  for (const std::string& seed : JoinAddresses(config)) {
+    if (seed != address) return seed;
+  }
+  return "";
+}
+
+void WarnIfUnreachable(const ServerConfig& config) {
+  const std::string& address = config.advertise.empty() ? config.listen : config.advertise;
+  const std::vector<std::string> seeds = JoinAddresses(config);
+  const auto port_of = [](const std::string& one) { return one.substr(one.rfind(':') + 1); };
+  const auto has_http_port = [&](const std::string& seed) {
+    return port_of(seed) == port_of(config.http);
+  };
+  if (config.expected_nodes > 1 && std::ranges::all_of(seeds, has_http_port)) {
+    LogWarning("`join` has the port of `http`: it needs the port of each node's `listen`");
+  } else if (IsWildcard(address) && !seeds.empty()) {
+    LogWarning("other machines cannot reach this node at the wildcard address {}: set `advertise`",
+               address);
+  } else if (IsLoopback(address) && !std::ranges::all_of(seeds, IsLoopback)) {
+    LogWarning("other machines cannot reach this node at the loopback address {}: set `listen`",
+               address);
+  } else if (!IsLoopback(config.listen) && !seeds.empty() && ResolvesToLoopback(config.listen)) {
+    LogWarning(
+        "listen = {} resolves to a loopback address, which other machines cannot reach: correct "
+        "/etc/hosts, or listen on 0.0.0.0 and set `advertise`",
+        config.listen);
+  }
+}
+
+void WarnOfConfig(const ServerConfig& config, const ClusterState& state, const NodeId& self,
+                  const std::string& address) {
+  if (const Member* member = state.FindMember(self)) WarnIfStoredDiffers(config, *member);
+  SayIfAlone(state, config, address);
+  WarnIfOpen(config, state);
+}
+
+}  // namespace carillon
