@@ -177,6 +177,55 @@ class EqualAnswersTest(support.NodeTest):
             deleting.result()
         self.assertEqual(self.ask(ring[1], sql)["rows"], [[8000]])
 
+    def make_shortcut_pairs(self):
+        """Queries that counts, the newest rows, or the view `minutes` answer, each with an equal
+        query that no such reader takes."""
+        pick = self.random.choice
+        for _ in range(QUESTIONS):
+            where = pick(self.make_ranges()) + pick(
+                ["", " AND subtype <> 'a'", " AND (type = 'WEB' OR epoch % 7 = 0)",
+                 " AND epoch % 60 < 9"])
+            key = pick(["type", "subtype", "date_trunc('hour', time)", "epoch / 977",
+                        "date_bin('7 min', time)", "subtype || (epoch % 2)"])
+            count = pick(["count(*)", "count(*) FILTER (WHERE subtype = 'b')"])
+            yield [f"SELECT {key}, {count} FROM events WHERE {where}{more} GROUP BY 1 ORDER BY 1"
+                   for more in ("", " AND id IS NOT NULL")]
+            where += pick(["", " AND ms > 50", " AND note LIKE '%rare%'", " AND ok IS NULL"])
+            limit = pick(["1", "40", "3000", "25 OFFSET 2490"])
+            yield [f"SELECT id, page FROM events WHERE {where} ORDER BY {first}time DESC, id "
+                   f"LIMIT {limit}" for first in ("", "epoch DESC, ")]
+            begin = self.first + self.random.randrange(-5, 120) * 60
+            end = begin + pick([1, 60, 61, 300]) * 60
+            key = pick(["subtype", "date_trunc('hour', {})"])
+            yield [f"SELECT {key.format(column)}, {figures} FROM {source} WHERE {column} >= "
+                   f"to_timestamp({begin}) AND {column} < to_timestamp({end}) GROUP BY 1 ORDER BY 1"
+                   for source, column, figures in (("minutes", "t", "sum(n), max(longest)"),
+                                                   ("events", "time", "count(id), max(ms)"))]
+
+    def test_counts_newest_rows_and_views_answer_as_the_events_do(self):
+        def compare():
+            for shortcut, plain in self.make_shortcut_pairs():
+                answer, wanted = self.ask(one, shortcut), self.ask(reference, plain)
+                for member in ("rows", "warnings"):
+                    self.assertEqual(answer.get(member), wanted.get(member), shortcut)
+
+        def await_plan(sql, words):
+            self.wait_until(lambda: words in str(self.ask(one, f"EXPLAIN ANALYZE {sql}")), words)
+
+        one = self.start()
+        reference = self.start_filled(one)
+        one.output("view", "create", "minutes", "SELECT date_bin('1 min', time) AS t, subtype, "
+                   "count(*) AS n, max(ms) AS longest FROM events GROUP BY t, subtype")
+        await_plan("SELECT sum(n) FROM minutes WHERE t > '-1d'", "stored results of view")
+        await_plan("SELECT count(*) FROM events WHERE time > '-1d'", "from stored counts")
+        compare()
+        self.load([reference, one], self.make_events(50, self.first, HOUR))
+        compare()
+        for each in (reference, one):
+            self.assert_done(each.cli("delete", "--from", self.first + HOUR, "--to", self.now,
+                                      "--where", "ms % 9 = 0", "--yes"))
+        compare()
+
     def test_a_ring_change(self):
         ring = self.start_ring(1)
         reference = self.start_filled(ring[0])
