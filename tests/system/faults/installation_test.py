@@ -60,7 +60,8 @@ class HostsTest(network.NetworkTest):
 
         with open(os.path.join(self.root, "with-hosts"), "w", encoding="utf-8") as file:
             file.write(f"""#!/bin/sh
-                exec unshare -m sh -c 'mount --bind {hosts} /etc/hosts && RESOLV_MULTI=on exec "$@"' \\
+                export RESOLV_MULTI=on
+                exec unshare -m sh -c 'mount --bind {hosts} /etc/hosts && exec "$@"' \\
                   - {support.DAEMON} "$@"\n""")
         os.chmod(file.name, 0o755)
         for member in self.form(name):
@@ -77,7 +78,7 @@ class NamesTest(cluster.ClusterTest):
         self.assertIn("the data directory belongs to node3", clone.node.log())
         self.wait_until(lambda: is_ready(clone) and clone.grpc in status_of(first), "it is node3")
         original.start()
-        advice = f"the process at {clone.grpc}, so keep that one, and stop the one at {original.grpc}"
+        advice = f"process at {clone.grpc}, so keep that one, and stop the one at {original.grpc}"
         self.wait_until(lambda: any(advice in status_of(one) for one in self.members[:2]),
                         lambda: status_of(first))
 
