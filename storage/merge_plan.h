@@ -64,9 +64,9 @@ std::uint64_t StoredBytes(const SegmentEntry& segment, const SegmentWaste& waste
 class SurveySchedule {
  public:
   // A routine survey reads so many index entries at once, and the others at this rate, which takes
-  // about a fiftieth of a core.
+  // about a hundredth of a core.
   static constexpr std::uint64_t kUnpacedEntries = 1'000'000;
-  static constexpr std::uint64_t kRoutineEntriesPerSecond = 50'000;
+  static constexpr std::uint64_t kRoutineEntriesPerSecond = 10'000;
 
   // `died_bytes` counts since the last survey began; 0: too few to matter.
   bool IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t died_bytes);
