@@ -175,7 +175,6 @@ std::string StatusPage::Render(Instant now) const {
   JsonObjectWriter object(&text);
   object.AddText("version", sources_.version);
   object.AddText("name", sources_.name());
-  object.AddText("process_id", fmt::format("{:016x}", sources_.process_id));
   AddNumber(&object, "uptime_seconds", Seconds(now - began_));
   object.AddText("not_ready", not_ready);
   if (sources_.problems) object.Add("problems", ProblemsJson(sources_.problems()));
@@ -197,6 +196,7 @@ std::string StatusPage::Render(Instant now) const {
                  AddCount(refused, reason, count);
                }
              }));
+  object.AddText("process_id", fmt::format("{:016x}", sources_.process_id));
   object.End();
   return text + "\n";
 }
