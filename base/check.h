@@ -5,6 +5,9 @@ namespace carillon {
 
 [[noreturn]] void CheckFailed(const char* condition, const char* file, int line) noexcept;
 
+// From now on, `print` gets the last line of a failed CHECK, instead of standard error.
+void PrintFailedChecksWith(void (*print)(const char* line));
+
 }  // namespace carillon
 
 #ifdef CHECK  // some libraries bring one of their own

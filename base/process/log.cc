@@ -14,6 +14,7 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include "base/check.h"
 #include "base/process/log_output.h"
 #include "base/process/log_queue.h"
 #include "base/text/controls.h"
@@ -94,6 +95,10 @@ void FlushLogAndCrash(int signal) {
 
 void FlushLogAtEnd() {
   (void)std::atexit(FlushLog);
+  PrintFailedChecksWith([](const char* line) {
+    PrintAfterLog(line);
+    FlushLog();
+  });
   for (const int signal : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV}) {
     struct sigaction action {};
     // A sanitizer has a handler of its own.
