@@ -174,7 +174,7 @@ RequestLog::Activity RequestLog::Look(std::size_t most) const {
       const std::lock_guard of_trace(trace->mutex_);
       works.push_back(trace->work_);
     }
-    activity.uses = uses.Latest(now);
+    activity.uses = uses.All();
   }
   for (std::size_t i = 0; i < works.size(); ++i) AddWaits(works[i], &activity.requests[i]);
   return activity;

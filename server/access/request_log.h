@@ -48,7 +48,7 @@ class RequestLog {
 
   struct Activity {
     std::vector<RequestReport> requests;  // under way, the oldest first
-    std::vector<RequestUse> uses;         // as RequestUses::Latest, including requests in progress
+    std::vector<RequestUse> uses;         // as RequestUses::All, including requests in progress
   };
   // Returns the totals by caller, and at most `most` of the requests in progress. Requests that
   // have just begun, or have no fixed end (RequestTrace::SetOpenEnded), are not listed. Cost:

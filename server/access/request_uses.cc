@@ -38,14 +38,12 @@ void RequestUses::MakeRoom(Instant now) {
   std::erase_if(uses_, [&](const auto& one) { return now - one.second.last >= kKept; });
 }
 
-std::vector<RequestUse> RequestUses::Latest(Instant now) const {
-  std::vector<RequestUse> latest;
-  for (const auto& [key, use] : uses_) {
-    if (now - use.last >= kKept) continue;
-    latest.push_back(
-        {.who = key.who, .call = key.call, .object = key.object, .counts = use.counts});
-  }
-  return latest;
+std::vector<RequestUse> RequestUses::All() const {
+  std::vector<RequestUse> all;
+  all.reserve(uses_.size());
+  for (const auto& [key, use] : uses_)
+    all.push_back({.who = key.who, .call = key.call, .object = key.object, .counts = use.counts});
+  return all;
 }
 
 }  // namespace carillon

@@ -46,9 +46,9 @@ class RequestUses {
   };
   // Adds `counts` to the totals of the caller, call, and bucket in `name`. Cost: 50 ns.
   void Add(const Name& name, const RequestCounts& counts, Instant now);
-  // The totals of each combination of caller, call, and bucket that had a request within the last
-  // kKept, in no particular order. The totals include older requests too.
-  std::vector<RequestUse> Latest(Instant now) const;
+  // The totals of each combination of caller, call, and bucket, in no particular order. One that is
+  // absent begins at zero with its next request.
+  std::vector<RequestUse> All() const;
 
  private:
   struct Key {

@@ -19,7 +19,7 @@ std::uint64_t Microseconds(Duration time) {
 }
 
 void AddUses(const std::vector<RequestUse>& uses, JsonWriter* json) {
-  json->Key("uses").BeginArray();
+  json->Key("has_all_uses").Bool(true).Key("uses").BeginArray();
   for (const RequestUse& use : uses) {
     json->BeginObject().Field("who", AsUtf8(use.who)).Field("call", use.call);
     json->Field("object", AsUtf8(use.object)).Field("requests", use.counts.requests);

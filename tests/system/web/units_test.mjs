@@ -638,6 +638,9 @@ test('the busiest are those who take most of anything between two looks', () => 
   ];
   assert.deepEqual(busiest(before, now), [use('bob', 1, 2000), use('ann', 10)]);
   assert.deepEqual(busiest([], now), []);
+  const node = (up_us, uses) => [{ name: 'node1', up_us, has_all_uses: true, uses }];
+  assert.deepEqual(busiest(node(1e6, []), node(3e6, [use('new', 20)])), [use('new', 10)]);
+  assert.deepEqual(busiest(node(1e6, [use('back', 90)]), node(3e6, [use('back', 4)])), [use('back', 2)]);
 });
 
 test('a large integer keeps its digits and stays a number', () => {

@@ -60,6 +60,7 @@ MemberActivity MemberOf(const dom::object& one) {
                         .disk_failed = IsTrue(one, "disk_failed"),
                         .requests_under_way = NumberOf(one, "requests_under_way")};
   member.peer_bytes = NumberOf(one, "peer_bytes");
+  member.has_all_uses = IsTrue(one, "has_all_uses");
   ForEach(one, "work", [&](const dom::object& work) {
     member.cpu_seconds_by_work[TextOf(work, "kind")] = NumberOf(work, "cpu_us") / kMicroseconds;
   });
@@ -136,10 +137,11 @@ MemberRow RowOf(const MemberActivity& now, const MemberActivity* before, RatesBy
   }
   std::sort(row.work.rbegin(), row.work.rend());
   for (const auto& [name, use] : now.uses) {
-    // What was not there before had been forgotten, or is new: the next look tells.
+    // A use is new, or was evicted and began again. An older node may just have left it out.
     const auto known = before->uses.find(name);
-    if (known == before->uses.end()) continue;
-    const MemberActivity::Use& old = known->second;
+    const bool is_new = known == before->uses.end() || use.requests < known->second.requests;
+    if (is_new && !before->has_all_uses) continue;
+    const MemberActivity::Use old = is_new ? MemberActivity::Use() : known->second;
     const Rates rates{.requests = static_cast<double>(use.requests - old.requests) / time,
                       .seconds = (use.seconds - old.seconds) / time,
                       .answered = (use.answered - old.answered) / time,

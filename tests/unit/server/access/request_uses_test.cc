@@ -19,15 +19,14 @@ TEST(RequestUsesTest, AddUpByWhoDoesWhatWithWhat) {
   uses.Add({"bob", "GetChunk", "events"}, {.requests = 1}, kStart);
   uses.Add({"ann", "PutChunk", "events"}, {.requests = 1}, kStart);
   uses.Add({"ann", "GetChunk", "other"}, {.requests = 1}, kStart);
-  const std::vector<RequestUse> latest = uses.Latest(kStart);
-  ASSERT_THAT(latest, SizeIs(4));
-  const auto sum = std::find_if(latest.begin(), latest.end(),
+  const std::vector<RequestUse> all = uses.All();
+  ASSERT_THAT(all, SizeIs(4));
+  const auto sum = std::find_if(all.begin(), all.end(),
                                 [](const RequestUse& use) { return use.counts.requests == 2; });
-  ASSERT_NE(sum, latest.end());
+  ASSERT_NE(sum, all.end());
   EXPECT_EQ(sum->who + sum->call + sum->object, "annGetChunkevents");
   EXPECT_EQ(sum->counts.time, seconds(3));
   EXPECT_EQ(sum->counts.bytes_out, 12u);
-  EXPECT_THAT(uses.Latest(kStart + RequestUses::kKept), SizeIs(0));
 }
 
 TEST(RequestUsesTest, TakeBoundedRoom) {
@@ -36,7 +35,7 @@ TEST(RequestUsesTest, TakeBoundedRoom) {
     uses.Add({std::to_string(number), "GetChunk", "events"}, {.requests = 1}, now);
   };
   for (std::size_t i = 0; i < 2 * RequestUses::kMost; ++i) add(i, kStart);
-  const std::vector<RequestUse> full = uses.Latest(kStart);
+  const std::vector<RequestUse> full = uses.All();
   EXPECT_THAT(full, SizeIs(RequestUses::kMost + 1));
   const auto others = std::find_if(full.begin(), full.end(), [](const RequestUse& use) {
     return use.who == RequestUses::kOthers;
@@ -46,8 +45,8 @@ TEST(RequestUsesTest, TakeBoundedRoom) {
   // Who has gone makes room.
   const Instant later = kStart + RequestUses::kKept;
   add(5'000, later);
-  ASSERT_THAT(uses.Latest(later), SizeIs(1));
-  EXPECT_EQ(uses.Latest(later)[0].who, "5000");
+  ASSERT_THAT(uses.All(), SizeIs(1));
+  EXPECT_EQ(uses.All()[0].who, "5000");
 }
 
 }  // namespace

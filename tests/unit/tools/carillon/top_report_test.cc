@@ -59,6 +59,14 @@ TEST(TopReportTest, ShowsWhoKeepsTheRingBusyAndWhatIsSlow) {
       << text;
 }
 
+TEST(TopReportTest, CountsAClientThatBeginsBetweenTheLooks) {
+  TopView view = SampleView();
+  view.before[0].has_all_uses = true;
+  EXPECT_THAT(TopText(view, {}), testing::ContainsRegex(R"(new +PutChunk +events +4\.5 +450 )"));
+  view.before[0].uses[{"new", "PutChunk", "events"}].requests = 5000;  // evicted since
+  EXPECT_THAT(TopText(view, {}), testing::ContainsRegex(R"(new +PutChunk +events +4\.5 +450 )"));
+}
+
 TEST(TopReportTest, EndsWithTheLargestKindsOfWork) {
   TopView view = SampleView();
   view.before[0].cpu_seconds_by_work = {{"jobs", 1}, {"queries", 0}, {"scrub", 5}};
