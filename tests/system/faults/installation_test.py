@@ -65,7 +65,8 @@ class HostsTest(network.NetworkTest):
                   - {support.DAEMON} "$@"\n""")
         os.chmod(file.name, 0o755)
         for member in self.form(name):
-            self.assertGreater(member.metric("carillon_gossip_packets_received_total"), 0)
+            self.wait_until(lambda it=member: it.metric("carillon_gossip_packets_received_total"),
+                            "a UDP packet has arrived")
 
 
 class NamesTest(cluster.ClusterTest):
