@@ -22,6 +22,7 @@
 #include "base/process/process_tuning.h"
 #include "base/process/quick_build.h"
 #include "base/process/resource_limits.h"
+#include "net/http/socket_address.h"
 #include "server/api/frame_calls.h"
 #include "server/api/grpc_server.h"
 #include "server/catalog/alerts.h"
@@ -458,6 +459,10 @@ int Do(const ReadConfig& read, const std::string& file, const Purpose& what) {
     return 0;
   }
   if (const Status status = Validate(config); !status.ok()) return Fail(status);
+  if (!what.init && !config.http.empty()) {
+    const Status status = ParseSocketAddress(config.http).status();
+    if (!status.ok()) return Fail(Annotate(status, "http"));
+  }
   if (what.check) {
     // They are read only when a cluster is founded or joined, so that others start with any.
     for (const auto& [key, name] : {std::pair("name", config.name), {"rack", config.rack}}) {

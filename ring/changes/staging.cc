@@ -38,6 +38,20 @@ std::string AdviceForEmptyDisk(const ClusterState& state, const Member& known) {
   return fmt::format("run `carillon ring readmit {0}`, and start it again as {0}", known.name);
 }
 
+// What an admin does if `known` has its name by mistake. Empty: it shares replicas with others.
+std::string_view AdviceForMisnamed(const ClusterState& state, const Member& known) {
+  if (known.role == MemberRole::kJoining) {
+    return ". If that node is the misnamed one, stop it, remove it likewise, and empty its data "
+           "directories";
+  }
+  const bool is_alone = std::ranges::all_of(state.members, [&](const Member& other) {
+    return &other == &known || other.role == MemberRole::kJoining;
+  });
+  if (!is_alone) return "";
+  return ". If that node kept the name from running alone, and you need none of its events, stop "
+         "all nodes, empty their data directories, and start them again";
+}
+
 Status CheckNew(const ClusterState& state, const Member& member) {
   const Member* unfinished = FindUnfinished(state, member);
   const Member* vacant = FindVacant(state, member.name);
@@ -49,12 +63,9 @@ Status CheckNew(const ClusterState& state, const Member& member) {
     if (other.name == member.name) {
       return AlreadyExists(
           "the name {0} is taken by node {1} at {2}. If this is {0} with an empty disk, {3}; "
-          "otherwise "
-          "choose another name{4}",
+          "otherwise choose another name{4}",
           member.name, other.node, other.address, AdviceForEmptyDisk(state, other),
-          other.role == MemberRole::kJoining ? ". If that node is the misnamed one, stop it, "
-                                               "remove it likewise, and empty its data directories"
-                                             : "");
+          AdviceForMisnamed(state, other));
     }
     if (other.address == member.address && IsWildcard(member.address)) {
       return AlreadyExists(

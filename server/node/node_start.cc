@@ -142,7 +142,8 @@ StartStep NodeStart::GoOnWithIdentity(std::size_t at) {
     if (options_.may_ask) return Ask(Duration(0));
     return RefuseToStart{
         FailedPrecondition("{} belongs to a node that was stopped while joining a cluster: start "
-                           "it with --join HOST:PORT, or empty the directory",
+                           "it with --join HOST:PORT of a running member, or empty the directory "
+                           "to form a new cluster",
                            directory.path)};
   }
   // An empty disk in the place of another: what the node has voted was there.

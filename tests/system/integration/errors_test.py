@@ -289,6 +289,8 @@ class DaemonTest(support.NodeTest):
         self.assertEqual(check("log_level = 'WARN'\nsegment_mib = '1GiB'\n", "utf-8-sig"), "")
         self.assertIn("node.toml: the text is encoded in UTF-16", check("", "utf-16"))
         self.assertIn("expected HOST:PORT", check("listen = '7480'\n"))
+        self.assertIn("http: address 'node1:7481': 'node1' is not an IP",
+                      check("http = 'node1:7481'\ninsecure_listen_anywhere = true\n"))
         self.assertIn("name 'a b': only letters", check("name = 'a b'\n"))
         self.assertIn(":2: segment_mib: want a whole number, or", check("segment_mib = '64'\n"))
         self.assertIn("want at least 8, or 0", check("index_cache_mib = 7\n"))

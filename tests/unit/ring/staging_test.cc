@@ -49,6 +49,17 @@ TEST(StagingTest, AMemberInTheMiddleShiftsTheIndexesOfOthersEverywhere) {
   EXPECT_EQ(gone->members, state.members);
 }
 
+TEST(StagingTest, OnlyANodeThatRanAloneMayHaveToGiveUpItsName) {
+  Member same_name = TestMember(30);
+  same_name.name = "n10";
+  const auto advises = [&](const ClusterState& state) {
+    return MessageOf(WithJoining(state, same_name)).find("running alone") != std::string::npos;
+  };
+  EXPECT_TRUE(advises(RingOf(1)));
+  EXPECT_TRUE(advises(Joined(RingOf(1), 20)));
+  EXPECT_FALSE(advises(RingOf(2)));
+}
+
 TEST(StagingTest, WhoIsThereAlreadyIsToldApartFromWhoTakesAnothersName) {
   const ClusterState state = RingOf(2);
   const auto same = WithJoining(state, TestMember(10));
