@@ -33,7 +33,7 @@ struct MemberHealth {
   Duration latency{0};  // of requests to it, smoothed; 0: none was answered yet
   // Two processes were seen to run as it, so long ago; nullopt: not lately (kShowDuplicates).
   std::optional<Duration> duplicate;
-  RingLevel level = kLevelUnknown;  // the newest that its program knows
+  RingLevel level = kLevelUnknown;     // the newest that its program knows
   std::string duplicate_address = {};  // of the process that the viewer refuses; empty: not known
 };
 
