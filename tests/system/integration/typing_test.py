@@ -179,6 +179,14 @@ class TypingTest(support.NodeTest):
         events, _ = self.read("--with-second")
         self.assertEqual(events, [{"_second": self.now, "type": "web", "subtype": "view",
                                    "page": "/", "time": "17/May/2015:10:05:03 +0000"}])
+        self.assertEqual(self.read("--with-second", "--newest", "5")[0], events)
+
+    def test_the_limit_also_holds_for_the_newest(self):
+        for n in range(3):
+            self.put(f"type{n}", {"n": n})
+        newest, _ = self.read("--newest", "3")
+        self.assertEqual(len(newest), 3)
+        self.assertEqual(self.read("--newest", "3", "--limit", "2")[0], newest[:2])
 
     def test_bytes_have_units(self):
         self.assert_done(self.node.cli("bucket", "set", "events", "--max-chunk-bytes", "100k",

@@ -120,14 +120,21 @@ class RangePrinter {
 Outcome PrintNewest(Session* session, Client* client, const ReadOptions& options,
                     const EpochRange& range, const Filter& filter) {
   SqlQuestion question =
-      AskEvents("event, type, subtype",
+      AskEvents("event, type, subtype, epoch",
                 {session->options.bucket, range, filter, 0, options.range.partial}, options.where);
   question.sql += fmt::format(" ORDER BY time DESC LIMIT {}", options.newest);
   ASSIGN_OR_RETURN(const SqlAnswer answer, client->Query(question));
   const EventOutput out = EventOutputOf(session);
+  WithSecond with_second;
+  std::uint64_t printed = 0;
   for (auto row = answer.rows.rbegin(); row != answer.rows.rend(); ++row) {
-    RETURN_IF_ERROR(
-        out.WriteLine((*row)[0].text, {.type = (*row)[1].text, .subtype = (*row)[2].text}));
+    const ChunkKey key{.epoch = Epoch(static_cast<std::uint64_t>((*row)[3].integer)),
+                       .type = (*row)[1].text,
+                       .subtype = (*row)[2].text};
+    const std::string& event = (*row)[0].text;
+    RETURN_IF_ERROR(options.with_second ? out.Write(with_second.AddTo(key, event), key)
+                                        : out.WriteLine(event, key));
+    if (++printed == options.limit) break;
   }
   for (const std::string& warning : answer.warnings) PrintWarning(warning);
   if (answer.partial) PrintWarning(kPartialWarning);
