@@ -22,7 +22,7 @@ const Key kKeys[] = {
      "Data directories, one per disk. The first of a new node also holds the cluster state.",
      &ServerConfig::data},
     {"listen", "HOST:PORT of gRPC; port 0 picks one and prints it.", &ServerConfig::listen},
-    {"http", "HOST:PORT of HTTP (REST, metrics); port 0 picks one; empty: none.",
+    {"http", "IP:PORT of HTTP (REST, metrics); port 0 picks one; empty: none.",
      &ServerConfig::http},
     {"http_names",
      "Host names under which browsers reach HTTP, such as the name of a proxy. A page may make\n"

@@ -20,9 +20,17 @@ void SayIfAlone(const ClusterState& state, const ServerConfig& config, const std
 }
 
 // `name` and `rack` count only when a node joins. A difference may show a cloned machine.
-void WarnIfStoredDiffers(const ServerConfig& config, const Member& self) {
+void WarnIfStoredDiffers(const ServerConfig& config, const ClusterState& state,
+                         const Member& self) {
   const ServerConfig defaults;
-  if (config.name != self.name && config.name != defaults.name) {
+  const bool is_misnamed = config.name != self.name && config.name != defaults.name;
+  if (is_misnamed && config.expected_nodes > 1 && state.members.size() == 1) {
+    LogWarning(
+        "name = {0} is ignored: the data directory holds a cluster in which this node ran alone as "
+        "{1}, and the other nodes will join that one. If you need none of its events, stop all "
+        "nodes, empty their data directories, and start them again",
+        config.name, self.name);
+  } else if (is_misnamed) {
     LogWarning(
         "name = {0} is ignored: the data directory belongs to {1}, so this process runs as {1}. If "
         "the directory is a copy, keep the process whose address `carillon ring members` lists for "
@@ -88,7 +96,7 @@ void WarnIfUnreachable(const ServerConfig& config) {
 
 void WarnOfConfig(const ServerConfig& config, const ClusterState& state, const NodeId& self,
                   const std::string& address) {
-  if (const Member* member = state.FindMember(self)) WarnIfStoredDiffers(config, *member);
+  if (const Member* member = state.FindMember(self)) WarnIfStoredDiffers(config, state, *member);
   SayIfAlone(state, config, address);
   WarnIfOpen(config, state);
 }

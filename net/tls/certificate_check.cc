@@ -112,7 +112,7 @@ void AddRoleFaults(const Certificates& chain, const CertificateRole& role, const
   if (!role.host.empty() && !IsForHost(own, role.host)) {
     faults->push_back(fmt::format(
         "{} is not valid for the host {}{}", path, role.host,
-        role.is_node ? " (of `advertise`, or else `listen`): correct that key, or the certificate"
+        role.is_node ? " in `advertise`, or else `listen`: correct that key or the certificate"
                      : ""));
   }
 }

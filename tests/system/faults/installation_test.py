@@ -83,6 +83,16 @@ class NamesTest(cluster.ClusterTest):
         self.wait_until(lambda: any(advice in status_of(one) for one in self.members[:2]),
                         lambda: status_of(first))
 
+    def test_a_node_that_ran_alone_says_so_when_it_is_to_form_a_cluster(self):
+        member, = self.make_cluster(1)
+        member.stop()
+        member.name = "node3"
+        member.arguments += ["--join", f"{member.grpc},127.0.0.1:{cluster.free_port()}",
+                             "--expected-nodes", "2"]
+        member.start(wait=False)
+        self.wait_until(lambda: "this node ran alone as node1" in member.node.log(),
+                        member.node.log)
+
     def test_collectors_of_one_name_are_both_listed(self):
         node, = self.make_cluster(1)
         port = cluster.free_port()

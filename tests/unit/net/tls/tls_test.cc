@@ -296,7 +296,7 @@ TEST_F(CertificateWatchTest, RefusesEachRenewalThatIsWorseAndTriesAgain) {
     EXPECT_EQ(files_->Current(), before) << cause;
   };
   Issue(authority_, "node", "node:n1", {"n2"}, 40);
-  expect_refusal("node.crt is not valid for the host n1");
+  expect_refusal("node.crt is not valid for the host n1 in `advertise`");
   Issue(authority_, "node", "user:n1", {"n1"}, 40);
   expect_refusal("has the name 'user:n1'");
   Issue(authority_, "node", "node:n1", {}, 40);
