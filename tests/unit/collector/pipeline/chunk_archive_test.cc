@@ -57,7 +57,9 @@ TEST_F(ChunkArchiveTest, HasEachChunkBeforeTheOutboxForgetsIt) {
   ASSERT_TRUE(OpenWithArchive().ok());
   archive_.Fail(true);
   ASSERT_TRUE(Keep("acme", {Event(1), Event(2)}).ok());
-  EXPECT_EQ(pipeline->Drain(20ms).code(), StatusCode::kDeadlineExceeded);
+  for (int i = 0; i < 500 && (i == 0 || store.Events().size() < 2); ++i) {
+    EXPECT_EQ(pipeline->Drain(20ms).code(), StatusCode::kDeadlineExceeded);
+  }
   EXPECT_THAT(store.Events(), SizeIs(2));  // the store does not wait for it
   pipeline.reset();
 

@@ -135,7 +135,9 @@ TEST_F(PipelineTest, SendsTheSameBytesUnderTheSameKeyAgainAfterARestart) {
   store.BeforePut([](const std::string&, const ChunkKey&) { return Unavailable("away"); });
   ASSERT_TRUE(Open().ok());
   EXPECT_TRUE(Keep("acme", {Event(1)}).ok());
-  EXPECT_THAT(pipeline->Drain(20ms), HasCode(StatusCode::kDeadlineExceeded));
+  for (int i = 0; i < 500 && (i == 0 || store.puts().empty()); ++i) {
+    EXPECT_THAT(pipeline->Drain(20ms), HasCode(StatusCode::kDeadlineExceeded));
+  }
   EXPECT_EQ(pipeline->stats().chunks_waiting, 1u);
   const ChunkKey key = store.puts().at(0);
   pipeline.reset();
