@@ -463,10 +463,15 @@ std::vector<WriteOutcome> Disk::WriteBatch(std::span<const WriteRequest> request
     for (WriteOutcome& outcome : outcomes) outcome.status = closed_;
     return outcomes;
   }
+  // Not before a lone commit: its refusal would waste the chunks that were just taken.
+  const auto has_chunk = [](const WriteRequest& request) { return request.chunk.has_value(); };
+  if (std::ranges::any_of(requests, has_chunk)) space_.CheckIfDue();
   PlannedWrite plan = Plan(requests, leaving, &outcomes);
   if (plan.classes.empty()) return outcomes;
   ++batches_;
+  const std::uint64_t appended_before = appended_bytes_;
   AppendPlanned(&plan, &outcomes);
+  space_.NoteWritten(appended_bytes_ - appended_before);
   const Status indexed = IndexPlanned(plan, requests);
   if (indexed.ok()) return outcomes;
   // The bytes are there, their entries are not: after a restart they may appear, so the answer is

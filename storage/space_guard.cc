@@ -16,10 +16,10 @@ std::uint64_t SpaceGuard::BallastBytes(const DiskSpace& space) const {
 }
 
 // What the ballast gave is for upkeep: new data waits until there is room for it again.
-bool SpaceGuard::HasRoom(const DiskSpace& space) const {
-  const std::uint64_t kept = files_->Exists(BallastPath()) ? 0 : BallastBytes(space);
-  return static_cast<double>(space.free_bytes) >=
-         static_cast<double>(space.total_bytes) * rules_.min_free + static_cast<double>(kept);
+std::uint64_t SpaceGuard::KeptBytes(const DiskSpace& space) const {
+  const std::uint64_t ballast = files_->Exists(BallastPath()) ? 0 : BallastBytes(space);
+  return static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules_.min_free) +
+         ballast;
 }
 
 StatusOr<std::uint64_t> SpaceGuard::Room() const {
@@ -38,7 +38,9 @@ StatusOr<std::uint64_t> SpaceGuard::Room() const {
 
 StatusOr<DiskSpace> SpaceGuard::Check() {
   ASSIGN_OR_RETURN(const DiskSpace space, files_->Space(directory_));
-  const bool full = !HasRoom(space);
+  const std::uint64_t kept = KeptBytes(space);
+  const bool full = space.free_bytes < kept;
+  bytes_until_check_ = full ? 0 : (space.free_bytes - kept) / 2;  // the index grows too
   if (full != full_.exchange(full)) {
     if (full) {
       LogError("{}: {} of {} bytes are free: new data is refused until space is freed", directory_,
@@ -49,6 +51,14 @@ StatusOr<DiskSpace> SpaceGuard::Check() {
   }
   if (!full) PutBallast(space);
   return space;
+}
+
+void SpaceGuard::NoteWritten(std::uint64_t bytes) {
+  bytes_until_check_ -= std::min(bytes_until_check_, bytes);
+}
+
+void SpaceGuard::CheckIfDue() {
+  if (bytes_until_check_ == 0 && !full()) (void)Check();  // the periodic check reports an error
 }
 
 void SpaceGuard::PutBallast(const DiskSpace& space) {

@@ -25,6 +25,11 @@ class SpaceGuard {
   // UNAVAILABLE: the disk cannot be asked; full() stays as it was.
   StatusOr<DiskSpace> Check();
 
+  // CheckIfDue calls Check once NoteWritten has counted half of the room that the last Check found.
+  // So a fast writer cannot use up the reserve between two periodic checks.
+  void NoteWritten(std::uint64_t bytes);
+  void CheckIfDue();
+
   // Lets the ballast go if the index would not find the space that it needs. Before it is opened.
   // False: that is still so.
   bool MakeRoomForIndex();
@@ -45,13 +50,14 @@ class SpaceGuard {
  private:
   std::string BallastPath() const { return directory_ + "/ballast"; }
   std::uint64_t BallastBytes(const DiskSpace& space) const;
-  bool HasRoom(const DiskSpace& space) const;
+  std::uint64_t KeptBytes(const DiskSpace& space) const;
   void PutBallast(const DiskSpace& space);
 
   FileSystem* files_;
   const std::string directory_;
   const Rules rules_;
   std::atomic<bool> full_{false};
+  std::uint64_t bytes_until_check_ = 0;
 };
 
 }  // namespace carillon

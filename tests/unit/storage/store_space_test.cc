@@ -64,6 +64,13 @@ TEST_P(StoreSpaceTest, WithUpkeepItRefusesAtFivePercentFree) {
   EXPECT_LE(FreeBytes(), (4u << 20) / 100 * 5);
 }
 
+TEST_P(StoreSpaceTest, AWriterThatOutrunsTheUpkeepLeavesTheReserveFree) {
+  OpenOn(16 << 20);
+  ASSERT_GT(Fill(), 0u);
+  EXPECT_GT(FreeBytes(), (16u << 20) / 100 * 4);
+  EXPECT_LE(FreeBytes(), (16u << 20) / 100 * 5);
+}
+
 TEST_P(StoreSpaceTest, ARepeatedPutIsOkOnAFullDisk) {
   OpenOn(2 << 20);
   ASSERT_GT(Fill(), 0u);
