@@ -385,6 +385,7 @@ void Disk::AppendPlanned(PlannedWrite* plan, std::vector<WriteOutcome>* outcomes
       item.sequence = of_class.records[i].header.sequence;
       appended_bytes_ += item.location.record_bytes;
       log_bytes_since_flush_ += item.location.record_bytes;
+      space_.NoteWritten(item.location.record_bytes);
     }
   }
 }
@@ -463,15 +464,13 @@ std::vector<WriteOutcome> Disk::WriteBatch(std::span<const WriteRequest> request
     for (WriteOutcome& outcome : outcomes) outcome.status = closed_;
     return outcomes;
   }
-  // Not before a lone commit: its refusal would waste the chunks that were just taken.
+  // A batch without chunks skips the check: a refused commit would waste the stored chunks.
   const auto has_chunk = [](const WriteRequest& request) { return request.chunk.has_value(); };
   if (std::ranges::any_of(requests, has_chunk)) space_.CheckIfDue();
   PlannedWrite plan = Plan(requests, leaving, &outcomes);
   if (plan.classes.empty()) return outcomes;
   ++batches_;
-  const std::uint64_t appended_before = appended_bytes_;
   AppendPlanned(&plan, &outcomes);
-  space_.NoteWritten(appended_bytes_ - appended_before);
   const Status indexed = IndexPlanned(plan, requests);
   if (indexed.ok()) return outcomes;
   // The bytes are there, their entries are not: after a restart they may appear, so the answer is

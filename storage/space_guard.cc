@@ -15,7 +15,8 @@ std::uint64_t SpaceGuard::BallastBytes(const DiskSpace& space) const {
                   std::min(rules_.index_bytes, space.total_bytes / 10));
 }
 
-// What the ballast gave is for upkeep: new data waits until there is room for it again.
+// The free bytes below which new data is refused. The space of a released ballast is for upkeep, so
+// new data waits until there is room for the ballast again.
 std::uint64_t SpaceGuard::KeptBytes(const DiskSpace& space) const {
   const std::uint64_t ballast = files_->Exists(BallastPath()) ? 0 : BallastBytes(space);
   return static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules_.min_free) +

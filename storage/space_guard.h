@@ -26,7 +26,8 @@ class SpaceGuard {
   StatusOr<DiskSpace> Check();
 
   // CheckIfDue calls Check once NoteWritten has counted half of the room that the last Check found.
-  // So a fast writer cannot use up the reserve between two periodic checks.
+  // So full() follows a fast writer between two periodic checks. The last write and the space that
+  // its segment allocates ahead can still reach into the share `min_free`, as can other files.
   void NoteWritten(std::uint64_t bytes);
   void CheckIfDue();
 
