@@ -15,7 +15,7 @@ import threading
 import time
 import urllib.parse
 
-from harness import collector, hook_program, namespaces, releases, support
+from harness import collector, hook_program, namespaces, released_ring, releases, support
 
 HISTORY = ("--bucket", "history")
 EVERYTHING = ("--from", 0)
@@ -395,7 +395,7 @@ class RaisedTtlTest(ReleaseTest):
         self.check_answers(node)
         self.stop(node)
         self.assert_done(support.run_cli("check", directory))
-        for derived in ("index", "columns", "counts"):
+        for derived in {"index", "columns", "counts"} & set(os.listdir(directory)):
             shutil.rmtree(os.path.join(directory, derived))
         self.check_answers(self.start(directory, config))
 
@@ -445,6 +445,17 @@ class DefinedColumnsTest(ReleaseTest):
         self.assertEqual("".join(releases.defined_answers(self, directory)),
                          self.read("defined-answers.txt").decode())
         self.assert_done(support.run_cli("check", f"{directory}/node"))
+
+
+@releases.for_each(releases.having("dropped.tar.zst"))
+class DroppedCopiesTest(ReleaseTest):
+    """A ring that has dropped copies and merged segments, its backup, and an early removal."""
+
+    seconds_later = 600
+
+    def test_they_answer_as_the_release_did(self):
+        self.assertEqual("".join(released_ring.DroppedAnswers(self, self.unpack("dropped"))),
+                         self.read("dropped-answers.txt").decode())
 
 
 if __name__ == "__main__":

@@ -307,6 +307,9 @@ class WiderAnswers(Answers):
                                   label="/v1/seconds/EPOCH-DC", bucket="mine")
             yield from self.route(client, "PUT", f"/v1/chunks/{key[:-1]}1", EVENT,
                                   label="/v1/chunks/KEY?commit=1", bucket="mine", commit=1)
+            yield from self.route(client, "PUT", f"/v1/chunks/{key[:-1]}1", EVENT,
+                                  label="/v1/chunks/KEY?commit=1 (repeated, with a seal)",
+                                  bucket="mine", commit=1, seal=7, seal_epoch=second - 1, leaves=1)
             yield from self.route(client, "GET", f"/v1/seconds/{second}-1",
                                   label="/v1/seconds/EPOCH-DC", bucket="mine")
             yield from self.route(client, "PUT", "/v1/buckets/empty", {})

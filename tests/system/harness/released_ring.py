@@ -1,0 +1,153 @@
+"""The questions of dropped-answers.txt. tests/data/released/README.md describes the data."""
+
+import collections
+import datetime
+import itertools
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+
+from harness import releases, replicas, support
+
+CONFIG = support.SMALL_SEGMENTS + "partitions = 8\n"
+FIRST_PORT = 27480  # the stored ring has these addresses
+RING = ("node1", "node2", "node3")
+BUCKETS = ("one", "two", "events", "shrunk", "again")
+COUNTS = ("SELECT (SELECT count(*) FROM one) AS one, (SELECT count(*) FROM two) AS two, "
+          "(SELECT count(*) FROM shrunk) AS shrunk, (SELECT sum(n) FROM again) AS again")
+LEVELS = ("SELECT _level, count(*), count(_http_status), sum(_duration_ms) FROM app "
+          "GROUP BY 1 ORDER BY 1")
+OTHER_EVENTS = b'{"n":0}\n'
+
+
+def checksums(node):
+    """A line for each bucket, with the `cksum` of its sorted events."""
+    text = ""
+    for bucket in BUCKETS:
+        events = node.output("--bucket", bucket, "read", "--from", 0, "--to", "now")
+        lines = b"".join(sorted(events.splitlines(keepends=True)))
+        text += f"{bucket} {subprocess.check_output(['cksum'], input=lines).decode()}"
+    return text
+
+
+def sameness(found, wanted):
+    return "same\n" if found == wanted else f"{found!r}\n"
+
+
+class DroppedAnswers:
+    """Iterates over the text in parts. `test` is a NodeTest. The unpacked `directory` changes."""
+
+    def __init__(self, test, directory):
+        self.test = test
+        self.directory = pathlib.Path(directory)
+        self.hour = int(self.file("hour"))
+        self.nodes = []
+
+    def file(self, name):
+        return (self.directory / name).read_bytes()
+
+    def start(self, *names):
+        """Stops the running nodes, starts those of these directories, and returns the first."""
+        self.stop()
+        self.nodes = [self.test.start(str(self.directory / name), CONFIG,
+                                      listen=f"127.0.0.1:{port}",
+                                      http_listen=f"127.0.0.1:{port + 1}")
+                      for name, port in zip(names, itertools.count(FIRST_PORT, 2))]
+        first = self.nodes[0]
+        self.test.wait_until(lambda: first.cli("ring", "status").returncode == 0, first.log, 120)
+        return first
+
+    def stop(self):
+        while self.nodes:
+            self.test.stop(self.nodes.pop())
+
+    def copies(self, ring):
+        """For each bucket, the numbers of nodes that hold one of its partitions."""
+        self.stop()
+        holders = collections.Counter()
+        for node in ring:
+            self.test.assert_done(support.run_cli("check", node.directory))
+            holders.update(place for place, (entries, _) in replicas.digests_of(node).items()
+                           if entries > 0)
+        return [(name, sorted({count for (_, bucket), count in holders.items() if bucket == name}))
+                for name in BUCKETS[:4]]
+
+    def frames(self, node):
+        def repeats(key, *bodies):
+            for body in bodies:
+                with node.client() as client:
+                    answer = client.request("PUT", f"/v1/chunks/{key}", body, commit=1)
+                counts = answer.json()
+                yield f"{answer.status} {counts.get('already_stored')} {counts.get('deleted')}\n"
+
+        prefix, frame = f"{self.hour + 700}:1:cell0:blob", self.file("frame.zst")
+        key = f"{prefix}:frame:chunk4294967296"
+        yield ("== a logger's frame: its bytes, a repeat, a repeat without compression, "
+               "and other events\n")
+        with node.client() as client:
+            yield sameness(client.get_chunk(key).body, frame)
+        yield from repeats(key, frame, subprocess.check_output(["zstd", "-dc"], input=frame),
+                           OTHER_EVENTS)
+        yield "== a deleted frame: a repeat, and other events\n"
+        yield from repeats(f"{prefix}:erased:chunk4294967297", self.file("erased.zst"),
+                           OTHER_EVENTS)
+        yield releases.csv_of(node, "SELECT subtype, count(*), sum(n) FROM blob GROUP BY 1 "
+                                    "ORDER BY 1")
+
+    def tail(self, node):
+        """Reads until the tail has passed a new event, which comes after all stored ones."""
+        cursor, found = self.file("cursor").decode().strip(), []
+        node.output("load", "--time", "now", "-", stdin=b'{"type":"tail","is_last":true}')
+        with node.client() as client:
+            client.connection.request("GET",
+                                      f"/v1/events?follow=1&with=key&type=tail&cursor={cursor}")
+            for line in client.connection.getresponse():
+                if b"is_last" in line:
+                    break
+                found += re.findall(r'"after":\d+', line.decode())
+        return [f"{one}\n" for one in sorted(set(found))]
+
+    def early_removal(self, node):
+        with node.client() as client:
+            warning = client.get("/v1/events", from_=self.hour).headers["X-Carillon-Warning"]
+            moment = re.search(r"[\d-]{10}T[\d:]{8}", warning)[0]
+            edge = int(datetime.datetime.fromisoformat(moment + "+00:00").timestamp())
+            rest = client.get("/v1/events", from_=edge, strict=1)
+        problems = json.loads(node.output("--format", "json", "ring", "status"))["problems"]
+        numbers = re.findall(r'"n":\d+', rest.body.decode())
+        lines = (f"edge {edge - self.hour}", "removed_early" in [one["kind"] for one in problems],
+                 numbers[0], numbers[-1], len(numbers),
+                 len(rest.headers.get_all("X-Carillon-Warning", [])),
+                 *re.findall("billing", node.output("group", "list").decode()))
+        return [f"{line}\n" for line in lines]
+
+    def __iter__(self):
+        rebuilt = [f"rebuilt-{name}" for name in RING]
+        for name, copy in zip(RING, rebuilt):
+            subprocess.run(["cp", "-a", name, copy], cwd=self.directory, check=True)
+            shutil.rmtree(self.directory / copy / "index")
+        node = self.start(*RING)
+        events = checksums(node)
+        yield ("== events, after drops, merges, erasures, and the removal of a bucket whose name "
+               f"was taken again\n{events}{releases.csv_of(node, COUNTS)}")
+        with node.client() as client:
+            uncommitted = f"{self.hour + 5}:1:cell0:never:committed:chunk0"
+            yield f"{client.get_chunk(uncommitted, 'again').status}\n"
+        yield "== the corrected log columns, from column files\n" + releases.csv_of(node, LEVELS)
+        yield "== copies: one of one, two of two, three of the others\n"
+        yield f"{self.copies(list(self.nodes))}\n"
+        yield "== the same events after the indexes are rebuilt from the segments\n"
+        yield sameness(checksums(self.start(*rebuilt)), events)
+
+        node = self.start(*RING)
+        yield from self.frames(node)
+        yield "== a tail's cursor gives the events that came after it\n"
+        yield from self.tail(node)
+
+        node = self.start("empty")
+        node.output("restore", self.directory / "backup")
+        yield "== the backup, restored\n" + sameness(checksums(node), events)
+        yield "== early removal: the edge, the warnings, and the events from the edge on\n"
+        yield from self.early_removal(self.start("early"))
