@@ -55,6 +55,7 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"copy_conflicts", Severity::kWarning},
     {"copy_deletions", Severity::kWarning},
     {"collector", Severity::kWarning},
+    {"backlog", Severity::kWarning},
     {"user_agent_rules", Severity::kWarning},
 
     {"gossip_key", Severity::kWarning, HealthVerdict::kAllWell, AdviceSince::kRelease5},
@@ -64,6 +65,7 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"columns_behind", Severity::kInfo, HealthVerdict::kAllWell},
     {"gossip_blocked", Severity::kWarning, HealthVerdict::kAllWell},
     {"address_unusable", Severity::kWarning, HealthVerdict::kAllWell},
+    {"watermark_stands", Severity::kInfo, HealthVerdict::kAllWell},
     {"ids_unchecked", Severity::kWarning, HealthVerdict::kAllWell},
     {"collector_silent", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease6},
     {"source_unreadable", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease6},
@@ -71,6 +73,7 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"collector_refused", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
     {"dead_letters", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
     {"removed_early", Severity::kWarning, HealthVerdict::kNodesWell},
+    {"writer_behind", Severity::kWarning, HealthVerdict::kNodesWell},
     {"overloaded", Severity::kWarning, HealthVerdict::kImpaired, AdviceSince::kRelease7},
 };
 
