@@ -14,6 +14,8 @@ import time
 
 from harness import http_client, programs
 
+LOGGER = pathlib.Path(programs.REPOSITORY, "docs/examples/logger.py")
+
 
 def program_of(page, word):
     text = pathlib.Path(programs.REPOSITORY, "docs/using", page).read_text(encoding="utf-8")
@@ -33,8 +35,7 @@ class Ledger:
         with self.output.open("wb") as file:
             test.spawn(sys.executable, "-c", program_of("READING.md", "cursor"), *nodes,
                        stdout=file)
-        self.logger = test.spawn(sys.executable, "-c", program_of("SENDING.md", "commit=1"), *nodes,
-                                 stdin=subprocess.PIPE, text=True)
+        self.logger = test.spawn(sys.executable, LOGGER, *nodes, stdin=subprocess.PIPE, text=True)
         self.ways = [self.line, self.blob, self.post, *([self.with_id] if collectors else [])]
         self.senders = []
 
