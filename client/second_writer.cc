@@ -17,10 +17,11 @@
 #include "base/model/epoch_refusal.h"
 #include "base/model/removed_chunk.h"
 #include "base/process/resource_limits.h"
-#include "base/random.h"
+#include "base/time/backoff.h"
 #include "base/time/clock.h"
 #include "client/read/client_bucket_store.h"
 #include "client/retry.h"
+#include "client/write/client_second_writer.h"
 #include "client/write/commit_ledger.h"
 #include "client/write/dictionary_store.h"
 #include "client/write/put_batches.h"
@@ -41,118 +42,24 @@ constexpr std::size_t kMaxCommitCalls = 64;
 constexpr std::size_t kMaxCompressors = 2;
 // How often a put takes a new writer's number when its own is somebody else's.
 constexpr int kMaxRenumberings = 4;
+// How often a finished writer checks whether the second of its last events has ended.
+constexpr Duration kOwedSealPoll = std::chrono::milliseconds(100);
 
-std::uint64_t RandomWriter() {
-  return RandomSeed() % CommitLedger::kMaxWriter + 1;
+Epoch CurrentSecond() {
+  return Epoch(WallSeconds(SystemClock().WallNow()));
 }
-
-// The batcher decides on the caller's thread, the ledger under the lock; compressors turn batches
-// into chunks, and the client's threads bring the answers.
-class ClientSecondWriter final : public SecondWriter {
- public:
-  ClientSecondWriter(Client* client, SecondWriterOptions options);
-  ~ClientSecondWriter() override;
-
-  Status Add(Epoch epoch, std::string_view type, std::string_view subtype,
-             std::string_view event) override {
-    return AddFrom({}, epoch, type, subtype, event);
-  }
-  Status AddFrom(const EventOrigin& origin, Epoch epoch, std::string_view type,
-                 std::string_view subtype, std::string_view event) override;
-  Status CommitSecond(Epoch epoch, bool seal) override;
-  Status Finish() override;
-  SecondWriterStats stats() const override;
-
- private:
-  struct Job {
-    RoundId round;
-    EventBatch batch;
-  };
-  // A chunk on its way: kept to be put again under another key.
-  struct Put {
-    RoundId round;
-    ChunkInfo info;
-    SharedBytes value;
-    bool numbered_by_lines = false;
-    int renumberings = 0;
-    int removals = 0;  // of chunks with the same lines
-    bool was_removed = false;
-  };
-  struct Learned {
-    std::string type;
-    std::string subtype;
-    std::size_t raw_bytes = 0;
-    std::size_t value_bytes = 0;
-  };
-
-  Status Carry(BatcherEffects effects);
-  Status Enqueue(EventBatch batch);
-  void CompressUntilStopped();
-  std::vector<EncodedChunk> Encode(const EventBatch& batch);
-  std::vector<Put> Pack(const Job& job);
-  void SendPut(Put put);
-  void HandlePut(Put put, const Status& status);
-  void HandleStored(Put put);
-  void TakeOver(Put put);
-  bool Renumber(Put* put);
-  void Announce();
-  void SayGoodbye();
-  void DropWaiting();
-  bool AreJobsFull() const { return job_bytes_ >= kMaxWaitingChunks * options_.max_chunk_bytes; }
-  bool MayCommit(const Commit& commit) const;
-  bool IsSkipped(const Status& refusal) const {
-    return options_.skips_expired && refusal.code() == StatusCode::kOutOfRange &&
-           !SaysEpochIsAhead(refusal);
-  }
-  void EndOne();
-  void SendCommits(std::vector<CommitOrder> orders);
-  void SendReady();
-  void SendCommit(CommitOrder order);
-  void HandleCommit(CommitOrder order, Status status);
-  void Break(const Status& status);
-
-  Client* const client_;
-  const SecondWriterOptions options_;
-  SecondBatcher batcher_;  // the caller's thread only
-  std::optional<DictionaryMaker> dictionaries_;
-  ClientBucketStore store_{client_};
-  ChunkOpener opener_{&store_};
-  std::atomic<std::uint64_t> events_{0};
-  std::atomic<std::uint64_t> raw_bytes_{0};
-  std::atomic<bool> broken_{false};  // failure_ is set
-
-  mutable std::mutex mutex_;          // guards what follows, but the threads
-  std::condition_variable work_;      // for compressors
-  std::condition_variable space_;     // for the caller
-  std::condition_variable numbered_;  // a batch that was being encoded, for the next one
-  CommitLedger ledger_;
-  WriterSeals seals_;
-  std::vector<CommitOrder> unannounced_;  // wait until the writer is known
-  bool announcing_ = false;               // is being seen to
-  std::deque<CommitOrder> ready_;         // wait for their turn
-  std::size_t committing_ = 0;
-  bool sending_ = false;  // a thread is in SendReady
-  std::deque<Job> jobs_;
-  std::size_t job_bytes_ = 0;
-  std::deque<Put> taken_;             // numbered by their lines; the key has other bytes
-  std::vector<const Job*> encoding_;  // as they came
-  std::vector<Learned> learned_;
-  std::size_t in_flight_ = 0;  // batches, puts, and commits
-  std::size_t put_bytes_ = 0;  // of the puts that were sent
-  bool stopping_ = false;      // nothing more is committed
-  Status failure_;
-  SecondWriterStats acknowledged_;
-  std::vector<std::thread> compressors_;
-};
 
 SecondWriterOptions WithWriter(SecondWriterOptions options) {
   if (options.writer == 0) options.writer = RandomWriter();
   return options;
 }
 
-ClientSecondWriter::ClientSecondWriter(Client* client, SecondWriterOptions options)
+}  // namespace
+
+ClientSecondWriter::ClientSecondWriter(Client* client, SecondWriterOptions options, Sealing sealing)
     : client_(client),
       options_(WithWriter(std::move(options))),
+      sealing_(sealing),
       batcher_({.max_chunk_bytes = options_.max_chunk_bytes,
                 .max_buffered_bytes = options_.max_buffered_bytes,
                 .max_open_seconds = options_.max_open_seconds}),
@@ -178,7 +85,13 @@ ClientSecondWriter::~ClientSecondWriter() {
     space_.wait(lock, [this] { return in_flight_ == 0; });
   }
   for (std::thread& compressor : compressors_) compressor.join();
-  if (failure_.ok()) SayGoodbye();
+  if (IsAway(failure_)) return;  // a last seal would only wait for the same timeout
+  std::unique_lock lock(mutex_);
+  SayGoodbye(failure_.ok() ? WriterSeals::End::kFinally : WriterSeals::End::kBroken, &lock);
+}
+
+bool ClientSecondWriter::AreJobsFull() const {
+  return job_bytes_ >= kMaxWaitingChunks * options_.max_chunk_bytes;
 }
 
 // Batches that are not compressed, and commits that are not sent. Under the lock.
@@ -187,6 +100,7 @@ void ClientSecondWriter::DropWaiting() {
   jobs_.clear();
   job_bytes_ = 0;
   taken_.clear();
+  accepted_.reset();
   unannounced_.clear();
   ready_.clear();
 }
@@ -206,8 +120,20 @@ Status ClientSecondWriter::AddFrom(const EventOrigin& origin, Epoch epoch, std::
   events_.store(events_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
   raw_bytes_.store(raw_bytes_.load(std::memory_order_relaxed) + event.size() + 1,
                    std::memory_order_relaxed);
+  if (sealing_ == Sealing::kOwn && noted_ != epoch) NoteAccepted(epoch);
   if (effects.empty()) return OkStatus();
   return Carry(std::move(effects));
+}
+
+// The second of a punctual event must wait for this writer from now on: by the time of its commit,
+// the other writers have sealed it.
+void ClientSecondWriter::NoteAccepted(Epoch epoch) {
+  noted_ = epoch;
+  if (epoch <= FinishedAt(CurrentSecond())) return;
+  const std::lock_guard lock(mutex_);
+  if (seals_.Covers(epoch) || !failure_.ok()) return;
+  accepted_ = std::max(accepted_.value_or(epoch), epoch);
+  work_.notify_one();
 }
 
 Status ClientSecondWriter::CommitSecond(Epoch epoch, bool seal) {
@@ -220,24 +146,37 @@ Status ClientSecondWriter::Finish() {
   BatcherEffects effects;
   batcher_.CloseAll(&effects);
   RETURN_IF_ERROR(Carry(std::move(effects)));
-  {
-    std::unique_lock lock(mutex_);
-    space_.wait(lock, [this] { return in_flight_ == 0; });
-    if (!failure_.ok()) return failure_;
-  }
-  SayGoodbye();
+  noted_.reset();
+  std::unique_lock lock(mutex_);
+  space_.wait(lock, [this] { return in_flight_ == 0 && (!announcing_ || !failure_.ok()); });
+  if (!failure_.ok()) return failure_;
+  accepted_.reset();
+  SayGoodbye(WriterSeals::End::kForNow, &lock);
+  if (seals_.owes_seal()) work_.notify_all();
   return OkStatus();
 }
 
 // Everything is acknowledged. Events that follow are those of a new writer.
-void ClientSecondWriter::SayGoodbye() {
-  std::optional<Commit> goodbye;
-  {
-    const std::lock_guard lock(mutex_);
-    goodbye = seals_.TakeGoodbye(RandomWriter(), WallSeconds(SystemClock().WallNow()));
-  }
+void ClientSecondWriter::SayGoodbye(WriterSeals::End end, std::unique_lock<std::mutex>* lock) {
+  const std::optional<Commit> goodbye = seals_.TakeGoodbye(end, RandomWriter(), CurrentSecond());
+  if (!goodbye) return;
+  lock->unlock();
   // Without it nodes wait a while for the writer: no failure of what was written.
-  if (goodbye) (void)client_->CommitSecond(*goodbye);
+  (void)client_->CommitSecond(*goodbye);
+  lock->lock();
+}
+
+// Meanwhile it seals the second that Finish left open, once that has ended without further events.
+void ClientSecondWriter::AwaitWork(std::unique_lock<std::mutex>* lock) {
+  while (!stopping_ && jobs_.empty() && taken_.empty() && !MustAnnounce()) {
+    if (!seals_.owes_seal() || seals_.may_be_live() || announcing_ || !failure_.ok()) {
+      work_.wait(*lock);
+    } else if (seals_.IsOwedSealDue(CurrentSecond())) {
+      SayGoodbye(WriterSeals::End::kForNow, lock);
+    } else {
+      work_.wait_for(*lock, kOwedSealPoll);
+    }
+  }
 }
 
 SecondWriterStats ClientSecondWriter::stats() const {
@@ -287,10 +226,8 @@ Status ClientSecondWriter::Enqueue(EventBatch batch) {
 void ClientSecondWriter::CompressUntilStopped() {
   while (true) {
     std::unique_lock lock(mutex_);
-    const auto must_announce = [this] { return !unannounced_.empty() && !announcing_; };
-    work_.wait(lock,
-               [&] { return stopping_ || !jobs_.empty() || !taken_.empty() || must_announce(); });
-    if (must_announce()) {
+    AwaitWork(&lock);
+    if (MustAnnounce()) {
       announcing_ = true;
       lock.unlock();
       Announce();
@@ -474,6 +411,7 @@ void ClientSecondWriter::Announce() {
   Epoch epoch;
   {
     const std::lock_guard lock(mutex_);
+    epoch = std::exchange(accepted_, std::nullopt).value_or(epoch);
     for (const CommitOrder& order : unannounced_) epoch = std::max(epoch, order.commit.epoch);
   }
   const WriterSeals::Announced announced = seals_.Announce(epoch);
@@ -482,22 +420,26 @@ void ClientSecondWriter::Announce() {
     const std::lock_guard lock(mutex_);
     seals_.Handle(announced);
     announcing_ = false;
+    if (accepted_ && seals_.Covers(*accepted_)) accepted_.reset();
     orders.swap(unannounced_);
+    space_.notify_all();
   }
-  SendCommits(std::move(orders));
+  // After a failure, waiting would only make the events later. The next commit announces again.
+  SendCommits(std::move(orders), /*even_unannounced=*/!announced.status.ok());
 }
 
-void ClientSecondWriter::SendCommits(std::vector<CommitOrder> orders) {
+void ClientSecondWriter::SendCommits(std::vector<CommitOrder> orders, bool even_unannounced) {
   if (orders.empty()) return;
   {
     const std::lock_guard lock(mutex_);
-    const auto known = std::stable_partition(
-        orders.begin(), orders.end(),
-        [this](const CommitOrder& order) { return seals_.Covers(order.commit.epoch); });
+    const auto known =
+        std::stable_partition(orders.begin(), orders.end(), [&](const CommitOrder& order) {
+          return even_unannounced || IsCovered(order.commit.epoch);
+        });
     for (auto order = orders.begin(); order != known; ++order) seals_.Stamp(&order->commit);
     std::move(known, orders.end(), std::back_inserter(unannounced_));
     std::move(orders.begin(), known, std::back_inserter(ready_));
-    if (!unannounced_.empty() && !announcing_) work_.notify_one();
+    if (MustAnnounce()) work_.notify_one();
   }
   SendReady();
 }
@@ -578,13 +520,12 @@ void ClientSecondWriter::Break(const Status& status) {
   space_.notify_all();
 }
 
-}  // namespace
-
 std::unique_ptr<SecondWriter> SecondWriter::Create(Client* client, SecondWriterOptions options) {
   CHECK(options.max_chunk_bytes > 0 && options.max_chunk_bytes <= kMaxChunkBytesLimit);
   CHECK(options.max_in_flight > 0);
   CHECK(options.writer <= CommitLedger::kMaxWriter);
-  return std::make_unique<ClientSecondWriter>(client, std::move(options));
+  return std::make_unique<ClientSecondWriter>(client, std::move(options),
+                                              ClientSecondWriter::Sealing::kOwn);
 }
 
 }  // namespace carillon

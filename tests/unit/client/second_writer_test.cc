@@ -14,6 +14,7 @@
 #include "base/chunk/dictionary_trainer.h"
 #include "base/model/removed_chunk.h"
 #include "client/chunk_decoder.h"
+#include "client/write/writer_seals.h"
 #include "tests/unit/client/map_server.h"
 
 namespace carillon {
@@ -31,6 +32,10 @@ Bytes PackAtLevel(ByteSpan lines, int level) {
   Bytes value(ZSTD_compressBound(lines.size()), '\0');
   value.resize(ZSTD_compress(value.data(), value.size(), lines.data(), lines.size(), level));
   return value;
+}
+
+std::uint64_t NowSeconds() {
+  return WallSeconds(SystemClock().WallNow());
 }
 
 class SecondWriterTest : public ::testing::Test {
@@ -325,6 +330,83 @@ TEST_F(SecondWriterTest, SaysGoodbyeWhenItIsDestroyedAfterACommit) {
   while (Commits().empty()) std::this_thread::yield();
   writer_.reset();
   EXPECT_TRUE(server_.commits().back().seal().leaves());
+}
+
+TEST_F(SecondWriterTest, AnnouncesItselfWhenItAcceptsAPunctualEvent) {
+  ASSERT_TRUE(Add(NowSeconds() + 100, "{}").ok());
+  while (server_.commits().empty()) std::this_thread::yield();
+  writer_.reset();
+  const auto commits = server_.commits();
+  ASSERT_THAT(commits, SizeIs(2));
+  EXPECT_FALSE(commits[0].seal().leaves());
+  EXPECT_TRUE(commits[1].seal().leaves());
+  EXPECT_EQ(commits[1].seal().epoch(), Seal::kNothing.value());
+}
+
+TEST_F(SecondWriterTest, RepeatsAFailedAnnouncementAndCommitsMeanwhile) {
+  const grpc::Status ok;  // for the put and the list
+  server_.FailNext({ok, ok, kAway, kAway, kAway, kAway, kAway});
+  ASSERT_TRUE(Add(100, "{}").ok());
+  ASSERT_TRUE(writer_->CommitSecond(Epoch(100), false).ok());
+  while (Commits().empty()) std::this_thread::yield();
+  ASSERT_TRUE(Add(101, "{}").ok());
+  ASSERT_TRUE(writer_->Finish().ok());
+  const auto commits = server_.commits();
+  ASSERT_THAT(commits, SizeIs(4));
+  EXPECT_TRUE(commits[1].has_seal() && !commits[1].seal().leaves());
+  EXPECT_EQ(commits[2].chunks().size(), 1);
+}
+
+TEST_F(SecondWriterTest, SaysGoodbyeAfterAnAnnouncementWithoutAnAnswer) {
+  const grpc::Status ok;
+  server_.FailNext({ok, ok, kAway, kAway, kAway, kAway, kAway});
+  ASSERT_TRUE(Add(100, "{}").ok());
+  ASSERT_TRUE(writer_->Finish().ok());
+  EXPECT_TRUE(server_.commits().back().seal().leaves());
+}
+
+TEST_F(SecondWriterTest, SaysGoodbyeAfterASealOfACompleteSecond) {
+  server_.SetWatermark("1", 200);
+  ASSERT_TRUE(writer_->CommitSecond(Epoch(100), true).ok());
+  ASSERT_TRUE(writer_->Finish().ok());
+  const auto commits = server_.commits();
+  ASSERT_THAT(commits, SizeIs(2));
+  EXPECT_EQ(commits[1].seal().writer(), commits[0].seal().writer());
+  EXPECT_TRUE(commits[1].seal().leaves());
+}
+
+TEST_F(SecondWriterTest, ABrokenWriterLeavesAndPromisesNothing) {
+  ASSERT_TRUE(Add(100, "{}").ok());
+  ASSERT_TRUE(writer_->CommitSecond(Epoch(100), false).ok());
+  while (Commits().empty()) std::this_thread::yield();
+  server_.FailNext({{grpc::StatusCode::INVALID_ARGUMENT, "too large"}});
+  ASSERT_TRUE(Add(99, "{}").ok());
+  ASSERT_FALSE(writer_->Finish().ok());
+  writer_.reset();
+  EXPECT_TRUE(server_.commits().back().seal().leaves());
+  EXPECT_EQ(server_.commits().back().seal().epoch(), Seal::kNothing.value());
+}
+
+TEST_F(SecondWriterTest, SealsTheSecondOfFinishWhenThatSecondHasEnded) {
+  const std::uint64_t now = NowSeconds();
+  ASSERT_TRUE(Add(now, "{}").ok());
+  ASSERT_TRUE(writer_->Finish().ok());
+  while (server_.commits().back().seal().epoch() < now) std::this_thread::yield();
+  EXPECT_GT(NowSeconds(), now);
+  EXPECT_TRUE(server_.commits().back().seal().leaves());
+}
+
+TEST_F(SecondWriterTest, OnlyTheEndOfAWriterSealsTheCurrentSecond) {
+  WriterSeals seals(client_.get(), "events", "1", 7);
+  seals.Join(Epoch(100));
+  seals.NoteEvents(Epoch(100));
+  EXPECT_EQ(seals.TakeGoodbye(WriterSeals::End::kForNow, 8, Epoch(100))->seal,
+            (Seal{.writer = 7 | Seal::kLeaves, .epoch = Epoch(99)}));
+  EXPECT_FALSE(seals.IsOwedSealDue(Epoch(100)));
+  EXPECT_TRUE(seals.IsOwedSealDue(Epoch(101)));
+  EXPECT_EQ(seals.TakeGoodbye(WriterSeals::End::kFinally, 9, Epoch(100))->seal,
+            (Seal{.writer = 8 | Seal::kLeaves, .epoch = Epoch(100)}));
+  EXPECT_FALSE(seals.TakeGoodbye(WriterSeals::End::kFinally, 10, Epoch(101)));
 }
 
 }  // namespace
