@@ -1,9 +1,21 @@
 #include "tools/carillon/verbs/cell_writers.h"
 
+#include <algorithm>
+
+#include "base/time/backoff.h"
+#include "client/write/client_second_writer.h"
+
 namespace carillon {
 
-StatusOr<SecondWriter*> CellWriters::Of(const DcAndCell& cell) {
-  if (const auto found = open_.find(cell); found != open_.end()) return found->second.get();
+StatusOr<SecondWriter*> CellWriters::Of(const DcAndCell& cell, Epoch epoch) {
+  ASSIGN_OR_RETURN(const Cell* const open, Open(cell));
+  open->dc->seals.NoteEvents(epoch);
+  if (read_at_ && epoch > FinishedAt(*read_at_)) open->dc->has_punctual_events = true;
+  return open->writer.get();
+}
+
+StatusOr<CellWriters::Cell*> CellWriters::Open(const DcAndCell& cell) {
+  if (const auto found = open_.find(cell); found != open_.end()) return &found->second;
   if (open_.size() == kMaxOpen) RETURN_IF_ERROR(Reopen(options_));
   SecondWriterOptions options = options_;
   options.dc = cell.first;
@@ -11,13 +23,57 @@ StatusOr<SecondWriter*> CellWriters::Of(const DcAndCell& cell) {
   // Several cells mean an export, whose events come by time and need little room.
   constexpr std::size_t kShare = 8;
   if (!open_.empty()) options.max_buffered_bytes /= kShare;
+  const Dc dc{.seals = WriterSeals(client_, options.bucket, options.dc, RandomWriter())};
+  Cell opened{.writer = std::make_unique<ClientSecondWriter>(
+                  client_, std::move(options), ClientSecondWriter::Sealing::kByCaller),
+              .dc = &dcs_.try_emplace(cell.first, dc).first->second};
   const std::lock_guard lock(mutex_);
-  return (open_[cell] = SecondWriter::Create(client_, std::move(options))).get();
+  return &(open_[cell] = std::move(opened));
+}
+
+bool CellWriters::HandlePipeRead(Epoch now) {
+  // A reader of logs holds its last entry until the next read. So if the load was blocked since
+  // that read, the seal must not pass the time of that read yet.
+  const Epoch before = std::exchange(read_at_, now).value_or(now);
+  sealable_ = FinishedAt(std::min(now, Epoch(before.value() + 1)));
+  bool is_live = false;
+  for (auto& [name, dc] : dcs_) {
+    if (dc.has_punctual_events) dc.seals.Join(now);
+    is_live = is_live || dc.has_punctual_events;
+  }
+  return is_live && now != sealed_at_;
+}
+
+Status CellWriters::FinishAndSeal() {
+  RETURN_IF_ERROR(Finish());
+  sealed_at_ = read_at_.value_or(sealed_at_);
+  for (auto& [name, dc] : dcs_) {
+    if (dc.has_punctual_events) {
+      dc.seals.SendSeal(sealable_);
+    } else {
+      dc.seals.Leave(WriterSeals::End::kForNow, sealed_at_);
+    }
+  }
+  return OkStatus();
+}
+
+Status CellWriters::HandleFileRead() {
+  if (!read_at_) return OkStatus();
+  for (auto& [name, dc] : dcs_) dc.has_punctual_events = false;
+  RETURN_IF_ERROR(FinishAndSeal());
+  read_at_.reset();
+  return OkStatus();
+}
+
+void CellWriters::Leave(const Status& finished, Epoch now) {
+  if (IsAway(finished)) return;  // a last seal would only wait for the same timeout
+  const auto end = finished.ok() ? WriterSeals::End::kFinally : WriterSeals::End::kBroken;
+  for (auto& [name, dc] : dcs_) dc.seals.Leave(end, now);
 }
 
 Status CellWriters::Finish() {
   Status status;
-  for (const auto& [cell, writer] : open_) status.Update(writer->Finish());
+  for (const auto& [name, cell] : open_) status.Update(cell.writer->Finish());
   return status;
 }
 
@@ -34,8 +90,8 @@ Status CellWriters::Reopen(const SecondWriterOptions& options) {
 SecondWriterStats CellWriters::stats() const {
   const std::lock_guard lock(mutex_);
   SecondWriterStats all = closed_;
-  for (const auto& [cell, writer] : open_) {
-    const SecondWriterStats one = writer->stats();
+  for (const auto& [name, cell] : open_) {
+    const SecondWriterStats one = cell.writer->stats();
     all.events += one.events;
     all.raw_bytes += one.raw_bytes;
     all.chunks += one.chunks;

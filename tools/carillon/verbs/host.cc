@@ -10,7 +10,8 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/backoff.h"
-#include "client/second_writer.h"
+#include "client/write/client_second_writer.h"
+#include "client/write/writer_seals.h"
 #include "collector/host/host_sampler.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -53,7 +54,7 @@ std::string HostName() {
   return name.data();
 }
 
-// Samples and stores, a second at a time.
+// Samples and stores, a second at a time. It is one live writer from its first second to its end.
 class HostLogger {
  public:
   HostLogger(Session* session, Client* client, SecondWriterOptions writer_options,
@@ -61,6 +62,7 @@ class HostLogger {
       : session_(session),
         client_(client),
         writer_options_(std::move(writer_options)),
+        seals_(client, writer_options_.bucket, writer_options_.dc, RandomWriter()),
         sampler_(std::move(sampler)) {}
 
   // The first call has nothing to compare with and stores nothing.
@@ -73,12 +75,18 @@ class HostLogger {
     // The clock may stand or go back: what is sealed stays so.
     if (first || (sealed_.has_value() && epoch <= *sealed_)) return OkStatus();
     const Status stored = Store(epoch, events);
+    is_away_ = IsAway(stored);
     if (!stored.ok()) {
       ++counts_.lost;
       writer_.reset();  // broken: the next second begins anew
-      if (!IsAway(stored)) ReadChunkLimit();
+      if (!is_away_) ReadChunkLimit();
     }
     return stored;
+  }
+
+  // Without a cluster, a last seal would only delay the exit.
+  void Leave() {
+    if (!is_away_) seals_.Leave(WriterSeals::End::kFinally, Now());
   }
 
   const HostCounts& counts() const { return counts_; }
@@ -91,14 +99,18 @@ class HostLogger {
   }
 
   Status Store(Epoch epoch, const std::vector<HostEvent>& events) {
-    if (writer_ == nullptr) writer_ = SecondWriter::Create(client_, writer_options_);
+    seals_.Join(epoch);
+    if (writer_ == nullptr) {
+      writer_ = std::make_unique<ClientSecondWriter>(client_, writer_options_,
+                                                     ClientSecondWriter::Sealing::kByCaller);
+    }
     std::uint64_t bytes = 0;
     for (const HostEvent& event : events) {
       RETURN_IF_ERROR(writer_->Add(epoch, kHostEventType, event.subtype, event.json));
       bytes += event.json.size();
     }
-    RETURN_IF_ERROR(writer_->CommitSecond(epoch, true));
     RETURN_IF_ERROR(writer_->Finish());
+    seals_.SendSeal(epoch);
     sealed_ = epoch;
     counts_.seconds += 1;
     counts_.events += events.size();
@@ -109,10 +121,12 @@ class HostLogger {
   Session* const session_;
   Client* const client_;
   SecondWriterOptions writer_options_;
+  WriterSeals seals_;
   HostSampler sampler_;
   std::unique_ptr<SecondWriter> writer_;
   std::optional<Instant> last_;
   std::optional<Epoch> sealed_;
+  bool is_away_ = false;  // the cluster, at the last attempt
   HostCounts counts_;
 };
 
@@ -186,7 +200,9 @@ Outcome RunHost(Session* session, const HostOptions& options) {
   HostLogger logger(
       session, client, writer_options,
       HostSampler(options.proc, options.host.empty() ? HostName() : options.host, ProbeSpace));
-  return LogUntilStopped(session, &logger, end);
+  Outcome outcome = LogUntilStopped(session, &logger, end);
+  logger.Leave();
+  return outcome;
 }
 
 }  // namespace

@@ -117,6 +117,7 @@ class LoadRun {
     if (pipe_) pipe_->Close();
     Status finished = writer_->Finish();  // also after an error: what was taken is kept
     if (finished.ok()) finished = repeated_->Flush();
+    writer_->Leave(finished, Now());
     EraseProgress();
     PrintSummary(loaded.ok() ? finished : loaded, /*stopped=*/MustEnd() || !finished.ok());
     RETURN_IF_ERROR(finished);
@@ -165,7 +166,9 @@ class LoadRun {
   Status HandleRead(bool live, bool idle) {
     if (stop_->IsRaised()) return Unavailable("stopped");
     RETURN_IF_ERROR(writer_status_);
-    if (live && writer_ != nullptr) RETURN_IF_ERROR(writer_status_ = FlushIfDue(idle));
+    if (writer_ != nullptr) {
+      RETURN_IF_ERROR(writer_status_ = live ? FlushIfDue(idle) : writer_->HandleFileRead());
+    }
     if (idle) {
       pipe_time_.HandlePause();
       if (rejects_ != nullptr) rejects_->Flush();
@@ -179,9 +182,11 @@ class LoadRun {
   Status FlushIfDue(bool idle) {
     const Instant now = SystemClock().Now();
     if (counts_.events == flushed_events_) flushed_ = now;
-    if (now - flushed_ < (idle ? Duration(kIdleFlush) : Duration(kBusyFlush))) return OkStatus();
+    const bool is_due = now - flushed_ >= (idle ? Duration(kIdleFlush) : Duration(kBusyFlush));
+    if (!writer_->HandlePipeRead(Now()) && !is_due) return OkStatus();
     flushed_events_ = counts_.events;
-    RETURN_IF_ERROR(writer_->Finish());
+    flushed_ = now;
+    RETURN_IF_ERROR(writer_->FinishAndSeal());
     const std::uint64_t lost = writer_->stats().expired_events;
     if (const std::uint64_t before = std::exchange(lost_events_, lost); lost > before) {
       PrintWarning(fmt::format("lost {} that left the ttl of bucket {} while waiting to be stored",
@@ -368,13 +373,13 @@ class LoadRun {
       return archive_->Add(archive_records_ + event.record, place, text);
     }
     if (source_ != 0) return BeforeOf(cell_).Add(event.record, place, text);
-    ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell_));
+    ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell_, place.epoch));
     return writer->Add(place.epoch, place.type, place.subtype, event.text);
   }
 
   Status Store(const DcAndCell& cell, const EventOrigin& origin, const EventPlace& place,
                std::string_view json) {
-    ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell));
+    ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell, place.epoch));
     return writer->AddFrom(origin, place.epoch, place.type, place.subtype, json);
   }
 
