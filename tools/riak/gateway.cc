@@ -68,17 +68,23 @@ ChunkInfo InfoOfChunk(const ChunkKey& key, ByteSpan value, ByteSpan lines) {
           .value_crc = Crc32c(value)};
 }
 
-// All gateways are one writer. With a number for each, an idle one would hold seconds back. A
-// backfill seals nothing, since its old seals would hold back the seconds of other writers.
+bool IsOld(Epoch epoch) {
+  return epoch.value() + kLiveSeconds < WallSeconds(SystemClock().WallNow());
+}
+
+// All gateways are one writer. With a number for each, an idle one would hold seconds back.
+Seal SealOfGateways(const std::string& bucket, const std::string& dc, Epoch epoch) {
+  return {.writer = Hash64(fmt::format("riak {} {}", bucket, dc)) % Seal::kMarks, .epoch = epoch};
+}
+
+// A backfill seals nothing, since its old seals would hold back the seconds of other writers.
 std::optional<Seal> SealOfList(const std::string& bucket, const ChunkKey& second,
                                const SecondsPage& page) {
   const bool is_complete = std::ranges::any_of(page.watermarks, [&second](const auto& mark) {
     return mark.first == second.dc && mark.second >= second.epoch;
   });
-  const bool is_old = second.epoch.value() + kLiveSeconds < WallSeconds(SystemClock().WallNow());
-  if (is_complete && is_old) return std::nullopt;
-  return Seal{.writer = Hash64(fmt::format("riak {} {}", bucket, second.dc)) % Seal::kMarks,
-              .epoch = second.epoch};
+  if (is_complete && IsOld(second.epoch)) return std::nullopt;
+  return SealOfGateways(bucket, second.dc, second.epoch);
 }
 
 Status CheckMayDelete(AdminCalls* admin, const std::string& bucket, const ChunkKey& key) {
@@ -327,7 +333,28 @@ StatusOr<std::vector<ChunkKey>> Gateway::ListedKeys(const ChunkKey& second) {
   return keys;
 }
 
+// The lists of a backfill hold no seal back.
 Status Gateway::PutMetadata(const Request& request) {
+  const ChunkKey& second = request.key;
+  if (IsOld(second.epoch)) return CommitList(request, /*is_pending=*/false).status();
+  std::unique_lock lock(mutex_);
+  pending_.Begin(second.dc, second.epoch);
+  lock.unlock();
+  const StatusOr<bool> owes_seal = CommitList(request, /*is_pending=*/true);
+  lock.lock();
+  const std::optional<Epoch> due = pending_.End(second.dc, second.epoch, owes_seal.value_or(false));
+  lock.unlock();
+  if (due) {
+    // Best effort: the seal of the next list includes this one.
+    (void)client_->CommitSecond({.bucket = options_.bucket,
+                                 .epoch = *due,
+                                 .dc = second.dc,
+                                 .seal = SealOfGateways(options_.bucket, second.dc, *due)});
+  }
+  return owes_seal.status();
+}
+
+StatusOr<bool> Gateway::CommitList(const Request& request, bool is_pending) {
   const ChunkKey& second = request.key;
   ASSIGN_OR_RETURN(std::vector<ChunkKey> keys, ParseKeyList(request.content.value, second));
   ListQuery list = QueryOfSecond(options_.bucket, second);
@@ -354,8 +381,12 @@ Status Gateway::PutMetadata(const Request& request) {
     }
     commit.chunks.push_back(std::move(chunk));
   }
-  commit.seal = SealOfList(options_.bucket, second, page);
-  return CommitAllButRemoved(std::move(commit));
+  std::unique_lock lock(mutex_);
+  const bool owes_seal = is_pending && !pending_.MaySeal(second.dc, second.epoch);
+  lock.unlock();
+  if (!owes_seal) commit.seal = SealOfList(options_.bucket, second, page);
+  RETURN_IF_ERROR(CommitAllButRemoved(std::move(commit)));
+  return owes_seal;
 }
 
 Status Gateway::DeleteMetadata(const Request& request) {

@@ -11,6 +11,7 @@
 #include "base/process/log_pace.h"
 #include "client/chunk_decoder.h"
 #include "client/client.h"
+#include "tools/riak/pending_lists.h"
 #include "tools/riak/recent_puts.h"
 #include "tools/riak/request.h"
 
@@ -72,6 +73,8 @@ class Gateway {
   StatusOr<SecondsPage> List(const ChunkKey& second);
   StatusOr<std::vector<ChunkKey>> ListedKeys(const ChunkKey& second);
   Status PutMetadata(const Request& request);
+  // Returns whether the list is committed without a seal that it should have had.
+  StatusOr<bool> CommitList(const Request& request, bool is_pending);
   Status DeleteMetadata(const Request& request);
   Status Describe(const std::vector<ChunkKey>& keys, std::vector<ChunkInfo>* chunks);
   Status CommitAllButRemoved(Commit commit);
@@ -90,6 +93,7 @@ class Gateway {
   LogPace wrapped_warnings_{1, std::chrono::minutes(10)};
   std::mutex mutex_;  // guards what follows
   RecentPuts recent_;
+  PendingLists pending_;
   std::uint64_t wrapped_ = 0;
   Instant lists_decide_until_{};
 };
