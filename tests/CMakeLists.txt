@@ -55,3 +55,8 @@ foreach(source ${users})
   target_link_libraries(uses_client_${commit} PRIVATE client)
   add_dependencies(released_programs uses_client_${commit})
 endforeach()
+
+# The C++ writer of the tests of complete seconds.
+add_executable(line_writer system/harness/line_writer.cc)
+target_compile_options(line_writer PRIVATE $<$<CONFIG:Release>:-Og>)
+target_link_libraries(line_writer PRIVATE carillon_options client)

@@ -7,6 +7,8 @@ For tests and benchmarks:
     programs, process, ports, waiting, http_client, node, collector, riak, debian_python
 Base classes of tests:
     support (a node), cluster and load (a cluster under load), postgres (`carillon psql`)
+Checks:
+    ledger, complete_seconds, writers
 Faults:
     http2, moved_clock, namespaces, network, preload, relay, shim
 Other servers:

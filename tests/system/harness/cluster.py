@@ -38,6 +38,10 @@ class Member:
     def grpc(self):
         return f"{self.host}:{self.grpc_port}"
 
+    @property
+    def http(self):
+        return f"{self.host}:{self.http_port}"
+
     def start(self, join=None, wait=True):
         arguments = ["--name", self.name, *self.arguments]
         if join is not None:

@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 
-from harness import http_client, programs
+from harness import complete_seconds, http_client, programs
 
 LOGGER = pathlib.Path(programs.REPOSITORY, "docs/examples/logger.py")
 
@@ -38,6 +38,7 @@ class Ledger:
         self.logger = test.spawn(sys.executable, LOGGER, *nodes, stdin=subprocess.PIPE, text=True)
         self.ways = [self.line, self.blob, self.post, *([self.with_id] if collectors else [])]
         self.senders = []
+        self.watcher = None  # from the time at which all writers are live
 
     def __enter__(self):
         pool = concurrent.futures.ThreadPoolExecutor(len(self.ways))
@@ -97,11 +98,16 @@ class Ledger:
         self.test.wait_until(
             lambda: len({name.split("-")[0] for name in self.fed()[known:]}) == len(self.ways),
             "each sender gets through")
+        self.watcher = self.watcher or complete_seconds.Watcher(self.test, self.nodes)
 
     def check(self, node):
-        """The store and the feeder have each event once."""
+        """The store and the feeder have each event once. No complete second has grown."""
         self.test.wait_until(lambda: set(self.fed()) >= set(self.sent), "the feeder has all events")
         stored = node.output("read", "--from", "-1d").splitlines()
         self.test.assertCountEqual([json.loads(line)["id"] for line in stored], self.sent)
         self.test.assertCountEqual(self.fed(), self.sent)
+        # The logger and the collectors give each event its time, so all of theirs are punctual.
+        punctual = [(way, key) for key, event in complete_seconds.stored_events(node.http, "-1d")
+                    if (way := event["id"].split("-")[0]) in ("line", "with_id")]
+        self.test.assertEqual(self.watcher.errors(punctual), [])
         return collections.Counter(name.split("-")[0] for name in self.sent)
