@@ -8,12 +8,15 @@
 #include "base/contains.h"
 #include "base/model/epoch_refusal.h"
 #include "base/model/removed_chunk.h"
+#include "base/model/retry_hint.h"
 #include "base/time/backoff.h"
 
 namespace carillon {
 namespace {
 
-constexpr Duration kUndecidedPause = std::chrono::milliseconds(250);
+// The pause grows, because each put counts in the bucket's quota.
+constexpr Duration kFirstBlobPause = std::chrono::milliseconds(250);
+constexpr Duration kLongestBlobPause = std::chrono::seconds(1);
 constexpr std::string_view kUseNextChunk =
     "send further events of this second under the next chunk number";
 
@@ -72,12 +75,23 @@ StatusOr<Duration> BlobWrite::Handle(const Answer& answer, const SharedBytes& va
   const Step step = step_;
   const Status status = HandleStep(answer, value);
   if (status.ok()) return Duration::zero();
-  if (step == Step::kPut || done()) return status;
-  // The blob may be committed by now, so no code may claim that nothing is stored.
-  if (status.code() == StatusCode::kResourceExhausted) return status;
-  if (!may_wait || step == Step::kSeal) return Unavailable("{}", Message(status));
+  if (done()) return status;
+  if (step == Step::kPut || status.code() == StatusCode::kResourceExhausted) {
+    if (!may_wait || step == Step::kSeal || !IsWorthAnotherPut(answer.status)) return status;
+  } else if (!may_wait || step == Step::kSeal) {
+    // The blob may be committed by now, so no code may claim that nothing is stored.
+    return Unavailable("{}", Message(status));
+  }
   step_ = Step::kPut;
-  return kUndecidedPause;
+  pause_ = std::clamp(2 * pause_, kFirstBlobPause, kLongestBlobPause);
+  return pause_;
+}
+
+// Loggers without a retry rely on the wait. Any other first put is refused at once, so that its
+// logger can try another node.
+bool BlobWrite::IsWorthAnotherPut(const Status& refusal) const {
+  if (IsAway(refusal)) return has_begun() || HasSmallNumber();
+  return has_begun() && RetryHintOf(refusal).has_value();
 }
 
 Status BlobWrite::HandleStep(const Answer& answer, const SharedBytes& value) {

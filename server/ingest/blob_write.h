@@ -39,9 +39,13 @@ class BlobWrite {
   Input NextCall(RequestId request) const;
 
   // Takes the answer to that call; for a get, the chunk's status and `value`. Returns the pause
-  // before the next call. With `may_wait`, an undecided attempt begins again. An error ends the
-  // request. ALREADY_EXISTS: these events will never be stored under this key.
+  // before the next call. With `may_wait`, an undecided attempt begins again, and so does a put
+  // that lacks replicas because it cannot use fallbacks. An error ends the request.
+  // ALREADY_EXISTS: these events will never be stored under this key.
   StatusOr<Duration> Handle(const Answer& answer, const SharedBytes& value, bool may_wait);
+
+  // False until a put has passed or the request has begun to wait.
+  bool has_begun() const { return was_key_used_.has_value() || pause_ > Duration::zero(); }
 
   // Final once done().
   const PostCounts& counts() const { return counts_; }
@@ -61,6 +65,7 @@ class BlobWrite {
   const ChunkKey& key() const { return blob_.chunk.info.key; }
   // Such a number contains no writer id, so fallbacks do not count (StatRounds).
   bool HasSmallNumber() const { return key().number >> 32 == 0; }
+  bool IsWorthAnotherPut(const Status& refusal) const;
   Status HandleStep(const Answer& answer, const SharedBytes& value);
   Status HandlePut(const Answer& answer);
   Status HandleCommit(const Answer& answer);
@@ -75,6 +80,7 @@ class BlobWrite {
   std::optional<std::uint32_t> listed_crc_;  // of the key's entry, removed or not
   SharedBytes rival_;
   std::optional<bool> was_key_used_;  // before this request's first put
+  Duration pause_ = {};               // the last one
   bool has_sent_commit_ = false;
   bool is_removed_ = false;
   PostCounts counts_;

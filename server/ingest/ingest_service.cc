@@ -27,6 +27,7 @@
 #include "server/ingest/blob.h"
 #include "server/ingest/blob_write.h"
 #include "server/ingest/chunk_writes.h"
+#include "server/node/node_view.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {
@@ -288,12 +289,22 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     return SendBlobCall();
   }
 
+  // A node that sees too few nodes for any write refuses at once, as another node may see more.
+  bool MayBlobWait() const {
+    if (!MayWait()) return false;
+    if (blob_->has_begun()) return true;
+    PlanFacts facts;
+    core_->node()->Look([&](const Node& node) { facts = PlanFactsOf(node); });
+    return facts.alive && facts.alive->size() >= bucket_.AcksWanted();
+  }
+
   Status SendBlobCall() {
     RETURN_IF_ERROR(CheckGeneration());
     if (blob_->done()) return Succeed(blob_->counts());
     const auto done = [self = shared_from_this()](Answer answer, SharedBytes value = {}) {
       self->Then([answer = std::move(answer), value = std::move(value)](Job* job) {
-        return job->Continue(job->blob_->Handle(answer, value, job->MayWait()), &Job::SendBlobCall);
+        const bool may_wait = !answer.status.ok() && job->MayBlobWait();
+        return job->Continue(job->blob_->Handle(answer, value, may_wait), &Job::SendBlobCall);
       });
     };
     const RequestId id = core_->node()->NewRequest();

@@ -41,7 +41,7 @@ class IngestService {
  public:
   static constexpr std::size_t kMaxBodyBytes = std::size_t{16} << 20;  // decompressed
   // How long a POST /v1/events keeps retrying puts and commits that fail because of a quota, a busy
-  // node, or an unavailable replica (ChunkWrites::Handle).
+  // node, or an unavailable replica (ChunkWrites::Handle). A blob waits as long (BlobWrite).
   static constexpr std::chrono::seconds kPatience{20};
 
   // `core` outlives it. The caller has checked the rights.

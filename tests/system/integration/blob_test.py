@@ -1,5 +1,6 @@
 """A logger's PUT with commit=1, and the manifest that it leaves."""
 
+import concurrent.futures
 import gzip
 import json
 import subprocess
@@ -100,17 +101,33 @@ class BlobTest(support.NodeTest):
         self.put(node, self.key(2), LINES, 400, leaves=1)
         self.put(node, self.key(2), LINES, 400, seal=7, seal_epoch=self.epoch + 1)
 
+    def put_small_numbers(self, node, bucket):
+        """The futures of 30 requests that run at the same time."""
+        def put(number):
+            with node.client() as client:
+                return client.request("PUT", f"/v1/chunks/{self.key(number)}", LINES, commit=1,
+                                      bucket=bucket)
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(30))
+        return [pool.submit(put, number) for number in range(30)]
+
     def test_a_small_number_without_its_replica_is_told_which_key_works(self):
         ring = self.start_ring(2)
         ring[0].output("bucket", "create", "one", "--n-val", "1")
         ring[1].kill()
-        with ring[0].client() as client:
-            answers = [client.request("PUT", f"/v1/chunks/{self.key(n)}", LINES, commit=1,
-                                      bucket="one") for n in range(30)]
+        answers = [one.result() for one in self.put_small_numbers(ring[0], "one")]
         self.assertEqual({(one.status, b"4294967296" in one.body) for one in answers},
                          {(200, False), (503, True)})
         for n in range(10):
             self.put(ring[0], self.key(2**32 + n), LINES, bucket="one")
+
+    def test_a_small_number_waits_for_a_restart(self):
+        ring = self.start_ring(2)
+        ring[0].output("bucket", "create", "one", "--n-val", "1")
+        self.stop(ring[1])
+        answers = self.put_small_numbers(ring[0], "one")
+        concurrent.futures.wait(answers, timeout=1)
+        self.start(ring[1].directory)
+        self.assertEqual([one.result().status for one in answers], [200] * len(answers))
 
     def test_a_tail_resumes_on_another_node_with_the_late_events(self):
         ring = self.start_ring(2)

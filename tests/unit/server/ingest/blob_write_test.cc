@@ -1,9 +1,11 @@
 #include "server/ingest/blob_write.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/chunk/chunk_codec.h"
 #include "base/model/removed_chunk.h"
+#include "base/model/retry_hint.h"
 #include "server/ingest/blob.h"
 
 namespace carillon {
@@ -38,6 +40,32 @@ TEST(BlobWriteTest, APartialListDoesNotShowThatADeletedBlobWasAnotherOne) {
   EXPECT_EQ(OutcomeOfBlob({removed, {.value = SecondsAnswer{.partial = true}}}),
             StatusCode::kUnavailable);
   EXPECT_EQ(OutcomeOfBlob({removed, {.value = SecondsAnswer{}}}), StatusCode::kAlreadyExists);
+}
+
+TEST(BlobWriteTest, ASmallNumberWaitsForItsReplicasAndThenNamesAKeyThatWorks) {
+  const Answer down{.status = Unavailable("node node3 is down")};
+  BlobWrite write = WriteOfOneEvent();
+  for (const int ms : {250, 500, 1000, 1000}) {
+    EXPECT_EQ(write.Handle(down, {}, true).value(), std::chrono::milliseconds(ms));
+    EXPECT_TRUE(std::holds_alternative<PutChunkInput>(write.NextCall(RequestId(1))));
+  }
+  const Status refusal = write.Handle(down, {}, false).status();
+  EXPECT_EQ(refusal.code(), StatusCode::kUnavailable);
+  EXPECT_THAT(Message(refusal), testing::HasSubstr("4294967296"));
+}
+
+TEST(BlobWriteTest, OtherRefusalsOfAPutEndOnlyARequestThatHasNotBegun) {
+  const Answer down{.status = Unavailable("node node3 is down")};
+  const Answer busy{.status = WithRetryHint(ResourceExhausted("busy"), std::chrono::seconds(1))};
+  const ChunkKey key = *ParseChunkKey("9:1:c:WEB::chunk4294967296");
+  for (const Answer& refusal : {down, busy}) {
+    BlobWrite write({.bucket = "events", .chunk = *ChunkOfBlob(key, "{}\n", {}, 1000)});
+    EXPECT_EQ(BlobWrite(write).Handle(refusal, {}, true).status(), refusal.status);
+    ASSERT_TRUE(write.Handle({.value = WriteAnswer{}}, {}, true).ok());
+    ASSERT_TRUE(write.Handle(down, {}, true).ok());
+    EXPECT_TRUE(write.Handle(refusal, {}, true).ok());
+    EXPECT_FALSE(write.Handle({.status = ResourceExhausted("the disk is full")}, {}, true).ok());
+  }
 }
 
 }  // namespace
