@@ -1,6 +1,7 @@
 #include "server/query/run/table_names.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -59,14 +60,20 @@ std::set<std::string> TypesNamedIn(const sql::Query& source) {
   return named;
 }
 
-// A type without events is a normal state: "signup" beside "signin", and "web2" beside "web1".
+// A type without events is a normal state: "signup" beside "signin", "web2" beside "web1", and a
+// former name in a query whose `all_named` have the present name too.
 std::optional<std::string> TypeMeantBy(const std::string& named,
+                                       const std::set<std::string>& all_named,
                                        const std::vector<std::string>& types) {
   const auto digits_of = [](std::string name) {
     std::erase_if(name, [](char c) { return !IsDigit(c); });
     return name;
   };
   if (Contains(types, named)) return std::nullopt;
+  std::vector<std::string> also_named;
+  std::ranges::copy_if(types, std::back_inserter(also_named),
+                       [&](const std::string& type) { return all_named.contains(type); });
+  if (NearestSpelling(named, also_named, 1)) return std::nullopt;
   std::optional<std::string> nearest = NearestSpelling(named, types, 1);
   if (nearest && digits_of(*nearest) != digits_of(named)) nearest.reset();
   return nearest;
@@ -103,7 +110,7 @@ std::vector<std::string> WarningsOfMisspeltTypes(const NodeContext& parts,
   const RecentTypes::Listed known =
       parts.recent_types->Get(source.bucket, parts.node->state()->version, parts.clock->Now());
   const auto is_in_doubt = [&](const std::string& type) {
-    return known.is_recent ? TypeMeantBy(type, known.types).has_value()
+    return known.is_recent ? TypeMeantBy(type, named, known.types).has_value()
                            : !Contains(known.types, type);
   };
   if (std::ranges::none_of(named, is_in_doubt)) return {};
@@ -111,7 +118,7 @@ std::vector<std::string> WarningsOfMisspeltTypes(const NodeContext& parts,
   const std::vector<std::string> types = ListTypesBriefly(parts, request, cancelled, source.bucket);
   std::vector<std::string> warnings;
   for (const std::string& type : named) {
-    if (const std::optional<std::string> meant = TypeMeantBy(type, types)) {
+    if (const std::optional<std::string> meant = TypeMeantBy(type, named, types)) {
       warnings.push_back(fmt::format("bucket {} has no events of type '{}'; did you mean '{}'?",
                                      source.bucket, type, *meant));
     }

@@ -36,8 +36,8 @@ class RecentTypes {
 };
 
 // Returns a warning for each string that `source` compares with `type`, if its bucket has no such
-// type, but one that differs by a letter. `has_matches`: some event has met its conditions. May
-// block for a few seconds while the types are listed.
+// type, but one that differs by a letter and that `source` does not name. `has_matches`: some event
+// has met its conditions. May block for a few seconds while the types are listed.
 std::vector<std::string> WarningsOfMisspeltTypes(const NodeContext& parts,
                                                  const QueryRequest& request,
                                                  const CancelFlag& cancelled,

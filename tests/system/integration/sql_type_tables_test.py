@@ -56,6 +56,8 @@ class TypeTablesTest(support.NodeTest):
                       self.ask(f"SELECT count(*) FROM purchse WHERE {RECENT}")["detail"])
         for absent in ("crash", "SignIn", "purchase2"):
             self.assert_counts(count + f"type = '{absent}'", 0)
+        for both in ("type IN ('SignUp', 'Sign_Up')", "(type = 'Sign_Up' OR type = 'SignUp')"):
+            self.assert_counts(count + both, 10)
         self.load([{"timestamp": self.first - 7200, "type": "purchse"}])
         self.assert_counts(count + "type = 'purchse'", 0)
 
