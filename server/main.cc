@@ -87,6 +87,7 @@ ServerCoreOptions CoreOptions(const ServerConfig& config) {
   options.node.max_value_bytes = options.memory.puts;
   options.threads.read_threads = config.read_threads;
   options.threads.scrub_bytes_per_second = config.scrub_mib_per_second * kMiB;
+  options.store.scrub_round_bytes = std::uint64_t{128} << 30;
   options.index.cache_bytes = options.memory.index_cache;
   options.index.write_buffer_bytes = options.memory.index_buffer;
   options.store.segment_bytes = config.segment_mib * kMiB;

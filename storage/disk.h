@@ -177,7 +177,8 @@ class Disk {
   void PersistQuarantine();
   void PersistScrubPosition(IndexUpdate* update);
   std::uint64_t ScrubBudget(std::uint64_t bytes, const ScrubPosition& at);
-  Status ScrubFrom(ScrubPosition* at, std::uint64_t bytes);
+  // True: `at` has passed the last sealed segment.
+  StatusOr<bool> ScrubFrom(ScrubPosition* at, std::uint64_t bytes);
   std::optional<Bytes> IndexKeyOf(const ScanItem& item) const;
   bool IsDead(const ScanItem& item, SegmentId segment) const;
   void EraseIfRemoved(const ScanItem& item, SegmentId segment);
@@ -384,11 +385,15 @@ class Disk {
   std::deque<RecordLocation> unpunched_;       // dropped and removed chunks
   std::atomic<bool> punch_has_failed_{false};  // the last time; the scrub then asks for none
 
-  std::mutex scrub_mutex_;
+  mutable std::mutex scrub_mutex_;
   ScrubPosition scrub_at_;
-  std::set<SegmentId> with_dead_chunks_;  // by the last survey
-  ScrubPosition scrub_saved_;             // in the index
-  std::uint64_t scrub_appended_ = 0;      // appended_bytes_ at the last Scrub
+  std::set<SegmentId> with_dead_chunks_;           // by the last survey
+  ScrubPosition scrub_saved_;                      // in the index
+  std::uint64_t scrub_appended_ = 0;               // appended_bytes_ at the last Scrub
+  std::optional<ScrubPosition> scrub_resting_at_;  // set between rounds: what is newer is read
+  std::uint64_t scrub_round_left_ = 0;             // of scrub_round_bytes; at 0 there is no rest
+  std::uint64_t scrubbed_at_ = 0;                  // when the last round ended; 0: none has
+  std::uint64_t scrubbed_at_saved_ = 0;            // in the index
 
   std::atomic<bool> failed_{false};  // until a restart
   std::atomic<bool> open_{false};    // index and log; for those that must not wait for index_mutex_

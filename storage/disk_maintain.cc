@@ -139,6 +139,8 @@ void Disk::PersistScrubPosition(IndexUpdate* update) {
   const std::lock_guard lock(scrub_mutex_);
   if (scrub_at_ != scrub_saved_) update->PutScrubbed(scrub_at_);
   scrub_saved_ = scrub_at_;
+  if (scrubbed_at_ != scrubbed_at_saved_) update->PutScrubbedAt(scrubbed_at_);
+  scrubbed_at_saved_ = scrubbed_at_;
 }
 
 std::uint64_t Disk::ScrubBudget(std::uint64_t bytes, const ScrubPosition& at) {
@@ -152,15 +154,28 @@ std::uint64_t Disk::ScrubBudget(std::uint64_t bytes, const ScrubPosition& at) {
 
 Status Disk::Scrub(std::uint64_t bytes) {
   std::unique_lock lock(scrub_mutex_);
-  ScrubPosition at = scrub_at_;
+  if (scrub_round_left_ == 0) scrub_resting_at_.reset();
+  // A round that a restart has interrupted does not pass here, so no rest follows it.
+  if (!scrub_resting_at_ && scrub_at_ == ScrubPosition())
+    scrub_round_left_ = options_.scrub_round_bytes;
+  scrub_round_left_ -= std::min(scrub_round_left_, bytes);
+  ScrubPosition at = scrub_resting_at_.value_or(scrub_at_);
   lock.unlock();
-  const Status status = ScrubFrom(&at, ScrubBudget(bytes, at));
+  const StatusOr<bool> is_at_end = ScrubFrom(&at, ScrubBudget(bytes, at));
   lock.lock();
-  scrub_at_ = at;
-  return status;
+  if (scrub_resting_at_) {
+    scrub_resting_at_ = at;
+  } else if (is_at_end.value_or(false)) {
+    scrub_resting_at_ = at;
+    scrub_at_ = {};
+    scrubbed_at_ = NowSeconds();
+  } else {
+    scrub_at_ = at;
+  }
+  return is_at_end.status();
 }
 
-Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
+StatusOr<bool> Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
   std::uint64_t read = 0;
   for (auto id = segments_.NextSealed(at->segment); id;
        id = segments_.NextSealed(SegmentId(id->value() + 1))) {
@@ -200,12 +215,11 @@ Status Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
       if (!bad) NoteWhole({.segment = *id, .offset = item.offset});
       if (has_dead_chunks) EraseIfRemoved(item, *id);
       *at = {*id, item.limit};
-      if (read >= bytes) return OkStatus();
+      if (read >= bytes) return false;
     }
     *at = {SegmentId(id->value() + 1), 0};
   }
-  *at = {};  // a round is done
-  return OkStatus();
+  return true;
 }
 
 // nullopt: the item is no chunk. Requires: index_mutex_.
@@ -280,6 +294,10 @@ StoreStats Disk::stats() const {
   {
     const std::lock_guard lock(removed_mutex_);
     stats.removed_chunks = removed_chunks_;
+  }
+  {
+    const std::scoped_lock lock(scrub_mutex_);
+    if (scrubbed_at_ != 0) stats.scrubbed_at[directory_.path] = scrubbed_at_;
   }
   const Status trouble = Trouble();
   const bool full = trouble.code() == StatusCode::kResourceExhausted;

@@ -183,6 +183,8 @@ void Disk::PublishWaste() {
   dead_bytes_ = sum.dead_bytes;
   hole_bytes_ = sum.hole_bytes;
   const std::scoped_lock lock(scrub_mutex_);
+  // Those segments may hold deleted bytes, which only the scrub erases.
+  if (!std::ranges::includes(with_dead_chunks_, with_dead_chunks)) scrub_round_left_ = 0;
   with_dead_chunks_ = std::move(with_dead_chunks);
 }
 

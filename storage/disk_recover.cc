@@ -49,6 +49,7 @@ StatusOr<std::unique_ptr<Disk>> Disk::Open(const StoreOptions& options, const st
   RETURN_IF_ERROR(disk->OpenParts(/*rebuild=*/false));
   // A position that cannot be read begins a new round.
   disk->scrub_at_ = disk->scrub_saved_ = disk->index_->Scrubbed().value_or(ScrubPosition());
+  disk->scrubbed_at_ = disk->scrubbed_at_saved_ = disk->index_->ScrubbedAt().value_or(0);
   disk->CheckSpace();
   return disk;
 }

@@ -308,6 +308,16 @@ StatusOr<ScrubPosition> Index::Scrubbed() const {
   return DecodeScrubPosition(*value);
 }
 
+StatusOr<std::uint64_t> Index::ScrubbedAt() const {
+  ASSIGN_OR_RETURN(const std::optional<Bytes> value,
+                   entries_->Get(Family::kMeta, Bytes(1, kScrubEndKind)));
+  if (!value) return std::uint64_t{0};
+  Decoder decoder(*value);
+  const std::uint64_t seconds = decoder.Varint();
+  if (!decoder.Done()) return DataLoss("index: the time of the scrub's last round is malformed");
+  return seconds;
+}
+
 StatusOr<std::optional<IndexNumbering>> Index::Numbering() const {
   ASSIGN_OR_RETURN(const std::optional<Bytes> value,
                    entries_->Get(Family::kMeta, Bytes(1, kNumberingKind)));

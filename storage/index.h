@@ -178,6 +178,7 @@ class IndexUpdate {
   void PutNumbering(const IndexNumbering& numbering);
   void PutPosition(std::uint32_t ttl_class, const CoveredPosition& position);
   void PutScrubbed(const ScrubPosition& position);
+  void PutScrubbedAt(std::uint64_t seconds);
   void PutHourSize(std::string_view digest_key, const HourSize& size);
   void DeleteHourSize(std::string_view digest_key);
   void PutQuarantine(const QuarantineEntry& entry);
@@ -280,6 +281,8 @@ class Index {
   StatusOr<std::vector<QuarantineEntry>> Quarantine() const;
   StatusOr<std::map<std::uint32_t, CoveredPosition>> Positions() const;
   StatusOr<ScrubPosition> Scrubbed() const;
+  // When the scrub's last round ended, in seconds since 1970. 0: none has.
+  StatusOr<std::uint64_t> ScrubbedAt() const;
   // By DigestKey; outdated ones too.
   StatusOr<std::map<Bytes, HourSize>> HourSizes(PartitionId partition) const;
   StatusOr<std::vector<WriterSeal>> Seals() const;

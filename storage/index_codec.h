@@ -26,6 +26,7 @@ inline constexpr char kSealKind = 'W';
 inline constexpr char kNumberingKind = 'B';
 inline constexpr char kRemovalKind = 'R';
 inline constexpr char kScrubKind = 'V';
+inline constexpr char kScrubEndKind = 'E';
 inline constexpr char kHourSizeKind = 'H';
 
 Bytes SegmentMetaKey(SegmentId id);

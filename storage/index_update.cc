@@ -219,6 +219,12 @@ void IndexUpdate::PutScrubbed(const ScrubPosition& position) {
   batch_.Put(Family::kMeta, Bytes(1, kScrubKind), EncodeScrubPosition(position));
 }
 
+void IndexUpdate::PutScrubbedAt(std::uint64_t seconds) {
+  Bytes value;
+  PutVarint(&value, seconds);
+  batch_.Put(Family::kMeta, Bytes(1, kScrubEndKind), value);
+}
+
 void IndexUpdate::PutHourSize(std::string_view digest_key, const HourSize& size) {
   batch_.Put(Family::kMeta, HourSizeMetaKey(digest_key), EncodeHourSize(size));
 }

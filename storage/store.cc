@@ -480,6 +480,7 @@ StoreStats DiskStore::stats() const {
     sum.segments_merged += one.segments_merged;
     sum.merged_bytes += one.merged_bytes;
     for (const auto& [bucket, chunks] : one.removed_chunks) sum.removed_chunks[bucket] += chunks;
+    sum.scrubbed_at.insert(one.scrubbed_at.begin(), one.scrubbed_at.end());
     sum.reserved_bytes += one.reserved_bytes;
     sum.disk_full = sum.disk_full || one.disk_full;
     sum.failed = sum.failed || one.failed;

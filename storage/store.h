@@ -70,6 +70,7 @@ struct StoreOptions {
   std::size_t split_batch_entries = 5000;                    // of an index, renumbered at a time
   double min_free = 0.05;                    // of the disk: below it new data is refused
   double watermark_free = 0;                 // below it the oldest segments go; 0: never
+  std::uint64_t scrub_round_bytes = 0;       // a disk with less rests between rounds (Scrub)
   std::uint64_t expiry_grace_seconds = 300;  // after max(expire_at) of a segment
   std::size_t expiry_step_entries = 512;     // of an index, removed at a time: writes wait for them
   std::uint64_t ballast_bytes = std::uint64_t{64} << 20;  // at most 1 % of the disk; 0: none
@@ -206,6 +207,8 @@ struct StoreStats {
   std::uint64_t merged_bytes = 0;  // of the records written again, also for a longer ttl
   // By bucket: how many chunks that were here were removed since the start.
   std::map<std::string, std::uint64_t> removed_chunks;
+  // By directory: when the scrub's last round ended, in seconds since 1970. Absent: none has.
+  std::map<std::string, std::uint64_t> scrubbed_at;
   bool disk_full = false;  // new data is refused
   bool failed = false;     // a disk takes no writes, and not for want of space
   std::string trouble;     // why a disk takes no writes, or which file it cannot
@@ -372,7 +375,11 @@ class Store {
   // Reads and verifies about `bytes` more of the sealed segments of a disk, going round; damage is
   // quarantined. While the rest of the round is more than kMaxScrubCalls times `bytes`, it also
   // reads as much as was written since the last call: so a round ends at any rate of writes. A
-  // restart continues the round. Any thread, one caller a disk at a time.
+  // restart continues the round, or begins one.
+  //
+  // After a round, the scrub rests until the `bytes` of all calls since the round's beginning reach
+  // scrub_round_bytes, or until a survey finds dead chunks in another segment. While it rests, it
+  // reads only newer segments. Any thread, one caller a disk at a time.
   static constexpr std::uint64_t kMaxScrubCalls = 3600;
   virtual Status Scrub(std::size_t disk, std::uint64_t bytes) = 0;
 

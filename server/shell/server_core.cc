@@ -180,6 +180,15 @@ void RegisterDiskLoad(Metrics* metrics, const StoreThreads* threads) {
       [threads] { return std::chrono::duration<double>(threads->disk_load().busy).count(); });
   metrics->AddGauge("disk_waiting_bytes", "Bytes that wait to be written to a disk.",
                     [threads] { return static_cast<double>(threads->disk_load().waiting_bytes); });
+  metrics->AddGauges("scrub_round_end_timestamp_seconds",
+                     "When the scrub last finished verifying each data directory.", "directory",
+                     [threads] {
+                       Metrics::Numbers numbers;
+                       for (const auto& [directory, at] : threads->store().stats().scrubbed_at) {
+                         numbers[directory] = static_cast<double>(at);
+                       }
+                       return numbers;
+                     });
 }
 
 void RegisterSpace(Metrics* metrics, const StoreOptions& store) {

@@ -121,8 +121,8 @@ void StoreThreads::ExpiryLoop(std::size_t disk) {
   }
 }
 
-// A little each second, so that writes meet no long burst of reads. A small store is read only
-// every ten seconds: each call would read all of it.
+// A little each second, so that writes meet no long burst of reads. A small store needs a call
+// only every ten seconds.
 void StoreThreads::ScrubLoop(std::size_t disk) {
   constexpr std::uint64_t kSmallStoreSeconds = 10;
   const std::uint64_t rate = options_.scrub_bytes_per_second;

@@ -14,7 +14,8 @@ LOADED_SECONDS = 3
 
 
 class SegmentTest(cluster.ClusterTest):
-    config = cluster.CONFIG + "anti_entropy_seconds = 5\nscrub_mib_per_second = 64\n"
+    # At this rate, the scrub begins a round every 20 s.
+    config = cluster.CONFIG + "anti_entropy_seconds = 5\nscrub_mib_per_second = 10000\n"
 
     def loaded(self):
         self.make_cluster(3)

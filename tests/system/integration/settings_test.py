@@ -105,6 +105,22 @@ class OneNodeTest(SettingsTest):
         self.assertLess(bytes_read(threads(slow, "scrub")), 2 * MIB * (time.monotonic() - began))
         self.assertEqual(threads(off, "scrub"), [])
 
+    def test_the_scrub_reports_the_end_of_a_round_and_then_rests(self):
+        node = self.start_with("scrub_mib_per_second", 8)
+        self.fill(node, 8)
+        self.stop(node)
+        began, node = int(time.time()), self.start(node.directory, CONFIG)
+        name = f'scrub_round_end_timestamp_seconds{{directory="{node.directory}"}}'
+
+        def has_ended():
+            with node.client() as client:
+                return name.encode() in client.get("/metrics").body and metric(node, name) > began
+        self.wait_until(has_ended, "a round ends")
+        ended, read = metric(node, name), bytes_read(threads(node, "scrub"))
+        self.assertGreater(read, 6 * MIB)
+        time.sleep(12)  # the scrub of a small store wakes every ten seconds
+        self.assertEqual((metric(node, name), bytes_read(threads(node, "scrub"))), (ended, read))
+
     def test_index_cache_mib_keeps_the_index_in_memory(self):
         node = self.start(config=CONFIG)
         now = int(time.time())

@@ -301,6 +301,7 @@ TEST_P(SimulatedDeadBytesTest, AMergeUnderAnUnsettledClockLetsNothingExpire) {
 }
 
 TEST_P(SimulatedDeadBytesTest, TheScrubErasesWhatAPowerCutBroughtBack) {
+  options_.scrub_round_bytes = std::uint64_t{1} << 40;
   Open();
   const ChunkWrite secret = TestChunk(1000, Bytes(100, 'S'), Epoch(kTestNow), 0);
   ASSERT_EQ(Put(secret).status, OkStatus());
@@ -310,6 +311,7 @@ TEST_P(SimulatedDeadBytesTest, TheScrubErasesWhatAPowerCutBroughtBack) {
   store_.reset();
   disk_.Crash(CrashManner::kKeepNothing, nullptr);
   Open();
+  ASSERT_EQ(store_->Scrub(0, 1U << 30), OkStatus());  // before the survey, which ends the rest
   Settle();
   ASSERT_NE(Content().find("SSSS"), Bytes::npos);
   ASSERT_EQ(store_->Scrub(0, 1U << 30), OkStatus());

@@ -442,6 +442,36 @@ TEST_P(SimulatedUpkeepTest, TheScrubGoesOnAfterARestart) {
   EXPECT_FALSE(store_->StatChunks({carillon::RefOf(Brief(21))})->front()) << "of the second";
 }
 
+TEST_P(SimulatedUpkeepTest, TheScrubOfASmallDiskRestsAndReadsOnlyNewerSegments) {
+  options_.scrub_round_bytes = 4'000'000;
+  Open();
+  for (std::uint64_t n = 0; n < 20; ++n) ASSERT_TRUE(Put(Brief(n)).status.ok());
+  ASSERT_TRUE(store_->Scrub(0, 1'000'000).ok());
+  for (std::uint64_t n = 20; n < 60; ++n) ASSERT_TRUE(Put(Brief(n)).status.ok());
+  FlipValueOf(1);
+  FlipValueOf(3);
+  for (const std::uint64_t found : {1U, 1U, 1U, 2U}) {
+    ASSERT_TRUE(store_->Scrub(0, 1'000'000).ok());
+    EXPECT_EQ(store_->stats().records_quarantined, found);
+  }
+}
+
+TEST_P(SimulatedUpkeepTest, TheScrubOfAFullDiskNeverRestsAndARestartKeepsItsLastEnd) {
+  options_.scrub_round_bytes = 100'000;
+  Open();
+  for (std::uint64_t n = 0; n < 40; ++n) ASSERT_TRUE(Put(Brief(n)).status.ok());
+  for (int i = 0; i < 10 && store_->stats().scrubbed_at.empty(); ++i) {
+    ASSERT_TRUE(store_->Scrub(0, 70'000).ok());
+  }
+  FlipValueOf(1);
+  clock_.Advance(60);
+  ASSERT_TRUE(store_->Scrub(0, 70'000).ok());
+  EXPECT_EQ(store_->stats().records_quarantined, 1U);
+  Reopen();
+  const std::map<std::string, std::uint64_t> ended{{options_.directories.front(), kTestNow}};
+  EXPECT_EQ(store_->stats().scrubbed_at, ended);
+}
+
 TEST_P(SimulatedUpkeepTest, AScrubThatIsFarBehindReadsAsMuchAsIsWritten) {
   Open();
   for (std::uint64_t n = 0; n < 40; ++n) ASSERT_TRUE(Put(Brief(n)).status.ok());
