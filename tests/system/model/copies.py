@@ -12,11 +12,13 @@ import pathlib
 import re
 
 from model import files, reads
-from model.bucket import HOUR
+from model.bucket import HOUR, SLACK
 from model.deletions import flags_of
 from model.world import Refusal
 
 NOT_REACHED = "does not get the deletion of"  # in a warning of `carillon delete`
+LEFT_OUT = (r"exits with 3: .*left out (\d+) chunks?; the last error: chunk (\d+):\S+ was not "
+            r"copied: \S+ (?:was removed|holds other bytes)")
 WINDOW_DELAY = 700  # an export waits up to ten minutes for the writers of a window
 
 
@@ -29,6 +31,7 @@ class Copy:
         self.had = set()  # the k of its events at the last check
         self.dropped = {}  # by k: the deletion of an event that it lacked at the last check
         self.erased = set()  # the k that `carillon erase` has removed from it
+        self.ever_erased = set()  # the same, up to the last check
         self.exempt = set()  # the k that an admin has deleted in this copy alone
         world.copies[name] = self
 
@@ -89,6 +92,7 @@ class Copy:
         elif errors := find_errors():
             raise AssertionError(errors)
         self.had = set(counts)
+        self.ever_erased |= self.erased
         self.erased.clear()
         self.dropped = {k: event.deletions[0] for k, event in events.items()
                         if event.deletions and k not in counts}
@@ -150,6 +154,30 @@ class BackupService(Copy):
                 return []
             raise
         return [int(k) for k in output.split()[1:]]
+
+    def restore(self, events, *flags):
+        """Restores its `events` into their bucket. Returns the seconds that may be left out.
+
+        The bucket may refuse an expired chunk if only the bucket, or only the backup, has applied a
+        deletion to it. The command then exits with 3 (docs/operating/BACKUP.md)."""
+        world = self.world
+        erased = [world.events.events[k] for k in self.ever_erased]
+
+        def attempt():
+            try:
+                world.try_command("restore", world.path(self.name), "--bucket", "events", *flags,
+                                  "--yes")
+                return set()
+            except Refusal as refusal:
+                missed = [event.second for event in [*events, *erased]
+                          if event.deletions and event.stored_until < world.now() + SLACK]
+                left_out = re.search(LEFT_OUT, str(refusal), re.S)
+                if left_out and int(left_out[1]) <= len(missed) and int(left_out[2]) in missed:
+                    world.log(f"  left out, as documented: {refusal}")
+                    return set(missed)
+                raise
+
+        return world.insist(attempt)
 
 
 class Backup(BackupService):

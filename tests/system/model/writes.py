@@ -179,9 +179,12 @@ def restore_in_place(world, first, *flags, saved, undeleted=()):
     first = int(max(first, began - bucket.ttl + 300))  # it refuses seconds beyond the ttl
     if first > began:
         return
-    world.command("restore", world.path("backup"), "--bucket", "events", "--from", first, *flags,
-                  "--yes")
-    record_again(world, bucket, [one for one in saved if one.second >= first], began, undeleted)
+    saved = [one for one in saved if one.second >= first]
+    left_out = world.copies["backup"].restore(saved, "--from", first, *flags)
+    unsure = [one for one in saved if one.second in left_out and one.stored_until < began + SLACK]
+    record_again(world, bucket, saved, began, undeleted)
+    for event in unsure:
+        event.is_unsure = True
 
 
 def restore(world):
