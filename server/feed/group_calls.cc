@@ -103,6 +103,13 @@ Status GroupSink::Finish(const v1::TakeBatchesRequest& request, const v1::DoneBa
     leases_.GiveBack(*id, request.member());
     return OkStatus();
   }
+  // The clock may have jumped before the member read the chunks.
+  if (held->window.IsOpen(group_, *id) && IsInDoubt(id->window)) {
+    lost->push_back(done.id());
+    leases_.GiveBack(*id, request.member());
+    retries_.Forget(*id);
+    return OkStatus();
+  }
   // The member may have skipped chunks that were replaced since it was given them.
   const bool may_have_skipped = request.reading() == v1::READING_UNSPECIFIED && !group_.files &&
                                 held->window.IsOpen(group_, *id);
@@ -220,11 +227,10 @@ void GroupSink::HandOut(const v1::TakeBatchesRequest& request, v1::TakeBatchesRe
   const Instant now = store_->clock().Now();
   const std::size_t most = std::min<std::size_t>(request.max_batches(), kMaxBatchesAtOnce);
   std::vector<BatchId> ids;
-  // A consumer skips expired chunks permanently, and they may only seem expired to a wrong clock.
-  const Epoch stored = store_->Edges(group_.bucket).stored;
-  const std::uint64_t doubtful_to = store_->clock().SettledNow() ? 0 : stored.value();
+  bool is_in_doubt = true;  // only the oldest windows are
   for (const auto& [start, held] : windows_) {
-    if (start + group_.window + kClockToleranceSeconds < doubtful_to) continue;
+    is_in_doubt = is_in_doubt && IsInDoubt(start);
+    if (is_in_doubt) continue;
     for (const GroupBatch& one : held.window.batches()) {
       if (held.window.IsReady(one)) ids.push_back(held.window.IdOf(group_, one));
     }

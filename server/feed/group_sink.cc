@@ -144,13 +144,19 @@ std::size_t GroupSink::OpenBatches() const {
   return open;
 }
 
+// A consumer skips expired chunks permanently, and they may only seem expired to a wrong clock. A
+// longer ttl of the past does not help, because a late chunk may have the present one.
+bool GroupSink::IsInDoubt(std::uint64_t window) const {
+  return !store_->clock().SettledNow() && window + group_.window + kClockToleranceSeconds <
+                                              store_->Edges(group_.bucket).shown.value();
+}
+
 bool GroupSink::IsFull() const {
   const std::size_t postponed = group_.files ? 0 : retries_.Postponed().size();
   std::size_t open = OpenBatches();
-  if (open >= kMaxOpen && !store_->clock().SettledNow()) {  // then no consumer gets expired batches
-    const std::uint64_t stored = store_->Edges(group_.bucket).stored.value();
+  if (open >= kMaxOpen) {
     for (const auto& [start, held] : windows_) {
-      if (start + group_.window + kClockToleranceSeconds >= stored) break;
+      if (!IsInDoubt(start)) break;  // no consumer gets those batches
       for (const GroupBatch& batch : held.window.batches()) open -= batch.done ? 0 : 1;
       open -= held.window.IsReportDue(group_) ? 1 : 0;
     }

@@ -83,6 +83,7 @@ class GroupSink final : public Sink {
   Status Save();
   void Evict();
   std::size_t OpenBatches() const;
+  bool IsInDoubt(std::uint64_t window) const;
   bool IsFull() const;
   bool HasOpenIn(const EpochRange& range) const;
   Status FindDeletions(EpochSet* pending);

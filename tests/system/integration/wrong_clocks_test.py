@@ -179,6 +179,37 @@ class WrongClocksTest(support.NodeTest):
         self.wait_until(lambda: {2, 3} <= set(consume()), lambda: got)
         self.assertEqual(sorted(got), [1, 2, 3])
 
+    def test_a_jump_makes_a_group_skip_no_batch_after_a_shortened_ttl(self):
+        """The first batch is with its consumer during the jump, and the second one waits."""
+        def state():
+            return json.loads(self.node.output("--format", "json", "group", "show", "billing"))
+
+        with self.wrong.in_use():
+            self.node = self.start(config=CONFIG)
+        for ttl in ("forever", "2d"):
+            self.node.output("bucket", "set", "events", "--ttl", ttl, "--yes")
+        for number in (1, 2):
+            self.load(number, self.old + number * HOUR)
+        self.node.output("group", "create", "billing", "--from", self.old)
+        self.wait_until(lambda: state()["open_batches"] == 2, state)
+        taken, jumped = (pathlib.Path(self.root, name) for name in ("taken", "jumped"))
+        consumer = self.spawn(support.CLI, "--endpoint", self.node.grpc, "consume", "billing",
+                              "--exec", f"touch {taken}; until [ -e {jumped} ]; do sleep 0.1; done")
+        self.wait_until(taken.exists, "the consumer has a batch")
+        self.wrong.shift_wall_clock(40 * DAY)
+        self.wait_until(lambda: not self.node.output("read", "--from", 0), "the clock has jumped")
+        jumped.touch()
+        self.wait_until(lambda: not any(one["batches"] for one in state()["members"]), state)
+        self.assertEqual(self.node.output("consume", "billing", "--for", 1), b"")
+        self.assertEqual(state()["open_batches"], 2)
+        consumer.terminate()
+        consumer.wait()
+        self.wrong.shift_wall_clock(-40 * DAY)
+        got = []
+        self.wait_until(lambda: got.extend(self.node.output(
+            "consume", "billing", "--for", 1).splitlines()) or len(got) >= 2, lambda: got)
+        self.assertEqual([json.loads(line)["n"] for line in got], [1, 2])
+
     def test_seals_and_alerts_return_from_the_future(self):
         def evaluated_at():
             shown = json.loads(self.node.output("alert", "show", "any", "--format", "json"))
