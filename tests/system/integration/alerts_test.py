@@ -30,6 +30,8 @@ tests:
         values: '0x9 0+60x30'
       - series: 'carillon_problems{kind="disk_full", severity="critical", node="n2", instance="n1"}'
         values: '_x10 1x30'
+      - series: 'carillon_disk_full{instance="n2"}'
+        values: '0x9 1x30'
       - series: 'carillon_disk_free_bytes{directory="/data", instance="n1"}'
         values: '100000-40x100'
       - series: 'carillon_disk_reserved_bytes{directory="/data", instance="n1"}'
@@ -92,6 +94,14 @@ tests:
             exp_annotations:
               summary: "Reads or writes fail: disk_full n2"
               next: "carillon ring status"
+      - eval_time: 20m
+        alertname: CarillonDiskFull
+        exp_alerts:
+          - exp_labels: {severity: none, instance: n2}
+            exp_annotations:
+              summary: "n2 refuses new data because its disk is full"
+              next: "Check the ttls with carillon bucket list, or add a node and run \
+carillon ring rebalance"
       - eval_time: 90m
         alertname: CarillonDiskFillsUp
         exp_alerts:
@@ -169,12 +179,13 @@ class AlertsTest(support.NodeTest):
         subprocess.run([PROMTOOL, "test", "rules", trial], check=True)
 
     @unittest.skipUnless(PROMTOOL, "no promtool: tests/system/install_peers")
-    def test_each_problem_raises_one_alert(self):
+    def test_each_problem_raises_one_page_or_ticket(self):
         kinds = [kind for kind in problem_kinds.read()
                  if kind.severity != "info" and kind.name != "collector_silent"]  # see TRIAL
         series = [{"series": f'carillon_problems{{kind="{kind.name}", severity="{kind.severity}"}}',
                    "values": "1x40"} for kind in kinds]
-        counts = {"expr": 'count by (kind) (ALERTS{alertstate="firing", kind!=""})',
+        counts = {"expr": 'count by (kind) (ALERTS{alertstate="firing", kind!="", '
+                          'severity=~"page|ticket"})',
                   "eval_time": "40m",
                   "exp_samples": [{"labels": f'{{kind="{kind.name}"}}', "value": 1}
                                   for kind in kinds]}

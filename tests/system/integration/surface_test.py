@@ -21,6 +21,7 @@ from harness import collector, hook_program, releases, support
 PROGRAMS = ("carillon", "carillond", "carillon-collector")
 CONFIGURED = ("carillond", "carillon-collector")
 INCLUDE = os.path.join(support.BINARIES, "..", "include")
+RULES = os.path.join(support.REPOSITORY, "docs", "examples", "prometheus", "carillon.rules.yml")
 # What a program relies on that was built with the protos of a release.
 FIELD_PROPERTIES = ("name", "label", "type", "type_name", "proto3_optional")
 METHOD_PROPERTIES = ("input_type", "output_type", "client_streaming", "server_streaming")
@@ -170,6 +171,11 @@ def without_placeholder(line):
 
 def describe_headers():
     return glob.glob("carillon/**/*.h", root_dir=INCLUDE, recursive=True)
+
+
+def describe_alerts():
+    with open(RULES, encoding="utf-8") as file:
+        return re.findall(r"- alert: (\w+)", file.read())
 
 
 # What programs are told.
@@ -504,6 +510,10 @@ class RecordedTest(WiderAnswers):
     def test_installed_headers(self):
         self.assert_still_there(releases.AFTER_FIRST, "headers.txt", describe_headers())
 
+    def test_names_of_alerts(self):
+        self.assert_still_there(releases.having("surface", "alerts.txt"), "alerts.txt",
+                                describe_alerts())
+
 
 @releases.for_each(releases.ALL)
 class SurfaceTest(support.NodeTest):
@@ -590,6 +600,7 @@ def write(directory):
             self.assertTrue(describe_headers(), f"no headers in {INCLUDE}")
             for name, lines in (("flags.txt", describe_programs()),
                                 ("answers.txt", list(self.describe_all())),
+                                ("alerts.txt", describe_alerts()),
                                 ("headers.txt", describe_headers())):
                 with open(os.path.join(directory, name), "w", encoding="utf-8") as file:
                     file.writelines(f"{line}\n" for line in sorted(set(lines)))
