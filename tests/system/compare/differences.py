@@ -27,7 +27,7 @@ def reason_for(section, text):
     for entry in tomllib.loads(LIST.read_text("utf-8")).get(section, []):
         applies = entry.get("release") in (None, releases.UPGRADE_FROM)
         if applies and re.match(entry["match"], text):
-            return entry["reason"]
+            return entry.get("unseen") or f"UPGRADING lists {entry['row']}"
     return None
 
 
