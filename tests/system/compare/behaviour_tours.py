@@ -29,7 +29,7 @@ CORRECT_QUERIES = (
         "_level IN ('warn', 'warning')", "(_level = 'error' OR _level = 'fatal')",
         "_level ILIKE 'ERR%'", "_level ~ 'error|fatal'", "level = 'FATAL'", "_http_status >= 500",
         "coupon IS NULL", "type = 'web'", "event::text ILIKE '%declined%'", "tags ? 'vip'",
-        "n IN (SELECT n FROM web WHERE time > '-1d')")),
+        "type IN ('web', 'webs')", "n IN (SELECT n FROM web WHERE time > '-1d')")),
     *(f"SELECT {columns} FROM events WHERE time > '-1d' GROUP BY 1" for columns in (
         "_level, avg(_duration_ms)", "coupon, count(DISTINCT n)", "type, last(_message)",
         "date_bin('5 min', time), sum(n) / 1000.0", "status, rank() OVER (ORDER BY count(*))")),

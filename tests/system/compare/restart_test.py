@@ -1,0 +1,135 @@
+"""The logger and the dashboard of the last two READMEs run unchanged through a rolling restart.
+
+They run at each n_val, on the programs of their own release and on this build's. What works there
+must work here. The READMEs come from the git history. They name fixed ports, so the test has a
+network of its own, with only loopback.
+"""
+
+import concurrent.futures
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import time
+
+from compare import differences
+from harness import namespaces, node as nodes, releases, support
+
+support.TEST_SECONDS = 900
+CONFIG = support.SMALL_SEGMENTS + "partitions = 8\n"
+FIRST_PORT = 7480
+DOWN_SECONDS = 4  # a logger and a dashboard start in each
+DASHBOARD_SECONDS = 60  # of the range that a dashboard reads
+
+
+def commands_of(readme, user):
+    return re.search(rf"^\*\*A {user}\*\*.*?^```sh\n(.*?)^```$", readme, re.M | re.S)[1]
+
+
+class Restarts:
+    """A cluster of the `programs`, and the users of the README of `commit`."""
+
+    def __init__(self, test, commit, programs, name):
+        self.test, self.programs = test, programs
+        readme = subprocess.check_output(
+            ["git", "-C", support.REPOSITORY, "show", f"{commit}:README.md"], text=True)
+        self.logger = commands_of(readme, "logger")
+        # The dashboard needs the logger's variables, but must not wait for its request.
+        variables = re.findall(r"^(?:export )?\w+=.*\n", self.logger, re.M)
+        self.dashboard = "".join(variables) + commands_of(readme, "dashboard")
+        self.root = pathlib.Path(test.root, name)
+        (self.root / "build/release").mkdir(parents=True)
+        (self.root / "build/release/bin").symlink_to(programs)
+        self.acknowledged = set()  # epochs
+        self.nodes = [self.start(index) for index in range(3)]
+        nodes.commit_ring(self.nodes)
+
+    def start(self, index):
+        port, name = FIRST_PORT + 2 * index, f"node{index + 1}"
+        join = ["--join", f"127.0.0.1:{FIRST_PORT}"] if index else []
+        return self.test.start(str(self.root / name), CONFIG, listen=f"127.0.0.1:{port}",
+                               http_listen=f"127.0.0.1:{port + 1}",
+                               arguments=["--name", name, *join],
+                               program=os.path.join(self.programs, "carillond"))
+
+    def await_well(self):
+        self.test.wait_until(lambda: all(node.cli("ring", "status").returncode == 0
+                                         for node in self.nodes), "all is well", 120)
+
+    def run(self, commands):
+        """Returns their epoch, and the finished process."""
+        done = subprocess.run(["bash", "-c", f'{commands}code=$?; echo $epoch >&2; exit $code'],
+                              cwd=self.root, env={"PATH": os.environ["PATH"], "HOME": self.root},
+                              capture_output=True, text=True, check=False)
+        return int(done.stderr.splitlines()[-1]), done
+
+    def log(self):
+        """Returns an error, or None. A logger may exit with 0 although it was refused."""
+        epoch, done = self.run(self.logger)
+        if '"accepted":1' not in done.stdout:
+            return f"is refused: {done.stdout} {done.stderr}"
+        self.acknowledged.add(epoch)
+        return None
+
+    def read(self):
+        """Returns an error, or None."""
+        acknowledged = self.acknowledged.copy()
+        epoch, done = self.run(self.dashboard)
+        if done.returncode != 0:
+            return f"exits with {done.returncode}: {done.stderr}"
+        wanted = sum(epoch - DASHBOARD_SECONDS <= one <= epoch for one in acknowledged)
+        got = len(done.stdout.splitlines())
+        return f"gets {got} of {wanted} events" if got < wanted else None
+
+    def restart(self, index):
+        """Returns the first error of each user, or None."""
+        runs = {"logger": [], "dashboard": []}
+        self.test.stop(self.nodes[index])
+        with concurrent.futures.ThreadPoolExecutor(2 * DOWN_SECONDS) as pool:
+            for _ in range(DOWN_SECONDS):
+                time.sleep(1 - time.time() % 1)
+                runs["logger"].append(pool.submit(self.log))
+                runs["dashboard"].append(pool.submit(self.read))
+            self.nodes[index] = self.start(index)
+        self.await_well()
+        return {user: next(filter(None, (one.result() for one in started)), None)
+                for user, started in runs.items()}
+
+    def errors(self):
+        """By n_val, restarted node, and user. Stops the cluster."""
+        errors = {}
+        for n_val in (3, 2, 1):
+            self.nodes[0].output("bucket", "set", "events", "--n-val", n_val, "--yes")
+            self.await_well()
+            for index in range(len(self.nodes)):
+                for user, error in self.restart(index).items():
+                    errors[n_val, f"node{index + 1}", user] = error
+        with self.nodes[0].client() as client:
+            stored = {epoch for epoch, _ in client.seconds("events")}
+        self.test.assertEqual(self.acknowledged - stored, set())
+        for node in self.nodes:
+            self.test.stop(node)
+        return errors
+
+
+@releases.for_each(releases.ALL[-2:])
+class RestartTest(support.NodeTest):
+    commit = None
+
+    def test_the_users_of_the_readme_fare_no_worse(self):
+        had = Restarts(self, self.commit, releases.programs(self.commit), "old").errors()
+        # In every release, the users need node1, and a read needs one replica.
+        for (n_val, node, user), error in had.items():
+            if node != "node1" and (n_val, user) != (1, "dashboard"):
+                self.assertIsNone(error, (n_val, node, user))
+        has = Restarts(self, self.commit, support.BINARIES, "new").errors()
+        differences.check("restart", [
+            f"README of {self.commit}, n_val {n_val}, while {node} restarts: the {user} {error}"
+            for (n_val, node, user), error in has.items() if error and not had[n_val, node, user]])
+
+
+if __name__ == "__main__":
+    if not namespaces.enter_own_network():
+        sys.exit("cannot make a network namespace")
+    support.main()
