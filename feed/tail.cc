@@ -25,17 +25,22 @@ Epoch SecondsBefore(Epoch epoch, std::uint64_t seconds) {
   return Epoch(epoch.value() - std::min(epoch.value(), seconds));
 }
 
+bool AreClose(const EpochRange& older, const EpochRange& newer) {
+  return newer.first.value() <= older.limit.value() + kTailJoinSeconds;
+}
+
 }  // namespace
 
-Tail::Tail(Epoch from, Epoch now, TailLimits limits)
+Tail::Tail(Epoch from, Epoch now, TailLimits limits, const std::optional<MarkOptions>& marks)
     : limits_(limits),
-      floor_(from > now ? from : Epoch(0)),
+      floor_(from > now || (marks && marks->to) ? from : Epoch(0)),
       window_first_(from),
       first_after_gap_(from) {
   pending_.Add(SecondsFrom(from));
+  BeginMarks(marks);
 }
 
-Tail::Tail(const TailPosition& position, TailLimits limits)
+Tail::Tail(const TailPosition& position, TailLimits limits, const std::optional<MarkOptions>& marks)
     : limits_(limits),
       floor_(position.floor),
       cursor_(position.log_cursor),
@@ -43,6 +48,17 @@ Tail::Tail(const TailPosition& position, TailLimits limits)
       window_first_(position.first),
       first_after_gap_(position.first_after_gap) {
   pending_.Add(SecondsFrom(position.first));
+  BeginMarks(marks);
+}
+
+// A tail that begins at its end still gives the last mark.
+void Tail::BeginMarks(const std::optional<MarkOptions>& marks) {
+  if (!marks) return;
+  ceiling_ = marks->to.value_or(ceiling_);
+  waits_for_complete_ = marks->waits_for_complete;
+  marks_.emplace(
+      EpochRange{.first = std::min(window_first_, SecondsBefore(ceiling_, 1)), .limit = ceiling_},
+      marks->dc);
 }
 
 // Before the window, only the names in memory tell new chunks from old ones.
@@ -51,9 +67,10 @@ std::optional<TailPosition> Tail::Position() const {
   const EpochRange before{.first = Epoch(0), .limit = window_first_};
   if (!oldest || was_partial_ || pending_.FirstIn(before) || again_.FirstIn(before))
     return std::nullopt;
+  const Epoch first = marks_ ? std::min(*oldest, marks_->unmarked()) : *oldest;
   return TailPosition{.log_cursor = cursor_,
-                      .first = *oldest,
-                      .first_after_gap = std::min(first_after_gap_, *oldest),
+                      .first = first,
+                      .first_after_gap = std::min(first_after_gap_, first),
                       .floor = floor_};
 }
 
@@ -72,25 +89,51 @@ std::string_view Tail::CauseOfGap(const BucketChanges& changes) const {
 
 // The first poll comes before the first list, so that no commit falls between them. Polls go on
 // during a long backlog: the nodes' logs are short.
-Tail::Step Tail::Next(Instant now) const {
+Tail::Step Tail::Next(Instant now) {
   if (!polled_at_) return Step::kPoll;
-  if (pending_.empty()) return now < poll_at_ ? Step::kWait : Step::kPoll;
+  asked_at_ = now;
+  if (marks_) marks_->HandleTime(now);
+  if (!PendingRange() && !(marks_ && marks_->Wanted()))
+    return now < poll_at_ ? Step::kWait : Step::kPoll;
   const bool may_poll = has_listed_ && has_whole_log_ && named_count_ < limits_.max_remembered;
   return may_poll && now >= poll_at_ ? Step::kPoll : Step::kList;
 }
 
-EpochRange Tail::NextRange() const {
-  EpochRange range = pending_.FirstIn(kEveryEpoch).value_or(EpochRange());
-  while (const auto next = pending_.FirstIn({.first = range.limit, .limit = kEveryEpoch.limit})) {
-    if (next->first.value() > range.limit.value() + kTailJoinSeconds) break;
-    range.limit = next->limit;
+Instant Tail::wake_at() const {
+  return marks_ ? std::min(poll_at_, marks_->list_at()) : poll_at_;
+}
+
+// The chunks from this second on are not printed now. They stay pending.
+Epoch Tail::Horizon() const {
+  return marks_ && (waits_for_complete_ || IsWindowFull()) ? marks_->listed() : ceiling_;
+}
+
+std::optional<EpochRange> Tail::PendingRange() const {
+  const Epoch horizon = Horizon();
+  std::optional<EpochRange> range = pending_.FirstIn({.first = Epoch(0), .limit = horizon});
+  if (!range) return std::nullopt;
+  while (const auto next = pending_.FirstIn({.first = range->limit, .limit = horizon})) {
+    if (!AreClose(*range, *next)) break;
+    range->limit = next->limit;
   }
   return range;
 }
 
+EpochRange Tail::NextRange() const {
+  const std::optional<EpochRange> pending = PendingRange();
+  const std::optional<EpochRange> wanted = marks_ ? marks_->Wanted() : std::nullopt;
+  if (!wanted) return pending.value_or(EpochRange());
+  if (!pending) return *wanted;
+  const auto& [older, newer] =
+      std::minmax(*pending, *wanted,
+                  [](const EpochRange& a, const EpochRange& b) { return a.first < b.first; });
+  if (!AreClose(older, newer)) return older;
+  return {.first = older.first, .limit = std::max(older.limit, newer.limit)};
+}
+
 void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant now, Epoch second) {
   const Epoch last = polled_at_.value_or(second);
-  if (polled_at_ && pending_.empty()) {
+  if (polled_at_ && !PendingRange()) {
     ShrinkWindow(SecondsBefore(last, std::max(kWindowSeconds, limits_.look_back_seconds)));
     // All were listed: the names that are left are of other types, or of commits that failed.
     if (named_count_ + unread_.size() > limits_.max_remembered / 2) {
@@ -119,6 +162,7 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
         "the change log has a gap, because {}: late events for the time before {} may be missing",
         gap, TextOfTime(static_cast<std::int64_t>(window_first_.value()) * kSecondUs)));
   }
+  pending_.Erase({.first = ceiling_, .limit = kEveryEpoch.limit});
   polled_at_ = second;
   poll_at_ = now + kPollInterval;
   has_listed_ = false;
@@ -162,13 +206,27 @@ void Tail::AddChanges(const BucketChanges& changes) {
 std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   EpochRange listed = NextRange();
   listed.limit = std::min(listed.limit, page.next_from.value_or(listed.limit));
+  if (marks_) {
+    marks_->HandleList({.range = listed,
+                        .partial = page.partial,
+                        .watermarks = page.watermarks,
+                        .idle_dcs = page.idle_dcs,
+                        .second = polled_at_.value_or(Epoch()),
+                        .asked_at = asked_at_,
+                        .answered_at = page.answered_at},
+                       &notices_);
+  }
+  const Epoch horizon = Horizon();
+  listed.limit = std::min(listed.limit, horizon);
   pending_.Erase(listed);
   if (page.partial && !was_partial_) notices_.emplace_back(kPartialWarning);
   was_partial_ = page.partial;
   has_listed_ = true;
-  has_caught_up_ = has_caught_up_ || listed.limit >= Epoch(kMaxEpoch);
+  has_caught_up_ = has_caught_up_ || listed.limit >= Epoch(kMaxEpoch) ||
+                   (marks_ && !marks_->Wanted() && !PendingRange());
   std::vector<ChunkInfo> fresh;
   for (const Second& second : page.seconds) {
+    if (second.epoch >= horizon) break;
     const std::span removed(
         std::ranges::lower_bound(page.removed, second.epoch, {}, &ChunkKey::epoch),
         std::ranges::upper_bound(page.removed, second.epoch, {}, &ChunkKey::epoch));
@@ -181,11 +239,25 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
        named != named_.end() && named->first < listed.limit; named = named_.erase(named)) {
     named_count_ -= named->second.size();
   }
-  while (window_.size() > limits_.max_remembered / 2 && window_seconds_.size() > 1 &&
-         window_seconds_.begin()->first < listed.limit) {
+  FitWindow(listed.limit);
+  return fresh;
+}
+
+std::optional<TailMark> Tail::TakeMark(std::optional<Epoch> unread) {
+  if (!marks_) return std::nullopt;
+  const std::optional<TailMark> mark = marks_->Take(unread.value_or(kEveryEpoch.limit));
+  if (mark) FitWindow(marks_->unmarked());
+  return mark;
+}
+
+// Frees memory by moving seconds before `limit` out of the window.
+void Tail::FitWindow(Epoch limit) {
+  if (marks_) limit = std::min(limit, marks_->unmarked());
+  const std::size_t least_seconds = marks_ ? 0 : 1;
+  while (IsWindowFull() && window_seconds_.size() > least_seconds &&
+         window_seconds_.begin()->first < limit) {
     ShrinkWindow(Epoch(window_seconds_.begin()->first.value() + 1));
   }
-  return fresh;
 }
 
 // The remainder of a chunk is new only if the chunk itself was new, and was never printed.
@@ -223,6 +295,7 @@ void Tail::HandleRemoved(const ChunkKey& chunk) {
   earlier_outside_.erase(hash);
   unread_.insert(hash);
   again_.Add(OnlySecond(chunk.epoch));
+  if (marks_) marks_->Reopen(chunk.epoch);
 }
 
 bool Tail::IsSeen(std::uint64_t hash) const {
@@ -242,6 +315,7 @@ void Tail::RememberOutside(std::uint64_t hash) {
 
 // A slow replica may name a chunk after its second has left the window.
 void Tail::ShrinkWindow(Epoch first) {
+  if (marks_) first = std::min(first, marks_->unmarked());
   window_first_ = std::max(window_first_, first);
   first_after_gap_ = std::max(first_after_gap_, first);
   while (!window_seconds_.empty() && window_seconds_.begin()->first < window_first_) {

@@ -17,6 +17,7 @@
 #include "base/model/epoch_set.h"
 #include "base/time/clock.h"
 #include "feed/missed_seconds.h"
+#include "feed/tail_marks.h"
 #include "feed/tail_position.h"
 
 namespace carillon {
@@ -28,6 +29,13 @@ struct TailLimits {
   std::size_t max_remembered = 1'000'000;  // chunks; about 100 bytes each
 };
 
+// What a reader of marks asks for.
+struct MarkOptions {
+  std::string dc = {};              // of the reader's filter; empty: all
+  std::optional<Epoch> to = {};     // only the seconds from the first one up to here, exclusive
+  bool waits_for_complete = false;  // no chunk is printed before its second is complete
+};
+
 // Decides which seconds a tail (`carillon tail`, or the HTTP API's FollowStream) lists, and which
 // of their chunks it prints: first those already stored from the second `from` on, and then each
 // chunk that a writer adds, of any age. No event is printed twice.
@@ -35,6 +43,9 @@ struct TailLimits {
 // The tail remembers every chunk of a *window* of recent seconds, so any other chunk there is new.
 // In an older second a chunk is new only if the change log names it. After a gap in the log the
 // tail lists the window again, and gives a notice about the older seconds.
+//
+// With MarkOptions, the tail also gives marks (TailMarks). The window then keeps every second
+// without a mark. While those fill the memory, the tail waits for complete seconds.
 //
 // The caller does what Next says, and reads the chunks that HandlePage returns before it calls Next
 // again. After an error it just calls Next again. Pure. One caller at a time.
@@ -44,21 +55,23 @@ class Tail {
   static constexpr std::uint64_t kWindowSeconds = 600;
 
   // If `from` is after `now`, nothing before `from` is printed.
-  Tail(Epoch from, Epoch now, TailLimits limits);
+  Tail(Epoch from, Epoch now, TailLimits limits, const std::optional<MarkOptions>& marks = {});
   // Continues another tail. It misses no chunk without a notice, but may print chunks again: those
-  // around the position, and after a gap in the log those of the other tail's window.
-  Tail(const TailPosition& position, TailLimits limits);
+  // around the position, and after a gap in the log those of the other tail's window. If
+  // that tail gave marks, this one prints all chunks after the last mark again.
+  Tail(const TailPosition& position, TailLimits limits,
+       const std::optional<MarkOptions>& marks = {});
   // Requires: the chunks that HandlePage returned are printed. nullopt: there is none right now.
   std::optional<TailPosition> Position() const;
 
   enum class Step : std::uint8_t {
     kPoll,  // call ListChanges with cursor(), then HandleChanges
     kList,  // call ListSeconds with NextRange(), then HandlePage
-    kWait,  // until poll_at()
+    kWait,  // until wake_at()
   };
-  Step Next(Instant now) const;
+  Step Next(Instant now);
   const std::string& cursor() const { return cursor_; }
-  Instant poll_at() const { return poll_at_; }
+  Instant wake_at() const;
   // Requires: Next said kList.
   EpochRange NextRange() const;
 
@@ -71,6 +84,10 @@ class Tail {
     std::span<const ChunkKey> removed;
     std::optional<Epoch> next_from;
     bool partial;  // gives a notice, unless the page before was partial too
+    // Marks need the rest.
+    std::span<const std::pair<std::string, Epoch>> watermarks = {};
+    std::span<const std::string> idle_dcs = {};
+    Instant answered_at = {};
   };
   // Takes the first page of the ListSeconds response for NextRange(). Returns the chunks to print,
   // sorted by time.
@@ -78,6 +95,12 @@ class Tail {
   // Call it if a chunk that HandlePage returned was removed before it could be read. If a deletion
   // has put its other events into a new chunk, the tail prints that chunk.
   void HandleRemoved(const ChunkKey& chunk);
+
+  // Returns the next mark, if one is due. `unread`: the oldest second of the chunks that HandlePage
+  // returned and that are not printed yet. Call it until it returns nullopt.
+  std::optional<TailMark> TakeMark(std::optional<Epoch> unread);
+  // Whether the tail has given the last mark before MarkOptions::to.
+  bool has_ended() const { return marks_ && marks_->has_ended(); }
 
   // The oldest second whose events the tail may have yet to print. nullopt: it has not begun.
   std::optional<Epoch> OldestUnread() const;
@@ -92,6 +115,10 @@ class Tail {
  private:
   using Hashes = std::unordered_set<std::uint64_t>;  // ChunkKeyHash
 
+  void BeginMarks(const std::optional<MarkOptions>& marks);
+  bool IsWindowFull() const { return window_.size() > limits_.max_remembered / 2; }
+  Epoch Horizon() const;
+  std::optional<EpochRange> PendingRange() const;
   std::string_view CauseOfGap(const BucketChanges& changes) const;
   void AddChanges(const BucketChanges& changes);
   bool IsNew(const ChunkKey& chunk, std::span<const ChunkKey> removed);
@@ -99,12 +126,17 @@ class Tail {
   bool IsSeen(std::uint64_t hash) const;
   void Remember(Epoch epoch, std::uint64_t hash);
   void RememberOutside(std::uint64_t hash);
+  void FitWindow(Epoch limit);
   void ShrinkWindow(Epoch first);
 
   const TailLimits limits_;
-  const Epoch floor_;  // nothing before it is wanted
+  const Epoch floor_;                  // nothing before it is wanted
+  Epoch ceiling_ = kEveryEpoch.limit;  // nor anything from here on
+  std::optional<TailMarks> marks_;
+  bool waits_for_complete_ = false;
   std::string cursor_;
   Instant poll_at_;
+  Instant asked_at_;                // of the last step
   std::optional<Epoch> polled_at_;  // nullopt: never
   bool has_listed_ = false;         // since the last poll
   bool has_caught_up_ = false;

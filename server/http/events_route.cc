@@ -42,6 +42,21 @@ StatusOr<EventLines> ParseLines(const QueryString& parameters, const BucketPrope
   return lines;
 }
 
+// Requires: the rest of `order` is parsed.
+Status ParseMarks(const QueryString& parameters, EventsOrder* order) {
+  if (!order->follows || !order->lines.with_key) {
+    return InvalidArgument("marks=1 needs follow=1 and with=key");
+  }
+  order->with_notices = order->lines.checks_events = true;
+  order->marks = {.dc = order->range.filter.dc};
+  if (!parameters.Find("to")) return OkStatus();
+  const EpochRange& range = order->range.range;
+  order->marks->to = range.limit;
+  if (range.limit > (order->resumes ? Epoch(0) : range.first)) return OkStatus();
+  return InvalidArgument("to ({}) is not after from ({}), which is now by default", range.limit,
+                         range.first);
+}
+
 }  // namespace
 
 StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds,
@@ -49,7 +64,7 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   ASSIGN_OR_RETURN(const QueryString parameters,
                    QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type",
                                               "subtype", "limit", "partial", "where", "with",
-                                              "follow", "notices", "strict", "cursor"}));
+                                              "follow", "notices", "strict", "cursor", "marks"}));
   ASSIGN_OR_RETURN(RangeParameters range, ParseRange(parameters, now_seconds));
   EventsOrder order;
   const auto warnings = std::make_shared<std::vector<std::string>>();
@@ -86,11 +101,14 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   }
   // What is left of them after a condition, the node cannot know.
   if (order.lines.where == nullptr) order.range.max_events = order.max_events;
+  if (order.follows && !parameters.Find("from")) order.range.range.first = Epoch(now_seconds);
+  ASSIGN_OR_RETURN(const bool with_marks, parameters.Flag("marks"));
+  if (with_marks) RETURN_IF_ERROR(ParseMarks(parameters, &order));
   if (!order.follows) return order;
-  for (const char* name : {"to", "partial", "strict"}) {
-    if (parameters.Find(name)) return InvalidArgument("{} has no meaning with follow", name);
+  for (const std::string_view name : {"to", "partial", "strict"}) {
+    if (!parameters.Find(name) || (with_marks && name == "to")) continue;
+    return InvalidArgument("{} has no meaning with follow", name);
   }
-  if (!parameters.Find("from")) order.range.range.first = Epoch(now_seconds);
   return order;
 }
 
@@ -114,6 +132,7 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                                              .with_notices = order->with_notices,
                                                              .with_cursors = order->with_cursors,
                                                              .resumes = std::move(order->resumes),
+                                                             .marks = std::move(order->marks),
                                                              .trace = request.visit.trace},
                                        std::move(permit));
     return reply(std::move(response));

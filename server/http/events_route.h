@@ -6,13 +6,14 @@
 #include <string_view>
 #include <vector>
 
+#include "feed/tail.h"
 #include "feed/tail_position.h"
 #include "query/events/event_lines.h"
 #include "ring/state/cluster_state.h"
 #include "server/http/router.h"
 
-// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices&cursor&strict:
-// the events of a range as NDJSON, or, with follow=1, new ones until the client goes.
+// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices&cursor&marks
+// &strict: the events of a range as NDJSON, or, with follow=1, new ones until the client goes.
 namespace carillon {
 
 inline constexpr std::uint64_t kDefaultRangeSeconds = 300;
@@ -25,6 +26,7 @@ struct EventsOrder {
   bool with_notices = false;
   bool with_cursors = false;
   std::optional<TailPosition> resumes = {};
+  std::optional<MarkOptions> marks = {};
   bool is_strict = false;  // as of EventStream::Wishes
   // Those of `lines.where`, which adds them while it is used.
   std::shared_ptr<const std::vector<std::string>> warnings = {};

@@ -46,8 +46,8 @@ Bytes RemainderLine(const ChunkKey& chunk, const std::vector<ChunkKey>& removed)
 
 Tail TailOf(const FollowStream::Request& request, Epoch now) {
   const TailLimits limits{.max_remembered = FollowStream::kMaxRemembered};
-  return request.resumes ? Tail(*request.resumes, limits)
-                         : Tail(request.range.range.first, now, limits);
+  return request.resumes ? Tail(*request.resumes, limits, request.marks)
+                         : Tail(request.range.range.first, now, limits, request.marks);
 }
 
 }  // namespace
@@ -105,7 +105,7 @@ void FollowStream::BeginStep() {
   const Instant now = context_.clock->Now();
   const Tail::Step step = tail_.Next(now);
   if (step == Tail::Step::kWait) {
-    context_.poster->PostAfter(tail_.poll_at() - now,
+    context_.poster->PostAfter(tail_.wake_at() - now,
                                [inbox = inbox_] { inbox->Put(std::nullopt); });
     return;
   }
@@ -145,7 +145,10 @@ void FollowStream::Take(const Answer& answer) {
   const std::vector<ChunkInfo> fresh = tail_.HandlePage({.seconds = page.seconds,
                                                          .removed = page.removed,
                                                          .next_from = page.next_from,
-                                                         .partial = page.partial});
+                                                         .partial = page.partial,
+                                                         .watermarks = page.watermarks,
+                                                         .idle_dcs = page.idle_dcs,
+                                                         .answered_at = context_.clock->Now()});
   chunks_.insert(chunks_.end(), fresh.begin(), fresh.end());
   if (!request_.with_cursors) return;
   for (const ChunkInfo& chunk : fresh) next_lines_ += RemainderLine(chunk.key, page.removed);
@@ -182,6 +185,20 @@ Bytes FollowStream::TakeNotices() {
   return lines;
 }
 
+// The notices come first, because they may say what the marked seconds lack.
+Bytes FollowStream::TakeMarks() {
+  if (!request_.marks || !sent_at_) return {};
+  Bytes lines = TakeNotices();
+  const auto unread = chunks_.empty() ? std::nullopt : std::optional(chunks_.front().key.epoch);
+  while (const std::optional<TailMark> mark = tail_.TakeMark(unread)) {
+    JsonWriter json;
+    json.BeginObject().Field("mark", mark->epoch.value());
+    if (!mark->is_sealed) json.Key("unsealed").Bool(true);
+    lines += json.EndObject().Take() + "\n";
+  }
+  return lines;
+}
+
 Bytes FollowStream::TakeCursor() {
   const Instant now = context_.clock->Now();
   if (!request_.with_cursors || now < cursor_due_) return {};
@@ -210,6 +227,8 @@ BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
         return PieceOfText(MemberLine("notice", skipped));
     }
     if (request_.range.max_events > 0 && events_left_ == 0) return Plain(Kind::kEnd);
+    if (Bytes marks = TakeMarks(); !marks.empty()) return PieceOfText(std::move(marks));
+    if (tail_.has_ended()) return Plain(Kind::kEnd);
     if (!chunks_.empty()) {
       if (!next_lines_.empty()) return PieceOfText(std::exchange(next_lines_, {}));
       ReadChunks();

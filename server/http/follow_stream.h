@@ -37,7 +37,9 @@ class FollowStream final : public BodyStream {
     // If set, the stream has lines {"cursor":"..."}: first of all, and then at most once a second.
     bool with_cursors = false;
     std::optional<TailPosition> resumes = {};  // replaces `range.first`
-    NodeLoop::TraceRef trace = {};             // as NodeLoop::Open
+    // If set, the stream has lines {"mark":EPOCH}, and ends after the last one.
+    std::optional<MarkOptions> marks = {};
+    NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
   };
   // `context` and all that it names outlive it.
   FollowStream(const RouteContext& context, Request request, Lease permit);
@@ -52,6 +54,7 @@ class FollowStream final : public BodyStream {
   void Take(const Answer& answer);
   void ReadChunks();
   Bytes TakeNotices();
+  Bytes TakeMarks();
   Bytes TakeCursor();
 
   const RouteContext& context_;

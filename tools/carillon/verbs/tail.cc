@@ -7,6 +7,7 @@
 #include "base/time/moment.h"
 #include "client/chunk_decoder.h"
 #include "feed/tail.h"
+#include "feed/whole_seconds.h"
 #include "query/events/event_filter.h"
 #include "tools/carillon/event_question.h"
 #include "tools/carillon/log_columns.h"
@@ -22,7 +23,7 @@ namespace carillon {
 namespace {
 
 // A node that answers may be unable to read a chunk for a while. After so many attempts in a row,
-// such chunks are reported and skipped.
+// such chunks are reported and skipped. A reader of complete seconds keeps waiting.
 constexpr std::uint64_t kMaxFailedReads = 40;
 // Values of one call: a few hundred MB at most, whatever the chunks' size.
 constexpr std::size_t kMaxKeysPerCall = 64;
@@ -32,6 +33,7 @@ struct TailOptions {
   std::uint64_t look_back = TailLimits{}.look_back_seconds;
   std::string run_for;
   bool with_second = false;
+  bool complete = false;
   std::string where;
   std::string grep;
 };
@@ -44,8 +46,11 @@ const VerbText kTailText = {
         "Prints the stored events from now, or from --from, and then each event that is added.\n"
         "Late events of any age are printed too. No event is printed twice. While the nodes are\n"
         "unreachable, the command waits for them.\n\n"
+        "With --complete, it prints each second as one line of JSON when all writers have\n"
+        "finished that second. Late events follow in lines with \"late\":true.\n\n"
         "  carillon tail --type WEB\n"
-        "  carillon tail --from -5m --for 60 | jq -c .type",
+        "  carillon tail --from -5m --for 60 | jq -c .type\n"
+        "  carillon tail --complete | jq -c '[.second, (.events | length)]'",
 };
 
 // Does what a Tail says, through a client, and prints.
@@ -64,15 +69,16 @@ class TailPrinter {
     StopSignal stop;
     bool has_begun = false;
     Status last;
-    while (!stop.IsRaised()) {
+    while (!stop.IsRaised() && !tail_.has_ended()) {
       const Instant now = SystemClock().Now();
       const bool is_done = tail_.has_caught_up() && chunks_.empty();
       if (now >= end && (is_done || !last.ok())) return last;
       if (chunks_.empty() && tail_.Next(now) == Tail::Step::kWait) {
-        stop.WaitUntil(std::min(end, tail_.poll_at()));
+        stop.WaitUntil(std::min(end, tail_.wake_at()));
         continue;
       }
       const Status status = TakeStep(now);
+      RETURN_IF_ERROR(PrintSeconds());
       RETURN_IF_ERROR(session_->out().Flush());
       if (!status.ok() && (!has_begun || !IsRetryable(status))) return status;
       if (!status.ok() && last.ok())
@@ -87,6 +93,7 @@ class TailPrinter {
 
   void SetFilter(std::unique_ptr<EventFilter> events) { events_ = std::move(events); }
   void AddSecond() { with_second_ = std::make_unique<WithSecond>(); }
+  void PrintWholeSeconds(Epoch first) { seconds_ = std::make_unique<WholeSeconds>(first); }
   std::uint64_t failures() const { return failures_; }
 
  private:
@@ -112,7 +119,10 @@ class TailPrinter {
     for (ChunkInfo& chunk : tail_.HandlePage({.seconds = page.seconds,
                             .removed = page.removed,
                             .next_from = page.next_from,
-                            .partial = page.partial})) {
+                            .partial = page.partial,
+                            .watermarks = page.watermarks,
+                            .idle_dcs = page.idle_dcs,
+                            .answered_at = SystemClock().Now()})) {
       chunks_.push_back(std::move(chunk.key));
     }
     return OkStatus();
@@ -141,20 +151,42 @@ class TailPrinter {
                                          if (printed.ok()) printed = Print(key, std::move(value));
                                          if (printed.ok()) chunks_.pop_front();
                                        }));
+    // No later second can be printed before that one is listed again, so none is read.
+    if (std::exchange(has_met_removal_, false) && seconds_ != nullptr) {
+      for (const ChunkKey& key : std::exchange(chunks_, {})) tail_.HandleRemoved(key);
+    }
     return printed;
+  }
+
+  Status PrintSeconds() {
+    if (seconds_ == nullptr) return OkStatus();
+    RETURN_IF_ERROR(session_->out().Write(seconds_->TakeLate()));
+    const auto unread = chunks_.empty() ? std::nullopt : std::optional(chunks_.front().epoch);
+    while (const std::optional<TailMark> mark = tail_.TakeMark(unread)) {
+      RETURN_IF_ERROR(session_->out().Write(seconds_->Take(*mark)));
+    }
+    return OkStatus();
   }
 
   Status Print(const ChunkKey& key, StatusOr<Bytes> value) {
     if (SaysRemoved(value.status())) {
       tail_.HandleRemoved(key);
+      has_met_removal_ = true;
       return OkStatus();
     }
     if (value.ok()) value = decoder_.Decode(key, *value);
-    if (IsRetryable(value.status()) && ++failed_reads_ < kMaxFailedReads) return value.status();
+    if (IsRetryable(value.status()) && (seconds_ != nullptr || ++failed_reads_ < kMaxFailedReads)) {
+      return value.status();
+    }
     if (value.ok()) failed_reads_ = 0;
     if (value.ok() && events_ != nullptr) value = events_->Choose(key, *value);
     if (value.ok() && with_second_ != nullptr) value = with_second_->AddTo(key, *value);
-    if (value.ok()) return out_.Write(*value, key);
+    if (value.ok() && seconds_ == nullptr) return out_.Write(*value, key);
+    if (value.ok()) {
+      seconds_->Add(key.epoch, *value);
+      return OkStatus();
+    }
+    if (seconds_ != nullptr) seconds_->AddUnreadable(key.epoch);
     ++failures_;
     PrintError(fmt::format("{}: {}", ToString(key), Explain(value.status())));
     return OkStatus();
@@ -169,9 +201,22 @@ class TailPrinter {
   std::deque<ChunkKey> chunks_;              // listed, and not yet printed
   std::unique_ptr<EventFilter> events_;      // nullptr: all
   std::unique_ptr<WithSecond> with_second_;  // nullptr: events stay as they are
+  std::unique_ptr<WholeSeconds> seconds_;    // nullptr: events are printed as they come
+  bool has_met_removal_ = false;             // in this call of PrintChunks
   std::uint64_t failed_reads_ = 0;           // in a row
   std::uint64_t failures_ = 0;
 };
+
+// nullopt: without --complete.
+StatusOr<std::optional<MarkOptions>> MarksOf(const TailOptions& options, Epoch from, Epoch now) {
+  std::optional<MarkOptions> marks;
+  if (options.complete) marks = {.dc = options.range.dc, .waits_for_complete = true};
+  if (options.range.to.empty()) return marks;
+  if (!marks) return InvalidArgument("--to needs --complete; --for ends any tail");
+  ASSIGN_OR_RETURN(marks->to, ParseMoment("--to", options.range.to, now, Edge::kLimit));
+  if (marks->to > from) return marks;
+  return InvalidArgument("--to is not after --from, which is now by default");
+}
 
 Outcome RunTail(Session* session, const TailOptions& options) {
   const Epoch now = Now();
@@ -180,6 +225,7 @@ Outcome RunTail(Session* session, const TailOptions& options) {
     ASSIGN_OR_USAGE(from, ParseMoment("--from", options.range.from, now));
   }
   ASSIGN_OR_USAGE(const Filter filter, options.range.MakeFilter());
+  ASSIGN_OR_USAGE(const std::optional<MarkOptions> marks, MarksOf(options, from, now));
   Instant end = Instant::max();
   if (!options.run_for.empty()) {
     ASSIGN_OR_USAGE(const double seconds, ParseSecondsArgument("--for", options.run_for));
@@ -188,7 +234,8 @@ Outcome RunTail(Session* session, const TailOptions& options) {
   }
   ASSIGN_OR_RETURN(Client* const client, session->client());
   TailPrinter printer(session, client, filter,
-                      Tail(from, now, {.look_back_seconds = options.look_back}));
+                      Tail(from, now, {.look_back_seconds = options.look_back}, marks));
+  if (marks) printer.PrintWholeSeconds(from);
   if (options.with_second) printer.AddSecond();
   ASSIGN_OR_RETURN(const std::string condition,
                    ConditionForBucket(session, session->options.bucket,
@@ -212,6 +259,9 @@ void AddTail(CommandParser* parser, Session* session) {
   auto options = std::make_shared<TailOptions>();
   Command verb = parser->root().AddVerb(kTailText);
   verb.Value("--from", &options->range.from, "first second (now)");
+  verb.Flag("--complete", &options->complete, "print each second as one line when it is complete");
+  verb.Value("--to", &options->range.to,
+             "with --complete: end when the seconds before this time are printed");
   AddFilter(&verb, &options->range);
   verb.TimeSpan(
       "--look-back", &options->look_back,

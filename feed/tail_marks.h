@@ -1,0 +1,98 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time/clock.h"
+
+namespace carillon {
+
+// A promise that a tail has delivered every punctual event up to and including `epoch`.
+struct TailMark {
+  Epoch epoch;
+  bool is_sealed = true;  // false: no writer was live, and the mark follows the clock
+  friend bool operator==(const TailMark&, const TailMark&) = default;
+};
+
+// Decides up to which second a Tail may give a mark, and when it lists to find that out.
+//
+// A second is complete when the watermark of each dc with a live writer has reached it. As for an
+// export, a dc without a live writer holds nothing back. If no dc has one, the reader gets a
+// notice, and a second counts as complete when it has settled (base/model/settled.h).
+//
+// A mark needs a list of its seconds that is not partial, and is not older than the watermark. So
+// a mark does not depend on the change log.
+//
+// No log reports a seal, and only some nodes hear it. The watermark therefore comes from lists of
+// the first incomplete second: four a second, and more around the time at which the next advance
+// is due. Pure. One caller at a time.
+class TailMarks {
+ public:
+  static constexpr Duration kSlowInterval = std::chrono::milliseconds(250);
+  static constexpr Duration kFastInterval = std::chrono::milliseconds(25);
+  // The reader gets a notice when a dc's live writers are this far behind.
+  static constexpr std::uint64_t kLagNoticeSeconds = 60;
+
+  // Gives marks for `range`. If `dc` is not empty, only its writers count.
+  TailMarks(EpochRange range, std::string dc);
+
+  // The first second without a mark.
+  Epoch unmarked() const { return unmarked_; }
+  // The seconds before this one were listed when they were complete.
+  Epoch listed() const { return listed_; }
+  bool has_ended() const { return unmarked_ >= limit_; }
+
+  void HandleTime(Instant now);
+  // What to list now. nullopt: nothing before list_at().
+  std::optional<EpochRange> Wanted() const;
+  Instant list_at() const { return listed_ < limit_ ? list_at_ : Instant::max(); }
+
+  struct List {
+    EpochRange range;  // that the page covers
+    bool partial = false;
+    std::span<const std::pair<std::string, Epoch>> watermarks;
+    std::span<const std::string> idle_dcs;
+    Epoch second;  // of the wall clock, before the request
+    Instant asked_at;
+    Instant answered_at;
+  };
+  // Takes each list of the tail, also one that Wanted did not ask for.
+  void HandleList(const List& list, std::vector<std::string>* notices);
+  // A chunk of this second was listed, but not delivered. The second needs another list.
+  void Reopen(Epoch epoch);
+
+  // Returns the next mark before the second `unread`, if there is one.
+  std::optional<TailMark> Take(Epoch unread);
+
+ private:
+  void HandleWatermarks(const List& list, std::vector<std::string>* notices);
+  void HandleNoWriter(const List& list, std::vector<std::string>* notices);
+  void HandleSealed(Epoch limit, Instant now);
+  Instant NextListAt(const List& list) const;
+
+  const Epoch limit_;
+  const std::string dc_;
+  // These three are limits of ranges, and ascend.
+  Epoch unmarked_;
+  Epoch listed_;
+  Epoch complete_;
+  Epoch sealed_;  // the first second that the watermarks do not cover
+
+  std::set<std::string> idle_dcs_;     // in the last list
+  std::optional<Instant> idle_since_;  // of all dcs
+  bool told_of_no_writer_ = false;
+  bool told_of_lag_ = false;
+
+  bool is_due_ = true;
+  Instant list_at_;
+  Instant advance_at_;  // the earliest time at which the watermark is likely to advance
+};
+
+}  // namespace carillon
