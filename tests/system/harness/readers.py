@@ -94,14 +94,14 @@ def await_events(reading, numbers):
     return Outcome(numbers=list(numbers()), goes_on=True)
 
 
-def follow_command(reading, name, *arguments):
+def follow_command(reading, name, *arguments, numbers_of=None):
     with open(reading.path(name), "wb") as output:
         child = reading.test.spawn(programs.CLI, "--endpoint", reading.node.grpc, *arguments,
                                    stdout=output, stderr=subprocess.DEVNULL)
 
     def numbers():
         with open(reading.path(name), "rb") as output:
-            return numbers_in(output.read().rpartition(b"\n")[0])
+            return (numbers_of or numbers_in)(output.read().rpartition(b"\n")[0])
 
     outcome = await_events(reading, numbers)
     outcome.error = "" if child.poll() is None else f"exit code {child.returncode}"
@@ -167,6 +167,14 @@ def delete_preview_where(reading):
 @way("tail", "ListChanges", "GET /v1/changes")
 def tail(reading):
     return follow_command(reading, "tail", "tail", "--from", reading.first)
+
+
+@way()
+def tail_complete(reading):
+    def numbers_of(text):
+        return [event["n"] for line in text.splitlines() for event in json.loads(line)["events"]]
+    return follow_command(reading, "complete", "tail", "--complete", "--from", reading.first,
+                          numbers_of=numbers_of)
 
 
 @way("consume", "TakeBatches")
@@ -435,6 +443,12 @@ def follow_in_python(reading, events_of):
 @way("Client.follow")
 def python_follow(reading):
     return follow_in_python(reading, lambda client: client.follow(reading.first))
+
+
+@way("Client.follow_seconds")
+def python_follow_seconds(reading):
+    return follow_in_python(reading, lambda client: (
+        event for second in client.follow_seconds(reading.first) for event in second.events))
 
 
 @way("Client.consumer")
