@@ -6,7 +6,6 @@ import http.client
 import itertools
 import json
 import pathlib
-import re
 import subprocess
 import sys
 import threading
@@ -15,12 +14,7 @@ import time
 from harness import complete_seconds, http_client, programs
 
 LOGGER = pathlib.Path(programs.REPOSITORY, "docs/examples/logger.py")
-
-
-def program_of(page, word):
-    text = pathlib.Path(programs.REPOSITORY, "docs/using", page).read_text(encoding="utf-8")
-    (program,) = (one for one in re.findall(r"```python\n(.*?)```", text, re.S) if word in one)
-    return program
+FEEDER = LOGGER.with_name("feeder.py")
 
 
 class Ledger:
@@ -33,8 +27,7 @@ class Ledger:
         test.addCleanup(self.abandoned.set)
         self.output = pathlib.Path(test.root, "fed")
         with self.output.open("wb") as file:
-            test.spawn(sys.executable, "-c", program_of("READING.md", "cursor"), *nodes,
-                       stdout=file)
+            test.spawn(sys.executable, FEEDER, *nodes, stdout=file)
         self.logger = test.spawn(sys.executable, LOGGER, *nodes, stdin=subprocess.PIPE, text=True)
         self.ways = [self.line, self.blob, self.post, *([self.with_id] if collectors else [])]
         self.senders = []
@@ -90,7 +83,8 @@ class Ledger:
         self.twice(self.collectors, "POST", "/v1/events", event)
 
     def fed(self):
-        return [json.loads(line)["id"] for line in self.output.read_bytes().split(b"\n")[:-1]]
+        return [event["id"] for line in self.output.read_bytes().split(b"\n")[:-1]
+                for event in json.loads(line)["events"]]
 
     def await_progress(self):
         """Waits until the feeder has printed a further event of each sender."""

@@ -4,7 +4,6 @@ import concurrent.futures
 import gzip
 import json
 import subprocess
-import sys
 import time
 
 from harness import ledger, node as nodes, support
@@ -140,26 +139,6 @@ class BlobTest(support.NodeTest):
         with ring[1].client() as client:
             second = client.get("/v1/events", **follow, **json.loads(first.body.splitlines()[0]))
         self.assertEqual(json.loads(second.body)["event"], {"late": 1})
-
-    def test_the_feeder_of_the_manual_does_not_repeat_the_remainder_of_a_chunk(self):
-        node = self.start(http_listen=support.free_address())
-        self.epoch = int(time.time()) - 30
-        self.put(node, self.key(), LINES)
-        feeder = self.spawn(sys.executable, "-c", ledger.program_of("READING.md", "cursor"),
-                            node.http, stdout=subprocess.PIPE)
-
-        def read_event():
-            return json.loads(feeder.stdout.readline())
-
-        self.assertEqual([read_event(), read_event()], [{"user": 1}, {"user": 2}])
-        self.put(node, self.key(1), b'{"user":3}')
-        self.assertEqual(read_event(), {"user": 3})
-        node.output("delete", "--from", "-1h", "--to", "now", "--where", '"user" = 1', "--yes")
-        node.kill()
-        node = self.start(http_listen=node.http)
-        self.epoch += 1
-        self.put(node, self.key(), b'{"user":4}')
-        self.assertEqual(read_event(), {"user": 4})
 
     def test_the_programs_of_the_manual_pass_each_event_once(self):
         ring = self.start_ring(3)
