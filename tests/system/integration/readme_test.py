@@ -174,7 +174,7 @@ exec setpriv --pdeathsig KILL {program} "$@"
         self.start_as_in_the_tutorial("carillond", "node2", "ring plan", "ring commit")
         self.type("quickstart=$(jobs -p); disown -a")
         steps = list(tutorial_steps("README.md"))
-        self.assertEqual(len(steps), 7)
+        self.assertEqual(len(steps), 8)
         for commands, shown in steps:
             printed = self.type(commands)
             self.assert_shown(shown, printed, commands)
