@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The time from the last logger's seal of a second to a reader's mark.
 
-    tests/bench/mark_delay.py [--loggers 40 1000] [--seconds 45]
+    tests/bench/mark_delay.py [--loggers 40 1000] [--seconds 40]
 
 Three nodes run on loopback, and each has one HTTP reader of marks. Every logger keeps a connection,
 and sends each second as a blob of one event with a seal, at a random time in the first 0.4 s after
@@ -112,7 +112,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--loggers", type=int, nargs="+", default=[40, 1000])
-    parser.add_argument("--seconds", type=int, default=45)
+    parser.add_argument("--seconds", type=int, default=40)
     options = parser.parse_args()
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
