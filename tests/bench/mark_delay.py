@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """The time from the last logger's seal of a second to a reader's mark.
 
-    tests/bench/mark_delay.py [--loggers 40 1000] [--seconds 40]
+    tests/bench/mark_delay.py [--loggers 40 1000] [--chunks 200] [--seconds 40]
 
 Three nodes run on loopback, and each has one HTTP reader of marks. Every logger keeps a connection,
-and sends each second as a blob of one event with a seal, at a random time in the first 0.4 s after
-that second. The last logger comes up to 0.2 s later, and in every other second its blob is empty.
+and seals each second with a blob, at a random time in the first 0.4 s after that second. The blobs
+of --chunks loggers have one event, and the others are empty. The last logger comes up to 0.2 s
+later, and its blob is empty in every other second.
 The time runs from the last response to a seal. Each reader checks the events before each mark.
 """
 
@@ -32,8 +33,8 @@ async def connect(node: Node) -> tuple[asyncio.StreamReader, asyncio.StreamWrite
 
 
 class Run:
-    def __init__(self, nodes: list[Node], loggers: int) -> None:
-        self.nodes, self.loggers = nodes, loggers
+    def __init__(self, nodes: list[Node], loggers: int, chunks: int) -> None:
+        self.nodes, self.loggers, self.chunks = nodes, loggers, min(chunks, loggers)
         self.sealed_at: dict[int, float] = {}
         self.sent: collections.Counter[int] = collections.Counter()
         self.marked_at: list[tuple[int, float]] = []
@@ -66,7 +67,7 @@ class Run:
             delay = (SPREAD_SECONDS + random.uniform(0, LAST_SECONDS) if is_last
                      else random.uniform(0, SPREAD_SECONDS))
             await asyncio.sleep(epoch + 1 + delay - time.time())
-            body = b"" if is_last and epoch % 2 else b'{"page":"/"}\n'
+            body = b"" if number >= self.chunks or is_last and epoch % 2 else b'{"page":"/"}\n'
             self.sent[epoch] += bool(body)
             await self.put(link, number, epoch, body)
             self.sealed_at[epoch] = time.time()
@@ -84,7 +85,7 @@ class Run:
             if "event" in line:
                 events[line["epoch"]] += 1
             for epoch in range(unmarked, line.get("mark", 0) + 1):
-                if events[epoch] != self.sent[epoch] or events[epoch] < self.loggers - 1:
+                if events[epoch] != self.sent[epoch] or events[epoch] < self.chunks - 1:
                     raise RuntimeError(f"the mark {epoch} came after {events[epoch]} events")
                 self.marked_at.append((epoch, time.time()))
                 unmarked = epoch + 1
@@ -112,13 +113,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--loggers", type=int, nargs="+", default=[40, 1000])
+    parser.add_argument("--chunks", type=int, default=200)
     parser.add_argument("--seconds", type=int, default=40)
     options = parser.parse_args()
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     for loggers in options.loggers:
         with three_nodes() as nodes:
-            asyncio.run(Run(nodes, loggers).measure(options.seconds))
+            asyncio.run(Run(nodes, loggers, options.chunks).measure(options.seconds))
 
 
 if __name__ == "__main__":
