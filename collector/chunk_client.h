@@ -22,9 +22,6 @@ class ChunkClient : public ChunkStore {
   void Claim(const ClaimOrder& order, Duration timeout,
              std::function<void(StatusOr<std::vector<ClaimVerdict>>)> done) override;
   Status CreateBucket(const std::string& name, const BucketChange& properties) override;
-  Epoch CompleteUpTo(const std::string& /*bucket*/, const std::string& /*dc*/) override {
-    return Seal::kNothing;
-  }
 
  protected:
   // UNIMPLEMENTED: it needs a dictionary, which only the ring has.

@@ -35,19 +35,4 @@ Status RingStore::CreateBucket(const std::string& name, const BucketChange& prop
   return client_->CreateBucket(name, properties).status();
 }
 
-// Any page of the bucket says it.
-Epoch RingStore::CompleteUpTo(const std::string& bucket, const std::string& dc) {
-  const Epoch now(WallSeconds(SystemClock().WallNow()));
-  const auto page = client_->ListSeconds({.bucket = bucket,
-                                          .range = {now, Epoch(now.value() + 1)},
-                                          .filter = {.dc = dc},
-                                          .max_chunks = 1,
-                                          .allow_partial = true});
-  if (!page.ok()) return Seal::kNothing;
-  for (const auto& [marked, complete] : page->watermarks) {
-    if (marked == dc) return complete;
-  }
-  return Seal::kNothing;
-}
-
 }  // namespace carillon

@@ -24,7 +24,6 @@ class RingStore final : public ChunkStore {
   void Claim(const ClaimOrder& order, Duration timeout,
              std::function<void(StatusOr<std::vector<ClaimVerdict>>)> done) override;
   Status CreateBucket(const std::string& name, const BucketChange& properties) override;
-  Epoch CompleteUpTo(const std::string& bucket, const std::string& dc) override;
 
  private:
   const std::unique_ptr<Client> client_;

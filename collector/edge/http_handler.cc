@@ -160,6 +160,7 @@ void HttpHandler::ServeAgentStatus(Exchange* exchange) {
   }
   StatusOr<std::string> body = host_->options().agents->Hear(tenant.name, exchange->body);
   if (!body.ok()) return Write(exchange, ProblemAnswer(400, Message(body.status())));
+  host_->options().reception->ExpectChunks(admission);
   Write(exchange, {.content_type = "application/json", .body = *std::move(body)});
 }
 

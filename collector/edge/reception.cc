@@ -234,8 +234,13 @@ void Reception::Keep(const Admission& admission, const EventSource& source, Sent
 AckWish Reception::AckOf(const Tenant& tenant, const EventSource& source) const {
   AckWish ack = ack_;
   if (tenant.ack) ack.level = *tenant.ack;
-  if (source.sends_once || !source.hears_answer) ack.level = AckLevel::kLocal;
+  ack.awaits_announcement = source.hears_answer && !source.sends_once;
+  if (!ack.awaits_announcement) ack.level = AckLevel::kLocal;
   return ack;
+}
+
+void Reception::ExpectChunks(const Admission& admission) const {
+  if (chunks_ != nullptr) chunks_->ExpectChunks(admission.bucket());
 }
 
 void Reception::CountLost(const Admission& admission, std::size_t events) const {

@@ -124,6 +124,8 @@ class Reception {
   // RESOURCE_EXHAUSTED (quota), UNAVAILABLE, INVALID_ARGUMENT (see CheckSentChunk).
   void KeepChunk(const Admission& admission, const EventSource& source, const SentChunk& sent,
                  std::function<void(EdgeOutcome)> done) const;
+  // An agent of this tenant has reported, so its chunks may follow.
+  void ExpectChunks(const Admission& admission) const;
 
  private:
   AckWish AckOf(const Tenant& tenant, const EventSource& source) const;

@@ -33,11 +33,8 @@ class ChunkStore {
   virtual void Claim(const ClaimOrder& order, Duration timeout,
                      std::function<void(StatusOr<std::vector<ClaimVerdict>>)> done) = 0;
 
-  // The next two calls block until the store answers.
-  // Creates a bucket. ALREADY_EXISTS: a bucket with this name exists.
+  // Creates a bucket, and blocks until the store answers. ALREADY_EXISTS: the name is taken.
   virtual Status CreateBucket(const std::string& name, const BucketChange& properties) = 0;
-  // The last second up to which the bucket is complete in this dc; Seal::kNothing: none is known.
-  virtual Epoch CompleteUpTo(const std::string& bucket, const std::string& dc) = 0;
 };
 
 }  // namespace carillon

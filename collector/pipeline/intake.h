@@ -30,6 +30,8 @@ struct PreparedEvent {
 struct AckWish {
   AckLevel level = AckLevel::kLocal;
   Duration timeout = std::chrono::seconds(10);
+  // The answer to a bucket's first events waits briefly until the collector is a writer there.
+  bool awaits_announcement = false;
 };
 
 // The events of one request, all of one tenant.
@@ -63,6 +65,8 @@ class ChunkIntake {
   // INVALID_ARGUMENT: another dc, or larger than a chunk may be.
   // What the views point to is copied before this returns. Cost: a share of an fdatasync.
   virtual void KeepChunk(const PackedChunk& chunk, std::function<void(Status)> done) = 0;
+  // An agent has reported that sends chunks to this bucket.
+  virtual void ExpectChunks(std::string_view bucket) = 0;
 };
 
 // Where accepted requests go: what stands between an answer and a committed second.

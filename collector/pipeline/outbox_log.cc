@@ -70,6 +70,8 @@ Status OutboxLog::HandleChunk(SpoolItem item, std::uint64_t first_request,
   ASSIGN_OR_RETURN(const auto covered, DecodeCovered(record.covered));
   NoteCovered(covered, first_request, &last_requests_[item.place.location.segment], recovery);
   const OutboxChunk& chunk = record.chunk;
+  recovery->buckets.insert(chunk.bucket);
+  last_chunk_ = item.place.number;
   if (chunk.replaces != 0) HandleDone({chunk.replaces}, item.place.number);
   window_.Park({.tenant = chunk.tenant, .bucket = chunk.bucket},
                ParkedOf(OutboxId(item.place.number), item.place, chunk));
@@ -199,6 +201,7 @@ StatusOr<std::vector<WaitingChunk>> OutboxLog::Append(std::span<const NewChunk> 
       usage->last_request = std::max(usage->last_request, chunks[i].covered.back().request);
     }
     const OutboxId id(place.number);
+    last_chunk_ = place.number;
     const OutboxChunk& chunk = chunks[i].chunk;
     const auto seat = window_.Admit({.tenant = chunk.tenant, .bucket = chunk.bucket},
                                     ParkedOf(id, place, chunk), now);
@@ -419,18 +422,27 @@ std::uint64_t OutboxLog::last_number() const {
   return log_->segments().empty() ? 0 : log_->segments().back().last_number;
 }
 
-std::optional<Epoch> OutboxLog::WaitingAfter(Epoch epoch) const {
+std::optional<Epoch> OutboxLog::WaitingAfter(Epoch epoch, OutboxId last) const {
   std::optional<Epoch> first;
   const std::lock_guard lock(mutex_);
   for (const auto& [id, slot] : slots_) {
     const Epoch second = slot.chunk->info.key.epoch;
-    if (!slot.committed && second > epoch) KeepLeast(second, &first);
+    if (!slot.committed && second > epoch && id <= last) KeepLeast(second, &first);
   }
   for (const ParkedChunk& chunk : reading_) {
     if (chunk.epoch > epoch) KeepLeast(chunk.epoch, &first);
   }
   window_.FindFirstSecond(Epoch(epoch.value() + 1), &first);
   return first;
+}
+
+std::size_t OutboxLog::CountCreatedUpTo(std::uint64_t created) const {
+  const std::lock_guard lock(mutex_);
+  const auto others = std::ranges::count_if(slots_, [created](const auto& one) {
+    return one.second.committed || one.second.chunk->created > created;
+  });
+  const std::size_t all = waiting_;
+  return all - std::min(all, static_cast<std::size_t>(others));
 }
 
 std::optional<std::uint64_t> OutboxLog::OldestCreated() const {

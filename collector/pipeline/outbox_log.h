@@ -3,11 +3,14 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <limits>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "base/bytes.h"
@@ -47,6 +50,7 @@ struct OutboxRecovery {
   std::vector<CoveredEvent> covered;
   std::vector<CoveredEvent> dropped;  // of these: those that were dropped; ascending
   std::uint64_t next_request = 1;     // above all requests that any record names
+  std::set<std::string> buckets;      // of the chunks, whether they wait or not
 };
 
 // The log of chunks: each is on the disk, always with the same bytes and key, before it is sent.
@@ -108,8 +112,14 @@ class OutboxLog {
   StatusOr<SharedBytes> Read(OutboxId id) const;
   // Any thread: the chunk's value. Errors: as Read.
   StatusOr<SharedBytes> ReadValue(OutboxId id) const;
-  // Any thread: the first second after `epoch` with a chunk that is not committed.
-  std::optional<Epoch> WaitingAfter(Epoch epoch) const;
+  // Any thread: the first second after `epoch` with a chunk that is not committed. Loaded chunks
+  // that came after `last` are left out.
+  std::optional<Epoch> WaitingAfter(
+      Epoch epoch, OutboxId last = OutboxId(std::numeric_limits<std::uint64_t>::max())) const;
+  // Any thread: no chunk has a greater id so far.
+  OutboxId last_chunk() const { return OutboxId(last_chunk_); }
+  // Any thread: how many chunks wait that were made up to this second, or are parked.
+  std::size_t CountCreatedUpTo(std::uint64_t created) const;
   // Any thread: when the oldest chunk that is not committed was made, in seconds since 1970.
   std::optional<std::uint64_t> OldestCreated() const;
   std::uint64_t bytes() const { return log_->bytes(); }  // any thread
@@ -160,6 +170,7 @@ class OutboxLog {
   std::vector<std::uint64_t> done_;  // numbers of records, to be written
   std::vector<OutboxId> lost_;       // for the next Load to report
   std::atomic<std::size_t> waiting_{0};
+  std::atomic<std::uint64_t> last_chunk_{0};
   std::uint64_t waiting_bytes_ = 0;
   std::uint64_t damaged_ = 0;
   // While it is opened.

@@ -43,6 +43,7 @@ StatusOr<OutboxWrite> OutboxWriter::Write(bool also_dropped_alone) {
     LogWarning("outbox: cannot write chunks to the spool: {}; retrying",
                ToString(waiting.status()));
     retry_at_ = clock_->Now() + kRetryAfter;
+    written.failure = waiting.status();
     return written;
   }
   written.dropped = std::exchange(dropped_, {});

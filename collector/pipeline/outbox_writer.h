@@ -21,6 +21,7 @@ struct WrittenChunk {
 struct OutboxWrite {
   std::vector<CoveredEvent> dropped;  // ascending; on the disk, too
   std::vector<WrittenChunk> chunks;
+  Status failure = {};  // not OK: nothing was written, and the write must be retried
 };
 
 // Gives chunks their numbers and writes them to the outbox, the spool's log of chunks to send. It

@@ -211,13 +211,11 @@ void Packer::Run(Round round) {
   WriteReady(std::move(round.ready));
   for (const KeptRequest& request : round.requests) AddRequest(request);
   if (!writer_.has_chunks() || writer_.retry_at() <= options_.clock->Now()) {
-    const std::int64_t now_ms = WallMicros(options_.clock->WallNow()) / 1000;
     std::vector<EventsOfChunk> closed;
     chunk_batcher_.Tick(options_.clock->Now(), &closed);
     if (round.closing) chunk_batcher_.CloseAll(&closed);
     Pack(closed);
     Write(round.closing || upkeep_at_ <= options_.clock->Now());
-    if (!writer_.has_chunks()) Then([this, now_ms] { written_ms_ = now_ms; });
   }
   Upkeep();
   LoadParked();
@@ -228,7 +226,7 @@ void Packer::AddRequest(const KeptRequest& kept) {
   const Status status = DecodeRequest(value, &request_);
   CHECK(status.ok());  // this process wrote it, or has read it before
   AddEvents(kept, request_);
-  if (!kept.recovered) packed_(request_.tenant, value.size(), kept.number);
+  if (!kept.recovered) packed_(request_.tenant, value.size());
 }
 
 void Packer::AddEvents(const KeptRequest& kept, const IntakeRequest& request) {
@@ -254,26 +252,34 @@ void Packer::Pack(const std::vector<EventsOfChunk>& closed) {
 void Packer::Write(bool also_dropped_alone) {
   const StatusOr<OutboxWrite> written = writer_.Write(also_dropped_alone);
   if (!written.ok()) return Fail(written.status());
+  if (!written->failure.ok() || !written->chunks.empty()) {
+    parts_.write_errors->Add(written->failure, options_.clock->Now());
+  }
   HandleWritten(*written);
 }
 
 // Only what is on the disk is covered and sent.
 void Packer::HandleWritten(const OutboxWrite& written) {
   if (written.dropped.empty() && written.chunks.empty()) return;
-  parts_.intake->Cover(written.dropped);
+  Cover(written.dropped);
   parts_.watch->HandleDropped(written.dropped);
   const Instant now = options_.clock->Now();
   std::vector<CoveredEvent> repeats;
   std::vector<SenderChunk> sent;
   for (const WrittenChunk& chunk : written.chunks) {
     request_batcher_.HandleWritten(chunk.covered, now, &repeats);
-    parts_.intake->Cover(chunk.covered);
+    Cover(chunk.covered);
     parts_.watch->HandleCovered(chunk.waiting.id, chunk.covered);
     if (chunk.waiting.chunk != nullptr)
       sent.push_back({chunk.waiting, chunk.value, chunk.commit_at});
   }
   writer_.Drop(repeats);
   Send(std::move(sent));
+}
+
+void Packer::Cover(const std::vector<CoveredEvent>& events) {
+  parts_.intake->Cover(events);
+  if (parts_.sealer != nullptr) parts_.sealer->HandleWritten(events);
 }
 
 void Packer::LoadParked() {
@@ -313,8 +319,7 @@ void Packer::WriteReady(std::vector<ReadyChunk> ready) {
   std::vector<NewChunk> chunks;
   for (ReadyChunk& one : ready) chunks.push_back(std::move(one.chunk));
   const auto waiting = parts_.outbox->Append(chunks);
-  if (parts_.write_errors != nullptr)
-    parts_.write_errors->Add(waiting.status(), options_.clock->Now());
+  parts_.write_errors->Add(waiting.status(), options_.clock->Now());
   if (!waiting.ok()) {
     if (parts_.outbox->broken()) Fail(waiting.status());
     const Status refused = Unavailable("outbox: {}", Message(waiting.status()));
@@ -423,6 +428,7 @@ void Packer::RecoverIntake() {
       recovery_.reader([&](SpoolItem item) { return Recover(&replay, std::move(item)); });
   recovery_ = {};
   if (const auto group = replay.EndGroup()) parts_.deduplicator->EndGroup(*group);
+  if (status.ok() && parts_.sealer != nullptr) parts_.sealer->FinishReplay();
   if (status.ok()) status = WaitForVerdicts(0);
   if (!status.ok()) return;
   parts_.intake->FinishRecovery();
@@ -474,6 +480,9 @@ void Packer::RecoverRequest(ReplayedRequest read, const IntakeRequest& request) 
   if (read.left > 0) {
     ++recovered_requests_;
     parts_.intake->Recover(read.kept.number, read.left);
+    if (parts_.sealer != nullptr) {
+      parts_.sealer->HandleReplayed(read.kept.number, request, read.kept.fates);
+    }
   }
   if (read.kept.claims == nullptr) {
     if (read.left > 0) AddEvents(read.kept, request);

@@ -29,6 +29,7 @@
 #include "collector/pipeline/outbox_log.h"
 #include "collector/pipeline/outbox_writer.h"
 #include "collector/pipeline/request_batcher.h"
+#include "collector/pipeline/sealer.h"
 #include "collector/pipeline/sender.h"
 #include "collector/pipeline/write_errors.h"
 
@@ -52,7 +53,8 @@ struct PackerParts {
   CommitWatch* watch = nullptr;
   SpoolCopier* copier = nullptr;        // null: chunks are sent as soon as they are on this disk
   ChunkArchive* archive = nullptr;      // null: committed chunks leave the outbox at once
-  WriteErrors* write_errors = nullptr;  // may be null; hears of the writes of ready chunks
+  WriteErrors* write_errors = nullptr;  // hears of the writes of chunks
+  Sealer* sealer = nullptr;             // may be null
 };
 
 // A chunk that came as one. `done` hears once whether it is on the disk, or, with a `stored_by`,
@@ -91,8 +93,7 @@ struct PackerStats {
 class Packer {
  public:
   // Told, on the packer's thread, that a request of `tenant` of so many bytes is in the batcher.
-  using Packed =
-      std::function<void(std::string_view tenant, std::size_t bytes, std::uint64_t number)>;
+  using Packed = std::function<void(std::string_view tenant, std::size_t bytes)>;
 
   Packer(PackerOptions options, PackerParts parts, IntakeRecovery recovery, Packed packed);
   ~Packer();  // Stop
@@ -113,9 +114,6 @@ class Packer {
 
   Status failure() const;
   PackerStats stats() const;
-  // What was due then is in the outbox: wall clock, in milliseconds since 1970. 0: nothing yet,
-  // or what an earlier process left is not packed.
-  std::int64_t written_ms() const { return written_ms_; }
 
  private:
   struct Round {
@@ -142,6 +140,7 @@ class Packer {
   void Pack(const std::vector<EventsOfChunk>& closed);
   void Write(bool also_dropped_alone);
   void HandleWritten(const OutboxWrite& written);
+  void Cover(const std::vector<CoveredEvent>& events);
   void Send(std::vector<SenderChunk> chunks);
   void Then(std::function<void()> next);
 
@@ -178,7 +177,6 @@ class Packer {
 
   std::atomic<std::uint64_t> recovered_requests_{0};
   std::atomic<std::uint64_t> damaged_{0};
-  std::atomic<std::int64_t> written_ms_{0};
 
   mutable std::mutex mutex_;  // guards what follows
   std::condition_variable wake_;

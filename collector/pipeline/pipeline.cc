@@ -5,19 +5,18 @@
 #include <limits>
 #include <utility>
 
-#include "base/model/chunk_key.h"
 #include "base/process/log.h"
 #include "base/random.h"
 #include "collector/pipeline/chunk_numbers.h"
 #include "collector/pipeline/commit_watch.h"
 #include "collector/pipeline/dead_letters.h"
 #include "collector/pipeline/intake_log.h"
-#include "collector/pipeline/outbox_end.h"
 #include "collector/pipeline/outbox_log.h"
 #include "collector/pipeline/packer.h"
 #include "collector/pipeline/request_check.h"
 #include "collector/pipeline/sealer.h"
 #include "collector/pipeline/sender.h"
+#include "collector/pipeline/stop_files.h"
 #include "collector/pipeline/tenant_counts.h"
 #include "storage/durable_directory.h"
 
@@ -37,45 +36,6 @@ constexpr Duration kRetryWhenBusy = std::chrono::seconds(1);
 // the first one still asking for its claims, so that one of them gets these.
 constexpr int kAwaitedTries = 3;
 
-Status Validate(const PipelineOptions& options) {
-  if (options.store == nullptr || options.files == nullptr || options.clock == nullptr) {
-    return InvalidArgument(
-        "internal error: the pipeline's options lack a store, file system, or clock");
-  }
-  if (!options.directory.starts_with('/')) {
-    return InvalidArgument("spool: '{}' is not an absolute path", options.directory);
-  }
-  RETURN_IF_ERROR(CheckName("dc", options.dc));
-  RETURN_IF_ERROR(CheckName("cell", options.cell));
-  if (options.max_spool_bytes < kMinSpoolBytes) {
-    return InvalidArgument("spool: the size limit is {} bytes, but must be at least {}",
-                           options.max_spool_bytes, kMinSpoolBytes);
-  }
-  if (options.stale_percent < 1 || options.stale_percent > 99) {
-    return InvalidArgument("the backlog's share of the sent bytes is {} %, but must be 1..99",
-                           options.stale_percent);
-  }
-  if (options.max_chunk_bytes < 1 || options.max_chunk_bytes > kMaxChunkBytesLimit) {
-    return InvalidArgument("the maximum chunk size is {} bytes, but must be 1..{}",
-                           options.max_chunk_bytes, kMaxChunkBytesLimit);
-  }
-  if (options.max_in_flight < 1)
-    return InvalidArgument("the number of chunks sent at once must be at least 1");
-  if (options.lateness < Duration(0) || options.max_backlog_age <= Duration(0)) {
-    return InvalidArgument(
-        "the wait for late events must not be negative, and the backlog's maximum age must be "
-        "positive");
-  }
-  if (options.copies && options.copies->peers.empty()) {
-    return InvalidArgument("spool replication is enabled, but no peer collector is configured");
-  }
-  if (options.writer > ChunkNumbers::kMaxWriter) {
-    return InvalidArgument("the writer number for chunk keys is {}, but must be at most {}",
-                           options.writer, ChunkNumbers::kMaxWriter);
-  }
-  return OkStatus();
-}
-
 // A request on its way to the disk, and what is to be done then.
 struct PendingRequest {
   std::string tenant;
@@ -85,17 +45,9 @@ struct PendingRequest {
   std::shared_ptr<const EventClaims> claims;
   AckLevel level = AckLevel::kLocal;
   Instant deadline;
-  std::optional<SealBounds::Token> token = {};  // of the sealer, if there is one
-  std::function<void(Status)> done;             // hears what became of it
+  Sealer::Arrival arrival = {};      // if there is a sealer
+  std::function<void(Status)> done;  // hears what became of it
 };
-
-// Empty: as the store does it.
-std::function<void(const Commit&, std::function<void(Status)>)> CommitBy(Sealer* sealer) {
-  if (sealer == nullptr) return {};
-  return [sealer](const Commit& commit, std::function<void(Status)> done) {
-    sealer->Commit(commit, std::move(done));
-  };
-}
 
 class SpoolPipeline final : public Pipeline {
  public:
@@ -106,6 +58,9 @@ class SpoolPipeline final : public Pipeline {
 
   void Keep(const IntakeRequest& request, std::function<void(Status)> done) override;
   void KeepChunk(const PackedChunk& chunk, std::function<void(Status)> done) override;
+  void ExpectChunks(std::string_view bucket) override {
+    if (sealer_) sealer_->ExpectAgent(bucket);
+  }
   Duration RetryAfter() const override { return full_ ? kRetryWhenFull : kRetryWhenBusy; }
   void AwaitRoom(std::string_view tenant) override;
   Status Drain(Duration grace) override;
@@ -118,10 +73,11 @@ class SpoolPipeline final : public Pipeline {
   Status OpenLogs(IntakeRecovery* intake, OutboxRecovery* outbox);
   Status CheckOutboxEnd();
   void MakeParts(IntakeRecovery recovery);
-  void MakeSealer();
+  Status MakeSealer();
   Status Admit(const IntakeRequest& request);
   Status Reserve(const IntakeRequest& request, std::size_t bytes);
   std::uint64_t MaxWaitingBytes() const;
+  void TellSealer(const IntakeRequest& request, PendingRequest* pending);
   Status ReserveAck(AckLevel level, std::size_t events);
   void UnreserveAck(AckLevel level, std::size_t events);
   void HandleKept(const PendingRequest& request, const Status& kept, std::uint64_t number);
@@ -131,7 +87,9 @@ class SpoolPipeline final : public Pipeline {
   const PipelineOptions options_;
   std::unique_ptr<FileLock> lock_;
   TenantCounts counts_;
-  WriteErrors write_errors_{options_.files, options_.directory};
+  // One log may still fit into the space that it has allocated while the other one fails.
+  WriteErrors intake_errors_{options_.files, options_.directory};
+  WriteErrors outbox_errors_{options_.files, options_.directory};
   std::atomic<bool> draining_{false};
   std::atomic<bool> full_{false};            // the last refusal was for want of space
   std::atomic<std::uint64_t> unwritten_{0};  // bytes on their way to the intake log
@@ -140,12 +98,12 @@ class SpoolPipeline final : public Pipeline {
   std::uint64_t spool_id_ = 0;
 
   CommitWatch watch_;
-  std::unique_ptr<Sealer> sealer_;         // may be null
   std::unique_ptr<SpoolCopier> copier_;    // may be null
   std::unique_ptr<SpoolLog> intake_file_;  // until MakeParts
   std::unique_ptr<DeadLetters> dead_letters_;
   std::unique_ptr<ChunkNumbers> numbers_;
   std::unique_ptr<OutboxLog> outbox_;
+  std::unique_ptr<Sealer> sealer_;  // may be null
   std::unique_ptr<IntakeLog> intake_;
   std::unique_ptr<Deduplicator> deduplicator_;
   std::unique_ptr<Sender> sender_;
@@ -159,7 +117,10 @@ SpoolPipeline::~SpoolPipeline() {
   if (deduplicator_) deduplicator_->Stop();
   if (packer_) packer_->Stop();
   if (sender_) sender_->Stop();
-  if (sealer_) sealer_->Stop();
+  if (sealer_) {
+    // Best effort: without the file, the cluster gives these writers up after a while.
+    (void)SaveEndedWriters(options_.files, options_.directory, sealer_->Stop());
+  }
   if (packer_ && !outbox_->broken()) {
     const Status saved = SaveOutboxEnd(options_.files, options_.directory, outbox_->last_number());
     if (!saved.ok())
@@ -212,7 +173,11 @@ Status SpoolPipeline::OpenLogs(IntakeRecovery* intake, OutboxRecovery* outbox) {
     if (version.code() == StatusCode::kUnimplemented) return version;
     IntakeRequest request;
     // What cannot be read is told of by the packer.
-    if (options_.found && DecodeRequest(item.value, &request).ok()) options_.found(request);
+    if ((!options_.found && !sealer_) || !DecodeRequest(item.value, &request).ok()) {
+      return OkStatus();
+    }
+    if (options_.found) options_.found(request);
+    if (sealer_) sealer_->HandleFound(request);
     return OkStatus();
   };
   // A start needs memory for each event of the intake, which keeps at least one segment.
@@ -254,23 +219,17 @@ Status SpoolPipeline::CheckOutboxEnd() {
   return OkStatus();
 }
 
-void SpoolPipeline::MakeSealer() {
-  sealer_ = std::make_unique<Sealer>(
-      SealerOptions{.store = options_.store,
-                    .clock = options_.clock,
-                    .dc = options_.dc,
-                    .lateness = options_.lateness,
-                    .number = RandomSeed() % ChunkNumbers::kMaxWriter + 1},
-      [this](Epoch sealed) {
-        // In this order: what is written meanwhile is in the outbox when that is asked.
-        const std::int64_t written = packer_->written_ms();
-        return Sealer::Progress{
-            .written_ms = written, .waiting = outbox_->WaitingAfter(sealed), .ready = written != 0};
-      });
+Status SpoolPipeline::MakeSealer() {
+  ASSIGN_OR_RETURN(auto former, TakeEndedWriters(options_.files, options_.directory));
+  sealer_ = std::make_unique<Sealer>(SealerOptions{.store = options_.store,
+                                                   .clock = options_.clock,
+                                                   .dc = options_.dc,
+                                                   .lateness = options_.lateness,
+                                                   .former_writers = std::move(former)});
+  return OkStatus();
 }
 
 void SpoolPipeline::MakeParts(IntakeRecovery recovery) {
-  if (options_.seals) MakeSealer();
   intake_ = std::make_unique<IntakeLog>(
       std::move(intake_file_),
       [this](std::vector<KeptRequest> kept) {
@@ -298,8 +257,7 @@ void SpoolPipeline::MakeParts(IntakeRecovery recovery) {
                     .dc = options_.dc,
                     .limits = {.max_puts = options_.max_in_flight,
                                .stale = {.percent = options_.stale_percent}},
-                    .max_age = options_.max_backlog_age,
-                    .commit = CommitBy(sealer_.get())},
+                    .max_age = options_.max_backlog_age},
       [this](SenderRequests requests) { packer_->Handle(std::move(requests)); });
   packer_ = std::make_unique<Packer>(
       PackerOptions{
@@ -319,12 +277,10 @@ void SpoolPipeline::MakeParts(IntakeRecovery recovery) {
                   .watch = &watch_,
                   .copier = copier_.get(),
                   .archive = options_.archive,
-                  .write_errors = &write_errors_},
+                  .write_errors = &outbox_errors_,
+                  .sealer = sealer_.get()},
       std::move(recovery),
-      [this](std::string_view tenant, std::size_t bytes, std::uint64_t number) {
-        counts_.Release(tenant, bytes);
-        if (sealer_) sealer_->HandlePacked(number);
-      });
+      [this](std::string_view tenant, std::size_t bytes) { counts_.Release(tenant, bytes); });
 }
 
 Status SpoolPipeline::Recover() {
@@ -332,6 +288,7 @@ Status SpoolPipeline::Recover() {
   if (options_.copies) {
     copier_ = std::make_unique<SpoolCopier>(*options_.copies, options_.clock);
   }
+  if (options_.seals) RETURN_IF_ERROR(MakeSealer());
   IntakeRecovery intake;
   OutboxRecovery outbox;
   RETURN_IF_ERROR(OpenLogs(&intake, &outbox));
@@ -340,11 +297,14 @@ Status SpoolPipeline::Recover() {
   std::vector<SenderChunk> chunks;
   for (WaitingChunk& waiting : outbox.waiting) chunks.push_back({.waiting = std::move(waiting)});
   sender_->Add(std::move(chunks));
+  if (sealer_) {
+    for (const std::string& bucket : outbox.buckets) sealer_->Announce(bucket);
+    sealer_->Start(outbox_.get());
+  }
   deduplicator_->Start();
   Then([this] {
     sender_->Start();
     packer_->Start();
-    if (sealer_) sealer_->Start();
   });
   if (copier_) copier_->Start();
   intake_->Start();
@@ -400,11 +360,19 @@ void SpoolPipeline::Keep(const IntakeRequest& request, std::function<void(Status
     claims->patience = kAwaitedTries * request.ack.timeout;
   }
   pending.claims = claims;
-  if (sealer_) pending.token = sealer_->Begin();
+  if (sealer_) TellSealer(request, &pending);
   intake_->Keep(std::move(value), request.events.size(), std::move(claims),
                 [this, pending = std::move(pending)](const Status& kept, std::uint64_t number) {
                   HandleKept(pending, kept, number);
                 });
+}
+
+void SpoolPipeline::TellSealer(const IntakeRequest& request, PendingRequest* pending) {
+  pending->arrival = sealer_->Begin(request);
+  if (!pending->arrival.has_new_bucket || !request.ack.awaits_announcement) return;
+  pending->done = [this, done = std::move(pending->done)](const Status& status) {
+    sealer_->AfterAnnouncements([done, status] { done(status); });
+  };
 }
 
 // A long backlog needs memory of its own, so requests get less then.
@@ -447,9 +415,9 @@ void SpoolPipeline::UnreserveAck(AckLevel level, std::size_t events) {
 void SpoolPipeline::HandleKept(const PendingRequest& request, const Status& kept,
                                std::uint64_t number) {
   unwritten_ -= request.bytes;
-  if (!draining_) write_errors_.Add(kept, options_.clock->Now());
-  if (request.token) {
-    kept.ok() ? sealer_->HandleKept(*request.token, number) : sealer_->End(*request.token);
+  if (!draining_) intake_errors_.Add(kept, options_.clock->Now());
+  if (sealer_) {
+    kept.ok() ? sealer_->HandleKept(request.arrival, number) : sealer_->End(request.arrival);
   }
   if (!kept.ok()) {
     UnreserveAck(request.level, request.events);
@@ -501,11 +469,10 @@ void SpoolPipeline::KeepChunk(const PackedChunk& chunk, std::function<void(Statu
   const Instant deadline = options_.clock->Now() + chunk.ack.timeout;
   if (chunk.ack.level == AckLevel::kStored) ready.stored_by = deadline;
   if (chunk.ack.level == AckLevel::kReplicated) ready.copied_by = deadline;
-  std::optional<SealBounds::Token> token;
-  if (sealer_) token = sealer_->Begin();
-  ready.done = [this, tenant = std::string(chunk.tenant), info = chunk.info, token,
+  const Sealer::Arrival arrival = sealer_ ? sealer_->Begin(chunk) : Sealer::Arrival();
+  ready.done = [this, tenant = std::string(chunk.tenant), info = chunk.info, arrival,
                 done = std::move(done)](const Status& kept) {
-    if (token) sealer_->End(*token);
+    if (sealer_) sealer_->End(arrival);
     counts_.Release(tenant, info.value_bytes);
     if (kept.ok()) {
       counts_.CountAccepted(tenant, info.events, info.raw_bytes);
@@ -553,7 +520,9 @@ PipelineStats SpoolPipeline::stats() const {
   stats.oldest = std::chrono::seconds(now - std::min(now, outbox_->OldestCreated().value_or(now)));
   stats.chunks_waiting = outbox_->waiting();
   stats.spool_id = spool_id_;
-  stats.write_error = write_errors_.Current(options_.clock->Now());
+  if (sealer_) stats.writer = sealer_->writer();
+  stats.write_error = intake_errors_.Current(options_.clock->Now());
+  stats.write_error.Update(outbox_errors_.Current(options_.clock->Now()));
   stats.is_full =
       stats.spool_bytes() >= options_.max_spool_bytes || stats.chunks_waiting >= kMaxBacklogChunks;
   stats.live_chunks_sent = sent.live_chunks;
@@ -567,8 +536,15 @@ PipelineStats SpoolPipeline::stats() const {
   stats.trouble = sent.trouble;
   stats.troubled = sent.troubled;
   stats.refusal = sent.refusal;
+  stats.recent_failure = sent.recent_failure;
   stats.requests_watched = watch_.requests();
   stats.deduplicated = deduplicator_->stats();
+  if (stats.oldest >= kOverdueAfter) {
+    stats.overdue = outbox_->CountCreatedUpTo(now - kOverdueAfter / std::chrono::seconds(1));
+  }
+  if (stats.deduplicated.overdue >= kOverdueAfter) {
+    stats.overdue += stats.deduplicated.waiting_requests;
+  }
   stats.oldest = std::max<Duration>(stats.oldest, stats.deduplicated.overdue);
   const PackerStats packed = packer_->stats();
   stats.repeats = packed.repeats;

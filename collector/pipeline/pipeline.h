@@ -66,6 +66,11 @@ struct PipelineOptions {
   std::function<void()> before_trim;
 };
 inline constexpr std::uint64_t kMinSpoolBytes = std::uint64_t{1} << 20;
+// INVALID_ARGUMENT: names an option that is wrong.
+Status Validate(const PipelineOptions& options);
+
+// A chunk that has waited for so long is no longer just on its way.
+inline constexpr std::chrono::seconds kOverdueAfter{20};
 
 // What was taken from one tenant.
 struct TenantIntake {
@@ -78,6 +83,7 @@ struct TenantIntake {
 // Counts since Open; sizes and ages now.
 struct PipelineStats {
   std::uint64_t spool_id = 0;  // the same after a restart, and another in every other spool
+  std::uint64_t writer = 0;    // Seal::number; 0: it does not seal
   bool is_full = false;        // the spool takes no more requests
   Status write_error;          // why the spool cannot be written now (WriteErrors); OK: it can
 
@@ -94,6 +100,8 @@ struct PipelineStats {
   Duration oldest{0};                 // since the oldest chunk that is not committed was made
 
   std::uint64_t chunks_waiting = 0;  // in the outbox, not committed
+  // The chunks, and the requests that wait for claims, that are older than kOverdueAfter.
+  std::uint64_t overdue = 0;
   std::uint64_t live_chunks_sent = 0;
   std::uint64_t live_bytes_sent = 0;  // of values, attempts included
   std::uint64_t stale_chunks_sent = 0;
@@ -105,6 +113,7 @@ struct PipelineStats {
   Status trouble;                  // of the last put or commit; OK: it succeeded
   Duration troubled{0};            // since one succeeded, if there is trouble
   Status refusal;                  // as in SenderStats
+  Status recent_failure;           // likewise
   std::uint64_t renumbered = 0;    // chunks whose number was somebody else's
   std::uint64_t dead_letters = 0;  // chunks given up
   std::uint64_t dead_letter_events = 0;
@@ -144,7 +153,8 @@ struct PipelineStats {
 // max_spool_bytes (beyond it chunks stay in the outbox).
 //
 // A second is sealed when what came before its lateness had passed is committed. A late event may
-// come at any time: its second is then committed once more.
+// come at any time: its second is then committed once more. A pipeline that stops with punctual
+// events in its spool does not sign off: the next one on that spool does so for it.
 //
 // With dictionaries: training and the ring's part in it have a thread of their own. While the ring
 // is away, chunks are encoded without, or with what is known to be in it.

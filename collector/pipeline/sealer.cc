@@ -1,163 +1,266 @@
 #include "collector/pipeline/sealer.h"
 
 #include <algorithm>
-#include <future>
 #include <memory>
 #include <utility>
+
+#include "base/random.h"
 
 namespace carillon {
 namespace {
 
 constexpr Duration kBeatEvery = std::chrono::seconds(1);
 
+// Below 2^53, so that every reader of JSON keeps it exact.
+std::uint64_t RandomSealNumber() {
+  return RandomSeed() % (std::uint64_t{1} << 52) + 1;
+}
+
+// The lesser of `epoch` and the second before `open`.
+Epoch StopBefore(std::optional<Epoch> open, Epoch epoch) {
+  return open && *open <= epoch ? Epoch(std::max<std::uint64_t>(open->value(), 1) - 1) : epoch;
+}
+
 }  // namespace
 
-Sealer::Sealer(SealerOptions options, std::function<Progress(Epoch)> look)
+Sealer::Sealer(SealerOptions options)
     : options_(std::move(options)),
-      look_(std::move(look)),
-      bounds_(std::chrono::duration_cast<std::chrono::milliseconds>(options_.lateness).count()) {}
+      lateness_(options_.lateness),
+      schedule_(RandomSealNumber(), options_.former_writers) {}
 
 Sealer::~Sealer() {
-  Stop();
+  thread_.Stop();
 }
 
-void Sealer::Start() {
-  thread_ = std::thread([this] { Loop(); });
+// The first seal is computed before any request comes, so that late events cannot hold it.
+void Sealer::Start(const OutboxLog* outbox) {
+  outbox_ = outbox;
+  Advance();
+  thread_.Start([this] { Loop(); });
 }
 
-// What still waits to be committed is not sent any more: it stays in the spool.
-void Sealer::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (std::exchange(stopping_, true)) return;
-    waiting_.clear();
+std::vector<std::uint64_t> Sealer::Stop() {
+  const bool was_running = thread_.is_running();
+  thread_.Stop();
+  ReleaseAnswers(/*all=*/true);
+  if (was_running) {
+    Advance();
+    if (!HasUncommitted()) SayGoodbye();
   }
-  wake_.notify_one();
-  if (!thread_.joinable()) return;
-  thread_.join();
-  SayGoodbye();
-}
-
-std::int64_t Sealer::NowMs() const {
-  const auto now = options_.clock->WallNow().time_since_epoch();
-  return std::chrono::floor<std::chrono::milliseconds>(now).count();
-}
-
-SealBounds::Token Sealer::Begin() {
-  const std::int64_t now = NowMs();
   const std::lock_guard lock(mutex_);
-  return bounds_.Begin(now);
+  return schedule_.Unfinished();
 }
 
-void Sealer::End(SealBounds::Token token) {
+std::uint64_t Sealer::writer() const {
   const std::lock_guard lock(mutex_);
-  bounds_.End(token);
+  return schedule_.number();
 }
 
-void Sealer::HandleKept(SealBounds::Token token, std::uint64_t number) {
+std::int64_t Sealer::NowUs() const {
+  return options_.clock->WallNow().time_since_epoch() / std::chrono::microseconds(1);
+}
+
+bool Sealer::UseBucket(std::string_view bucket) {
+  const bool had_new = schedule_.HasNewBuckets();
+  if (!schedule_.Use(bucket, options_.clock->Now())) return false;
+  if (!had_new) answers_due_ = SystemClock().Now() + kAnnounceTime;
+  if (!std::exchange(is_woken_, true)) thread_.Post(std::nullopt);
+  return true;
+}
+
+bool Sealer::UseBuckets(const IntakeRequest& request) {
+  bool has_new = false;
+  std::string_view last;
+  for (const PreparedEvent& event : request.events) {
+    if (event.bucket == std::exchange(last, event.bucket)) continue;
+    has_new = UseBucket(event.bucket) || has_new;
+  }
+  return has_new;
+}
+
+Epoch Sealer::ClosedAtArrival(const IntakeRequest& request) const {
+  return PunctualEvents::LastClosed(std::min(request.received_us, NowUs()), lateness_);
+}
+
+void Sealer::Announce(std::string_view bucket) {
   const std::lock_guard lock(mutex_);
-  bounds_.HandleKept(token, number);
+  UseBucket(bucket);
 }
 
-void Sealer::HandlePacked(std::uint64_t number) {
+void Sealer::ExpectAgent(std::string_view bucket) {
   const std::lock_guard lock(mutex_);
-  bounds_.HandlePacked(number);
+  lateness_ = options_.lateness + kAgentLateness;
+  UseBucket(bucket);
 }
 
-void Sealer::Commit(const carillon::Commit& commit, std::function<void(Status)> done) {
+Sealer::Arrival Sealer::Begin(const IntakeRequest& request) {
+  const std::lock_guard lock(mutex_);
+  Arrival arrival{.runs = PunctualEvents::Find(request, ClosedAtArrival(request)),
+                  .has_new_bucket = UseBuckets(request)};
+  punctual_.Add(arrival.runs);
+  return arrival;
+}
+
+Sealer::Arrival Sealer::Begin(const PackedChunk& chunk) {
+  ExpectAgent(chunk.bucket);
+  const std::lock_guard lock(mutex_);
+  Arrival arrival;
+  const Epoch epoch = chunk.info.key.epoch;
+  if (epoch > PunctualEvents::LastClosed(NowUs(), lateness_)) arrival.runs = {{.epoch = epoch}};
+  punctual_.Add(arrival.runs);
+  return arrival;
+}
+
+void Sealer::HandleKept(const Arrival& arrival, std::uint64_t number) {
+  const std::lock_guard lock(mutex_);
+  punctual_.HandleKept(arrival.runs, number);
+}
+
+void Sealer::End(const Arrival& arrival) {
+  const std::lock_guard lock(mutex_);
+  punctual_.Remove(arrival.runs);
+}
+
+void Sealer::HandleWritten(std::span<const CoveredEvent> events) {
+  const std::lock_guard lock(mutex_);
+  punctual_.HandleWritten(events);
+}
+
+void Sealer::HandleFound(const IntakeRequest& request) {
+  const std::lock_guard lock(mutex_);
+  UseBuckets(request);
+  for (const PunctualEvents::Run& run : PunctualEvents::Find(request, ClosedAtArrival(request))) {
+    KeepLeast(run.epoch, &unreplayed_);
+  }
+}
+
+void Sealer::HandleReplayed(std::uint64_t number, const IntakeRequest& request,
+                            std::span<const EventFate> fates) {
+  const std::lock_guard lock(mutex_);
+  PunctualEvents::Runs runs = PunctualEvents::Find(request, ClosedAtArrival(request), fates);
+  punctual_.Add(runs);
+  punctual_.HandleKept(std::move(runs), number);
+}
+
+void Sealer::FinishReplay() {
+  const std::lock_guard lock(mutex_);
+  unreplayed_.reset();
+}
+
+void Sealer::AfterAnnouncements(std::function<void()> answer) {
   {
     const std::lock_guard lock(mutex_);
-    if (!announced_.contains(commit.bucket) && !stopping_) {
-      waiting_[commit.bucket].push_back({commit, std::move(done)});
-      wake_.notify_one();
-      return;
+    if (answers_due_ && !stopped_) return answers_.push_back(std::move(answer));
+  }
+  answer();
+}
+
+// Returns the time until it must be called again.
+Duration Sealer::ReleaseAnswers(bool all) {
+  std::vector<std::function<void()>> answers;
+  {
+    const std::lock_guard lock(mutex_);
+    stopped_ = stopped_ || all;
+    if (answers_due_ && schedule_.HasNewBuckets() && !all) {
+      const Duration left = *answers_due_ - SystemClock().Now();
+      if (left > Duration(0)) return left;
     }
+    answers_due_.reset();
+    answers.swap(answers_);
   }
-  options_.store->CommitSecond(commit, std::move(done));
+  for (const auto& answer : answers) answer();
+  return kBeatEvery;
+}
+
+// Computes the seal. It looks at the clock, the counted events, and the outbox in the order of an
+// event's way, so an event that moves on meanwhile is seen in the next place.
+void Sealer::Advance() {
+  const std::int64_t now_us = NowUs();
+  Barrier newest;
+  {
+    const std::lock_guard lock(mutex_);
+    // The clock was set back, so that new events would be late. A writer's seal never goes back.
+    if (sealed_.value() >= static_cast<std::uint64_t>(now_us / 1'000'000)) {
+      schedule_.Renumber(RandomSealNumber());
+      sealed_ = Seal::kNothing;
+      barrier_ = {};
+    }
+    const Epoch closed = PunctualEvents::LastClosed(now_us, lateness_);
+    newest.epoch = StopBefore(unreplayed_, StopBefore(punctual_.oldest(), closed));
+  }
+  newest.last_chunk = outbox_->last_chunk();
+  // The outbox does not know which chunks are late, and may always have one of a second after the
+  // seal. The older barrier ignores the chunks that came after it, so it is reached.
+  barrier_.epoch = std::min(barrier_.epoch, newest.epoch);  // the clock may have been set back
+  AdvanceTo(barrier_);
+  AdvanceTo(newest);
+  if (sealed_ >= barrier_.epoch) barrier_ = newest;
+}
+
+void Sealer::AdvanceTo(const Barrier& barrier) {
+  if (barrier.epoch <= sealed_) return;
+  sealed_ = StopBefore(outbox_->WaitingAfter(sealed_, barrier.last_chunk), barrier.epoch);
 }
 
 void Sealer::Loop() {
   Instant beat_at = options_.clock->Now() + kBeatEvery;
-  while (true) {
-    std::string bucket;
-    {
-      std::unique_lock lock(mutex_);
-      const Duration wait = std::clamp<Duration>(beat_at - options_.clock->Now(), {}, kBeatEvery);
-      wake_.wait_for(lock, wait, [this] { return stopping_ || !waiting_.empty(); });
-      if (stopping_) return;
-      if (!waiting_.empty()) bucket = waiting_.begin()->first;
+  Duration wait{0};
+  while (const auto messages = thread_.Wait(wait)) {
+    const Instant now = options_.clock->Now();
+    const bool is_beat = now >= beat_at;
+    if (is_beat) {
+      Advance();
+      beat_at = now + kBeatEvery;
     }
-    if (!bucket.empty()) Announce(bucket);
-    if (options_.clock->Now() < beat_at) continue;
-    Beat();
-    beat_at = options_.clock->Now() + kBeatEvery;
+    std::vector<SealToSend> seals;
+    {
+      const std::lock_guard lock(mutex_);
+      for (const Message& answer : *messages) {
+        if (answer) schedule_.Handle(answer->sent, answer->status, now);
+      }
+      is_woken_ = false;
+      seals = schedule_.Tick(sealed_, is_beat, now);
+    }
+    for (const SealToSend& seal : seals) Send(seal, thread_.mailbox());
+    wait = std::min(ReleaseAnswers(/*all=*/false), beat_at - now);
   }
 }
 
-carillon::Commit Sealer::SealOf(const std::string& bucket, std::uint64_t marks, Epoch epoch) const {
-  return {.bucket = bucket,
-          .epoch = Epoch(static_cast<std::uint64_t>(NowMs() / 1000)),
-          .dc = options_.dc,
-          .chunks = {},
-          .seal = Seal{.writer = options_.number | marks, .epoch = epoch}};
+void Sealer::Send(const SealToSend& seal, const std::shared_ptr<Mailbox<Message>>& answers) {
+  options_.store->CommitSecond({.bucket = seal.bucket,
+                                .epoch = Epoch(WallSeconds(options_.clock->WallNow())),
+                                .dc = options_.dc,
+                                .chunks = {},
+                                .seal = seal.seal},
+                               [seal, answers](const Status& status) {
+                                 answers->Post(Answer{seal, status});
+                               });
 }
 
-// Nothing that is complete is reopened: what this collector adds there came late.
-void Sealer::Announce(const std::string& bucket) {
-  const Epoch complete = options_.store->CompleteUpTo(bucket, options_.dc);
-  std::promise<Status> answer;
-  options_.store->CommitSecond(SealOf(bucket, 0, complete),
-                               [&](const Status& status) { answer.set_value(status); });
-  const Status announced = answer.get_future().get();
-  std::vector<Waiting> commits;
-  {
-    const std::lock_guard lock(mutex_);
-    // When it fails the commits say why, and the next ones announce again.
-    if (announced.ok()) announced_.emplace(bucket, std::make_shared<std::atomic<bool>>(false));
-    const auto waiting = waiting_.find(bucket);
-    if (waiting == waiting_.end()) return;
-    commits = std::move(waiting->second);
-    waiting_.erase(waiting);
-  }
-  for (Waiting& one : commits) {
-    options_.store->CommitSecond(one.commit, std::move(one.done));
-  }
-}
-
-void Sealer::Beat() {
-  Epoch sealed;
-  {
-    const std::lock_guard lock(mutex_);
-    std::erase_if(announced_, [](const auto& one) { return one.second->load(); });
-    if (announced_.empty()) return;
-    sealed = bounds_.sealed();
-  }
-  const Progress progress = look_(sealed);
-  std::string bucket;
-  std::shared_ptr<std::atomic<bool>> is_removed;
-  {
-    const std::lock_guard lock(mutex_);
-    if (progress.ready) sealed = bounds_.Advance(progress.written_ms, progress.waiting);
-    bucket = announced_.begin()->first;
-    is_removed = announced_.begin()->second;
-  }
-  // Also when there is nothing new: it says that the collector lives.
-  options_.store->CommitSecond(
-      SealOf(bucket, Seal::kOfAllBuckets, std::max(sealed, Seal::kNothing)),
-      [is_removed](const Status& status) {
-        if (status.code() == StatusCode::kNotFound) *is_removed = true;
-      });
+// A chunk from a clock that was far ahead may wait for days, and no reader waits for its second.
+bool Sealer::HasUncommitted() const {
+  const std::optional<Epoch> waiting = outbox_->WaitingAfter(sealed_);
+  const std::uint64_t now = WallSeconds(options_.clock->WallNow());
+  const std::lock_guard lock(mutex_);
+  return unreplayed_ || punctual_.oldest() || (waiting && !IsFromFuture(waiting->value(), now));
 }
 
 void Sealer::SayGoodbye() {
-  if (announced_.empty()) return;
-  const auto said = std::make_shared<std::promise<void>>();
-  std::future<void> heard = said->get_future();
-  options_.store->CommitSecond(
-      SealOf(announced_.begin()->first, Seal::kOfAllBuckets | Seal::kLeaves,
-             std::max(bounds_.sealed(), Seal::kNothing)),
-      [said](const Status&) { said->set_value(); });
-  heard.wait_for(kGoodbyeTime);
+  std::unique_lock lock(mutex_);
+  const std::vector<SealToSend> seals = schedule_.Leave(sealed_);
+  lock.unlock();
+  const auto mailbox = std::make_shared<Mailbox<Message>>();
+  for (const SealToSend& seal : seals) Send(seal, mailbox);
+  const Instant until = SystemClock().Now() + kGoodbyeTime;
+  for (std::size_t answered = 0; answered < seals.size();) {
+    const auto answers = mailbox->Wait(until - SystemClock().Now());
+    if (!answers || answers->empty()) return;
+    answered += answers->size();
+    const std::lock_guard handling(mutex_);
+    for (const Message& answer : *answers) {
+      if (answer) schedule_.Handle(answer->sent, answer->status, options_.clock->Now());
+    }
+  }
 }
 
 }  // namespace carillon

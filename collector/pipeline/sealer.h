@@ -1,19 +1,21 @@
 #pragma once
 
-#include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <span>
 #include <string>
-#include <thread>
+#include <string_view>
 #include <vector>
 
+#include "base/process/mailbox_thread.h"
 #include "base/time/clock.h"
 #include "collector/pipeline/chunk_store.h"
-#include "collector/pipeline/seal_bounds.h"
+#include "collector/pipeline/outbox_log.h"
+#include "collector/pipeline/punctual_events.h"
+#include "collector/pipeline/seal_schedule.h"
 
 namespace carillon {
 
@@ -22,69 +24,110 @@ struct SealerOptions {
   const Clock* clock = nullptr;
   std::string dc;
   Duration lateness{0};
-  std::uint64_t number = 0;  // identifies this process in its seals (Seal::number)
+  std::vector<std::uint64_t> former_writers = {};  // what Stop returned in the previous process
 };
 
-// Tells the cluster which seconds this collector has committed, so that they become complete
-// (events.proto, Seal). It announces the collector in a bucket before the first commit there, seals
-// all buckets with one commit each second, and signs off when it stops.
+// Tells the cluster which seconds this collector has committed, so that they become complete.
 //
-// A failed seal loses no events, and is retried in the next second.
+// The seal is the last second whose lateness has passed, but at most the second before the oldest
+// punctual event that is not committed. Such an event is in one of two places: PunctualEvents
+// counts it from its arrival until it is in the outbox, and the outbox has it until its commit.
+// SealSchedule decides when and where the seal is sent.
 //
-// Threads: any, at once; one of its own. The store outlives it.
+// Threads: any, at once; one of its own. What the options point to, and the outbox, outlive it.
 class Sealer {
  public:
-  // How long Stop waits for the last commit, which tells the cluster that this collector has left.
+  // How long Stop waits for the cluster to hear that this collector has left.
   static constexpr Duration kGoodbyeTime = std::chrono::seconds(2);
+  // How long an answer waits for the announcement in a new bucket.
+  static constexpr Duration kAnnounceTime = std::chrono::milliseconds(500);
+  // An agent sends a chunk when its own lateness has passed. This is the time for its way.
+  static constexpr Duration kAgentLateness = std::chrono::seconds(2);
 
-  struct Progress {
-    std::int64_t written_ms = 0;   // the argument of SealBounds::Advance
-    std::optional<Epoch> waiting;  // likewise
-    bool ready = false;            // the requests that an earlier process left are packed
+  // The punctual events of a request that has arrived.
+  struct Arrival {
+    PunctualEvents::Runs runs;
+    bool has_new_bucket = false;
   };
-  // The sealer's thread calls `look` once a second, with the last sealed second. `look` returns how
-  // far the collector has written and committed its events, which limits the next seal.
-  Sealer(SealerOptions options, std::function<Progress(Epoch sealed)> look);
-  ~Sealer();  // Stop
 
-  void Start();
-  void Stop();
+  explicit Sealer(SealerOptions options);
+  ~Sealer();  // ends the thread, and does not sign off
 
-  // These four calls track each request from its arrival until its events are in batches, so that
-  // no second is sealed while its events are still on the way. SealBounds describes each call.
-  SealBounds::Token Begin();
-  void End(SealBounds::Token token);
-  void HandleKept(SealBounds::Token token, std::uint64_t number);
-  void HandlePacked(std::uint64_t number);
+  // Before Start: a request that an earlier process has left in the intake. Its seconds stay open
+  // until HandleReplayed has seen all such requests, and FinishReplay is called.
+  void HandleFound(const IntakeRequest& request);
+  void Start(const OutboxLog* outbox);
+  // Signs off, unless a punctual event is not committed. Call it after the sender has stopped.
+  // Returns the writers for which the cluster may still wait.
+  std::vector<std::uint64_t> Stop();
 
-  // Calls ChunkStore::CommitSecond. The first commit to a bucket waits until this collector has
-  // sent a seal there, which makes it a live writer of the bucket.
-  void Commit(const carillon::Commit& commit, std::function<void(Status)> done);
+  // Announces the collector in a bucket for which it has events.
+  void Announce(std::string_view bucket);
+  // The same for a bucket to which an agent sends. From now on, seconds wait kAgentLateness longer.
+  void ExpectAgent(std::string_view bucket);
+
+  // Pass the result to HandleKept or End.
+  Arrival Begin(const IntakeRequest& request);
+  Arrival Begin(const PackedChunk& chunk);
+  // The request is record `number` of the intake. HandleWritten ends its events.
+  void HandleKept(const Arrival& arrival, std::uint64_t number);
+  // The request was refused, or the packed chunk is in the outbox.
+  void End(const Arrival& arrival);
+  // As PunctualEvents::HandleWritten. Call it after the outbox has the events.
+  void HandleWritten(std::span<const CoveredEvent> events);
+  void HandleReplayed(std::uint64_t number, const IntakeRequest& request,
+                      std::span<const EventFate> fates);
+  void FinishReplay();
+
+  // Calls `answer` when the new buckets are announced, or kAnnounceTime after the first of them
+  // came. So the cluster waits for an event that was acknowledged. `answer` must not block.
+  void AfterAnnouncements(std::function<void()> answer);
+
+  // Seal::number of this collector. It changes when the clock is set back.
+  std::uint64_t writer() const;
 
  private:
-  struct Waiting {
-    carillon::Commit commit;
-    std::function<void(Status)> done;
+  // Every punctual event up to `epoch` was in a chunk of the outbox up to `last_chunk`.
+  struct Barrier {
+    Epoch epoch;
+    OutboxId last_chunk;
   };
+  struct Answer {
+    SealToSend sent;
+    Status status;
+  };
+  using Message = std::optional<Answer>;  // nullopt: there is a new bucket
 
   void Loop();
-  void Announce(const std::string& bucket);
-  void Beat();
+  void Advance();
+  void AdvanceTo(const Barrier& barrier);
+  Duration ReleaseAnswers(bool all);
+  void Send(const SealToSend& seal, const std::shared_ptr<Mailbox<Message>>& answers);
+  bool HasUncommitted() const;
   void SayGoodbye();
-  carillon::Commit SealOf(const std::string& bucket, std::uint64_t marks, Epoch epoch) const;
-  std::int64_t NowMs() const;
+  std::int64_t NowUs() const;
+  // These need mutex_ held.
+  bool UseBucket(std::string_view bucket);
+  bool UseBuckets(const IntakeRequest& request);
+  Epoch ClosedAtArrival(const IntakeRequest& request) const;
 
   const SealerOptions options_;
-  const std::function<Progress(Epoch)> look_;
+  const OutboxLog* outbox_ = nullptr;
+  // The thread's own.
+  Epoch sealed_ = Seal::kNothing;
+  Barrier barrier_;
 
-  std::mutex mutex_;  // guards what follows
-  std::condition_variable wake_;
-  SealBounds bounds_;
-  // By bucket: whether a seal has found the bucket removed. The answer may outlive the sealer.
-  std::map<std::string, std::shared_ptr<std::atomic<bool>>> announced_;
-  std::map<std::string, std::vector<Waiting>> waiting_;  // by bucket, until it is announced
-  bool stopping_ = false;
-  std::thread thread_;
+  mutable std::mutex mutex_;  // guards what follows
+  Duration lateness_;
+  PunctualEvents punctual_;
+  std::optional<Epoch> unreplayed_;  // the oldest punctual second that HandleFound has seen
+  SealSchedule schedule_;
+  std::vector<std::function<void()>> answers_;
+  std::optional<Instant> answers_due_;  // by the machine's clock; nullopt: no bucket is new
+  bool is_woken_ = false;               // the thread will look for new buckets
+  bool stopped_ = false;
+
+  MailboxThread<Message> thread_;  // last: it uses all of the above
 };
 
 }  // namespace carillon

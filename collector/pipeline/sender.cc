@@ -11,6 +11,7 @@ namespace {
 // A series of refusals is reported when it has lasted so long, and ends after such a pause.
 constexpr Duration kLastingRefusal = std::chrono::seconds(5);
 constexpr Duration kRefusalsEndAfter = std::chrono::minutes(1);
+constexpr Duration kFailureIsRecent = std::chrono::minutes(1);
 
 // The store works, but does not take the chunk.
 bool IsRefusalOfChunk(const Status& status) {
@@ -92,6 +93,7 @@ SenderStats Sender::stats() const {
   const std::lock_guard lock(mutex_);
   SenderStats stats = stats_;
   if (!stats.trouble.ok()) stats.troubled = options_.clock->Now() - troubled_since_;
+  if (options_.clock->Now() - failed_at_ > kFailureIsRecent) stats.recent_failure = OkStatus();
   if (refused_at_ - refused_since_ < kLastingRefusal ||
       options_.clock->Now() - refused_at_ > kRefusalsEndAfter) {
     stats.refusal = OkStatus();
@@ -188,7 +190,6 @@ void Sender::SendCommit(const CommitToSend& commit) {
       self->schedule_.HandleCommit(id, status, time, effects);
     });
   };
-  if (options_.commit) return options_.commit(call, std::move(done));
   options_.store->CommitSecond(call, std::move(done));
 }
 
@@ -196,8 +197,11 @@ void Sender::NoteAnswer(const Status& status) {
   const std::lock_guard lock(mutex_);
   if (stats_.trouble.ok()) troubled_since_ = options_.clock->Now();
   stats_.trouble = status.code() == StatusCode::kAlreadyExists ? OkStatus() : status;
-  if (status.ok() || !IsRefusalOfChunk(status)) return;
+  if (stats_.trouble.ok()) return;
   const Instant now = options_.clock->Now();
+  stats_.recent_failure = status;
+  failed_at_ = now;
+  if (!IsRefusalOfChunk(status)) return;
   if (stats_.refusal.ok() || now - refused_at_ > kRefusalsEndAfter) refused_since_ = now;
   refused_at_ = now;
   stats_.refusal = status;

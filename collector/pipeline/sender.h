@@ -25,8 +25,6 @@ struct SenderOptions {
   std::string dc;
   SendLimits limits;
   Duration max_age{0};  // of a chunk, until it may be given up
-  // In the place of the store's CommitSecond. May be empty.
-  std::function<void(const Commit&, std::function<void(Status)>)> commit;
 };
 
 // A chunk that is on the disk, and loaded.
@@ -60,6 +58,7 @@ struct SenderStats {
   Duration troubled{0};  // since it last took something, if there is trouble
   // The last refusal of a chunk, while refusals repeat. Other chunks may be stored meanwhile.
   Status refusal;
+  Status recent_failure;  // the last one within a minute; other chunks may be stored meanwhile
 };
 
 // The one thread that talks to the store: carries out what SendSchedule decides.
@@ -115,6 +114,7 @@ class Sender {
   mutable std::mutex mutex_;  // guards what follows
   SenderStats stats_;
   Instant troubled_since_;
+  Instant failed_at_;
   Instant refused_since_;  // the first refusal of a series
   Instant refused_at_;     // its last one
 

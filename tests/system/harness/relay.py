@@ -2,7 +2,8 @@
 after a random time. In order, as on a network that is long and not broken. TCP and UDP on loopback.
 
 A process of its own, told by lines: `add PORT TARGET`, `delay PORT LOW HIGH` (seconds, one way),
-`cut PORT 1` or `0`, `swallow PORT 1` or `0`, `forget PORT`, and `bytes PORT`.
+`cut PORT 1` or `0`, `swallow PORT 1` or `0`, `narrow PORT 1` or `0`, `forget PORT`, and
+`bytes PORT`.
 """
 
 import asyncio
@@ -14,6 +15,7 @@ import sys
 from harness import process
 
 CHUNK = 1 << 18
+NARROW_BYTES = 16_000  # a narrow link loses a larger piece of a request
 MAX_LATE_BYTES = 1 << 24  # of one direction of a connection: then its sender waits
 
 
@@ -52,6 +54,12 @@ class Relays:
         """As forget, but also for datagrams and new connections, until the next call."""
         self._tell("swallow", port, int(swallows))
 
+    def narrow(self, port, is_narrow=True):
+        """A TCP connection hangs from its first large request on, as with a wrong MTU.
+
+        The end of the fault breaks these connections."""
+        self._tell("narrow", port, int(is_narrow))
+
     def bytes(self, port):
         """The TCP payload so far, in both directions."""
         return int(self._tell("bytes", port)[0])
@@ -64,7 +72,7 @@ class Relay(asyncio.DatagramProtocol):
         self.packets = None  # the UDP socket
         self.last = 0.0      # when the last packet is due
         self.bytes = 0
-        self.is_cut = self.swallows = False
+        self.is_cut = self.swallows = self.is_narrow = False
         self.writers = set()
         self.forgotten = set()
 
@@ -91,7 +99,8 @@ class Relay(asyncio.DatagramProtocol):
         self.writers |= {writer, onward_writer}
         self.cut(self.is_cut)
         self.swallow(self.swallows)
-        await asyncio.gather(self.pump(reader, onward_writer), self.pump(onward_reader, writer))
+        await asyncio.gather(self.pump(reader, onward_writer, is_request=True),
+                             self.pump(onward_reader, writer))
         self.writers -= {writer, onward_writer}
 
     def cut(self, is_cut):
@@ -104,7 +113,12 @@ class Relay(asyncio.DatagramProtocol):
         if swallows:
             self.forgotten |= self.writers
 
-    async def pump(self, reader, writer):
+    def narrow(self, is_narrow):
+        self.is_narrow = is_narrow
+        for writer in () if is_narrow else self.forgotten:
+            writer.transport.abort()
+
+    async def pump(self, reader, writer, is_request=False):
         late = collections.deque()
         state = {"bytes": 0}
         came, went = asyncio.Event(), asyncio.Event()
@@ -117,6 +131,8 @@ class Relay(asyncio.DatagramProtocol):
             except OSError:
                 data = b""
             self.bytes += len(data)
+            if is_request and self.is_narrow and len(data) > NARROW_BYTES:
+                self.forgotten.add(writer)
             due = self.due(due)
             late.append((due, data))
             state["bytes"] += len(data)
@@ -165,6 +181,8 @@ async def serve():
             relays[int(line[1])].cut(line[2] == "1")
         elif line[0] == "swallow":
             relays[int(line[1])].swallow(line[2] == "1")
+        elif line[0] == "narrow":
+            relays[int(line[1])].narrow(line[2] == "1")
         elif line[0] == "forget":
             relays[int(line[1])].forgotten |= relays[int(line[1])].writers
         print("ok", relays[int(line[1])].bytes, flush=True)

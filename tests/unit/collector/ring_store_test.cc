@@ -35,14 +35,5 @@ TEST_F(RingStoreTest, PutsAndCommitsAChunk) {
   EXPECT_EQ(server_.commits().size(), 1u);
 }
 
-TEST_F(RingStoreTest, SaysUpToWhereABucketIsComplete) {
-  EXPECT_EQ(store_.CompleteUpTo("events", "1"), Seal::kNothing);
-  server_.SetWatermark("1", 100);
-  server_.SetWatermark("2", 200);
-  EXPECT_EQ(store_.CompleteUpTo("events", "1"), Epoch(100));
-  server_.FailNext({{grpc::StatusCode::FAILED_PRECONDITION, "no"}});
-  EXPECT_EQ(store_.CompleteUpTo("events", "1"), Seal::kNothing);
-}
-
 }  // namespace
 }  // namespace carillon

@@ -52,7 +52,6 @@ class RecordingStore final : public ChunkStore {
     const std::lock_guard lock(mutex_);
     return made_.emplace(name, change).second ? OkStatus() : AlreadyExists("{}", name);
   }
-  Epoch CompleteUpTo(const std::string&, const std::string&) override { return Seal::kNothing; }
 
   // Dictionaries are chunks of kDictionaryBucket, as in a ring; they need no commit.
   DictionaryStore Dictionaries() {

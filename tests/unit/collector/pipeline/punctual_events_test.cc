@@ -1,0 +1,66 @@
+#include "collector/pipeline/punctual_events.h"
+
+#include <gtest/gtest.h>
+
+namespace carillon {
+namespace {
+
+class PunctualEventsTest : public testing::Test {
+ protected:
+  // Second 99 and all before it are closed.
+  PunctualEvents::Runs Add(const std::vector<std::int64_t>& seconds,
+                           const std::vector<EventFate>& fates = {}) {
+    IntakeRequest request;
+    for (const std::int64_t second : seconds) {
+      request.events.push_back({.time_us = second * 1'000'000});
+    }
+    PunctualEvents::Runs runs = PunctualEvents::Find(request, Epoch(99), fates);
+    events_.Add(runs);
+    return runs;
+  }
+  void Write(const std::vector<CoveredEvent>& written) { events_.HandleWritten(written); }
+
+  PunctualEvents events_;
+};
+
+TEST_F(PunctualEventsTest, ASecondClosesWhenItsLatenessHasPassed) {
+  constexpr std::chrono::seconds kLateness(1);
+  EXPECT_EQ(PunctualEvents::LastClosed(102'000'000, kLateness), Epoch(99));
+  EXPECT_EQ(PunctualEvents::LastClosed(102'000'001, kLateness), Epoch(100));
+  EXPECT_EQ(PunctualEvents::LastClosed(0, kLateness), Epoch(0));
+}
+
+TEST_F(PunctualEventsTest, ASecondIsOpenUntilItsLastEventIsWritten) {
+  events_.HandleKept(Add({100, 100, 101, 100}), 7);
+  events_.HandleKept(Add({100}), 8);
+  Write({{6, 0}, {7, 0}, {7, 1}, {7, 3}});
+  EXPECT_EQ(events_.oldest(), Epoch(100));
+  Write({{8, 0}});
+  EXPECT_EQ(events_.oldest(), Epoch(101));
+  Write({{7, 2}});
+  EXPECT_EQ(events_.oldest(), std::nullopt);
+}
+
+TEST_F(PunctualEventsTest, LateEventsNeitherHoldNorReleaseASecond) {
+  events_.HandleKept(Add({99, 100, 50, 100, 99}), 7);
+  Write({{7, 0}, {7, 1}, {7, 2}, {7, 4}});
+  EXPECT_EQ(events_.oldest(), Epoch(100));
+  Write({{7, 3}});
+  events_.HandleKept(Add({99}), 8);
+  EXPECT_EQ(events_.oldest(), std::nullopt);
+}
+
+TEST_F(PunctualEventsTest, ARefusedRequestHoldsNothing) {
+  const PunctualEvents::Runs runs = Add({100, 101});
+  EXPECT_EQ(events_.oldest(), Epoch(100));
+  events_.Remove(runs);
+  EXPECT_EQ(events_.oldest(), std::nullopt);
+}
+
+TEST_F(PunctualEventsTest, AReplayCountsOnlyWhatTheOutboxLacks) {
+  events_.HandleKept(Add({100, 101}, {EventFate::kCovered, EventFate::kStored}), 7);
+  EXPECT_EQ(events_.oldest(), Epoch(101));
+}
+
+}  // namespace
+}  // namespace carillon

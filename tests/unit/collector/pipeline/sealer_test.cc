@@ -1,0 +1,246 @@
+// The seals of a whole pipeline, wherever its events wait.
+#include <atomic>
+#include <chrono>
+#include <thread>
+
+#include "collector/pipeline/parked_chunks.h"
+#include "storage/segment_format.h"
+#include "tests/unit/collector/pipeline/pipeline_fixture.h"
+
+namespace carillon {
+namespace {
+
+class SealerTest : public PipelineTest {
+ protected:
+  SealerTest() {
+    store.BeforeCommit([this](const Commit& commit) { return Hear(commit); });
+    store.BeforePut([this](const std::string&, const ChunkKey& key) {
+      return key.epoch.value() >= stuck_from_ ? Unavailable("stuck") : OkStatus();
+    });
+  }
+  ~SealerTest() override { pipeline.reset(); }
+
+  void OpenSealing() {
+    PipelineOptions with = options();
+    with.seals = true;
+    with.max_spool_bytes = 16 * kMinSpoolBytes;
+    ASSERT_TRUE(OpenWith(with).ok());
+  }
+  // An event that arrives now, and is `age` seconds old.
+  Status Post(std::uint64_t age = 0, const std::string& id = "",
+              const std::string& bucket = "events") {
+    const auto now = static_cast<std::int64_t>(clock.wall_seconds());
+    const std::string json = Event(++events_);
+    const IntakeRequest request{
+        .tenant = "acme",
+        .received_us = now * 1'000'000,
+        .events = {{.bucket = bucket,
+                    .type = "WEB",
+                    .time_us = (now - static_cast<std::int64_t>(age)) * 1'000'000,
+                    .id = id,
+                    .json = json}},
+        .deduplicate_seconds = 3600,
+        .ack = {.awaits_announcement = true}};
+    std::promise<Status> answer;
+    pipeline->Keep(request, [&](const Status& status) { answer.set_value(status); });
+    return answer.get_future().get();
+  }
+  // Lets a second pass, and waits for the beat. A very late event in a new bucket wakes the
+  // pipeline's threads, which would otherwise sleep for a real second.
+  void Beat() {
+    const int before = beats_;
+    clock.Advance(1);
+    (void)Post(100'000, "", fmt::format("wake{}", events_));  // the disk may be full
+    const Instant until = SystemClock().Now() + std::chrono::seconds(2);
+    while (beats_ == before && SystemClock().Now() < until) std::this_thread::yield();
+  }
+  void Beats(int count) {
+    for (int i = 0; i < count; ++i) Beat();
+  }
+  bool BeatUntil(const std::function<bool()>& is_done) {
+    for (int i = 0; i < 300 && !is_done(); ++i) Beat();
+    return is_done();
+  }
+  bool SealsUpTo(std::uint64_t second) {
+    return BeatUntil([&] { return Watermark() >= second; });
+  }
+
+  // Of the bucket "events", as the nodes compute it.
+  std::uint64_t Watermark() const {
+    const std::lock_guard lock(mutex_);
+    std::optional<Epoch> least;
+    Epoch greatest;
+    for (const std::uint64_t number : announced_) {
+      greatest = std::max(greatest, sealed_.at(number));
+      if (!left_.contains(number)) KeepLeast(sealed_.at(number), &least);
+    }
+    return least.value_or(greatest).value();
+  }
+  std::size_t LiveWriters() const {
+    const std::lock_guard lock(mutex_);
+    return static_cast<std::size_t>(std::ranges::count_if(
+        announced_, [this](std::uint64_t number) { return !left_.contains(number); }));
+  }
+
+  std::atomic<std::uint64_t> stuck_from_{kMaxEpoch};  // puts of these seconds fail
+  std::atomic<bool> is_down_{false};                  // commits fail
+  std::atomic<bool> had_no_writer_{false};            // the last live writer has left
+
+ private:
+  Status Hear(const Commit& commit) {
+    if (commit.seal && !is_down_) {
+      const std::lock_guard lock(mutex_);
+      const Seal& seal = *commit.seal;
+      sealed_[seal.number()] = std::max(sealed_[seal.number()], seal.epoch);
+      if (seal.leaves()) left_.insert(seal.number());
+      if (commit.bucket == "events" && seal.writer == seal.number()) announced_.insert(seal.writer);
+    }
+    if (commit.seal && commit.seal->of_all_buckets()) {
+      if (LiveWriters() == 0) had_no_writer_ = true;
+      ++beats_;
+    }
+    return is_down_ ? Unavailable("down") : OkStatus();
+  }
+
+  int events_ = 0;
+  std::atomic<int> beats_{0};
+  mutable std::mutex mutex_;
+  std::map<std::uint64_t, Epoch> sealed_;  // by writer
+  std::set<std::uint64_t> announced_;
+  std::set<std::uint64_t> left_;
+};
+
+TEST_F(SealerTest, TheFirstEventOfABucketIsAnnouncedBeforeItIsPacked) {
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  while (LiveWriters() == 0) std::this_thread::yield();  // the clock stands, so no batch closes
+  EXPECT_EQ(store.committed_events(), 0U);
+  EXPECT_LT(Watermark(), kNow);
+  EXPECT_TRUE(SealsUpTo(kNow));
+  EXPECT_TRUE(store.Events().contains(Event(1)));
+}
+
+TEST_F(SealerTest, AnEventThatHasWaitedForItsClaimHoldsItsSecond) {
+  store.BeforeClaim([](const ClaimOrder&) { return Unavailable("stalled"); });
+  OpenSealing();
+  ASSERT_TRUE(Post(0, "id").ok());
+  clock.Advance(8);
+  store.BeforeClaim(nullptr);
+  EXPECT_TRUE(SealsUpTo(kNow));
+  EXPECT_TRUE(store.Events().contains(Event(1)));
+}
+
+TEST_F(SealerTest, ADuplicateHoldsNothing) {
+  OpenSealing();
+  ASSERT_TRUE(Post(0, "id").ok());
+  ASSERT_TRUE(Post(0, "id").ok());
+  EXPECT_TRUE(SealsUpTo(kNow + 3));
+}
+
+TEST_F(SealerTest, AnOutboxThatCannotBeWrittenHoldsTheSealAndIsReported) {
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  files.FailOpens("/spool/outbox/segments/" + SegmentFileName(SegmentId(1)),
+                  StatusCode::kResourceExhausted);
+  ASSERT_TRUE(BeatUntil([&] { return !pipeline->stats().write_error.ok(); }));
+  Beats(4);
+  EXPECT_EQ(Watermark(), kNow - 1);
+  files.ClearFaults();
+  EXPECT_TRUE(SealsUpTo(kNow));
+  EXPECT_TRUE(store.Events().contains(Event(1)));
+  EXPECT_TRUE(pipeline->stats().write_error.ok());
+}
+
+TEST_F(SealerTest, AnUnsentChunkHoldsTheSealAndBecomesOverdue) {
+  stuck_from_ = kNow;
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  EXPECT_TRUE(BeatUntil([&] { return pipeline->stats().overdue == 1; }));
+  EXPECT_EQ(Watermark(), kNow - 1);
+  EXPECT_THAT(pipeline->stats().recent_failure, HasCode(StatusCode::kUnavailable));
+  stuck_from_ = kMaxEpoch;
+  EXPECT_TRUE(SealsUpTo(kNow + 10));
+}
+
+TEST_F(SealerTest, ACleanStopWithAnEmptySpoolHoldsNobody) {
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  ASSERT_TRUE(pipeline->Drain(std::chrono::seconds(60)).ok());
+  pipeline.reset();
+  EXPECT_EQ(LiveWriters(), 0U);
+  EXPECT_FALSE(files.Exists("/spool/SEALS"));
+}
+
+// The event waits in the intake at the first stop, and in the outbox at the second.
+TEST_F(SealerTest, AStopWithABacklogHandsItsSecondsToTheNextProcess) {
+  stuck_from_ = kNow;
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  while (LiveWriters() == 0) std::this_thread::yield();
+  for (int restart = 0; restart < 2; ++restart) {
+    pipeline.reset();
+    EXPECT_EQ(LiveWriters(), 1U);
+    clock.Advance(10);
+    OpenSealing();
+    Beats(4);
+    EXPECT_TRUE(BeatUntil([&] { return LiveWriters() == 1; }));
+    EXPECT_LT(Watermark(), kNow);
+  }
+  stuck_from_ = kMaxEpoch;
+  EXPECT_TRUE(SealsUpTo(kNow + 20));
+  EXPECT_TRUE(store.Events().contains(Event(1)));
+  EXPECT_FALSE(had_no_writer_);
+}
+
+TEST_F(SealerTest, AfterACrashTheNextProcessHoldsTheSecondsOfTheSpool) {
+  stuck_from_ = kNow;
+  is_down_ = true;
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  files.StopAfter(files.operations());
+  pipeline.reset();
+  Random random(1);
+  files.Crash(CrashManner::kKeepNothing, &random);
+  clock.Advance(200);
+  is_down_ = false;
+  OpenSealing();
+  EXPECT_TRUE(SealsUpTo(kNow - 1));
+  Beats(4);
+  EXPECT_EQ(Watermark(), kNow - 1);
+  stuck_from_ = kMaxEpoch;
+  EXPECT_TRUE(SealsUpTo(kNow + 200));
+  EXPECT_TRUE(store.Events().contains(Event(1)));
+}
+
+TEST_F(SealerTest, AClockThatIsSetBackTakesTheSealBack) {
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  ASSERT_TRUE(SealsUpTo(kNow));
+  const std::uint64_t writer = pipeline->stats().writer;
+  stuck_from_ = kNow - 100;
+  clock.SetWall(kNow - 100);
+  ASSERT_TRUE(Post().ok());
+  Beats(4);
+  EXPECT_NE(pipeline->stats().writer, writer);
+  EXPECT_TRUE(BeatUntil([&] { return LiveWriters() == 1 && Watermark() == kNow - 101; }));
+  EXPECT_FALSE(had_no_writer_);
+}
+
+TEST_F(SealerTest, LateEventsDoNotKeepTheSealBehind) {
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  ASSERT_TRUE(SealsUpTo(kNow));
+  clock.Advance(600);
+  EXPECT_TRUE(BeatUntil([&] { return Post(300).ok() && Watermark() >= kNow + 600; }));
+}
+
+TEST_F(SealerTest, ASecondWaitsForTheChunksOfAgents) {
+  OpenSealing();
+  pipeline->ExpectChunks("events");
+  while (LiveWriters() == 0) std::this_thread::yield();
+  ASSERT_TRUE(SealsUpTo(kNow));
+  EXPECT_GE(clock.wall_seconds(), kNow + 5);
+}
+
+}  // namespace
+}  // namespace carillon
