@@ -110,6 +110,20 @@ std::string ProblemsJson(const ClusterProblems& problems) {
   return text + "]";
 }
 
+// A collector does not relay the problems of an agent, but it relays this member.
+void AddStuck(JsonObjectWriter* object, const ClusterProblems& problems) {
+  const auto stuck = std::ranges::find_if(problems, [](const ClusterProblem& problem) {
+    const ProblemKind& kind = problem.kind;
+    return kind == "backlog" || kind == "disk_full" || kind == "disk_failed" ||
+           kind == "disk_hangs";
+  });
+  if (stuck == problems.end()) return;
+  object->Add("stuck", Object([&](JsonObjectWriter* member) {
+                member->AddText("kind", stuck->kind.name());
+                member->AddText("text", stuck->text);
+              }));
+}
+
 std::string TotalsJson(const CollectorTotals& totals, const PipelineStats& stats) {
   return Object([&](JsonObjectWriter* object) {
     AddCount(object, "requests", totals.requests);
@@ -177,7 +191,11 @@ std::string StatusPage::Render(Instant now) const {
   object.AddText("name", sources_.name());
   AddNumber(&object, "uptime_seconds", Seconds(now - began_));
   object.AddText("not_ready", not_ready);
-  if (sources_.problems) object.Add("problems", ProblemsJson(sources_.problems()));
+  if (sources_.problems) {
+    const ClusterProblems problems = sources_.problems();
+    object.Add("problems", ProblemsJson(problems));
+    AddStuck(&object, problems);
+  }
   object.Add("ring", RingJson(sources_.ring()));
   if (const auto error = sources_.clock != nullptr ? sources_.clock->error() : std::nullopt) {
     object.Add("clock", ClockJson(*error));
@@ -197,6 +215,7 @@ std::string StatusPage::Render(Instant now) const {
                }
              }));
   object.AddText("process_id", fmt::format("{:016x}", sources_.process_id));
+  if (stats.writer != 0) AddCount(&object, "writer", stats.writer);
   object.End();
   return text + "\n";
 }

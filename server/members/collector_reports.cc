@@ -82,6 +82,17 @@ ClusterProblems AdviceIn(simdjson::dom::element report, std::string_view name) {
                              Counted(events, "event")),
          .next = "see the reasons in its metric carillon_collector_dedup_unchecked_total"});
   }
+  // An agent behind a collector has only a write key. So its problem is advice, and the remedy is
+  // not its own text.
+  const std::string stuck = StringAt(report, "/stuck/text");
+  if (!stuck.empty() && ValueAt<bool>(report, "/relayed")) {
+    advice.push_back({.kind = KnownKind("agent_stuck"),
+                      .text = fmt::format("on the agent {}, {}", name, EscapeControls(stuck)),
+                      .next = StringAt(report, "/stuck/kind") == "backlog"
+                                  ? "raise the quota or limit that the message names; else check "
+                                    "the network between the agent and its collectors"
+                                  : "free space on the disk of its spool, or repair that disk"});
+  }
   return advice;
 }
 
@@ -124,7 +135,8 @@ StatusOr<CollectorReports::Report> CollectorReports::Parse(std::string_view repo
                 .holds_events = ValueAt<double>(json, "/spool/chunks_waiting") > 0 ||
                                 ValueAt<double>(json, "/spool/dead_letter_bytes") > 0,
                 .heard = {},
-                .process_id = StringAt(json, "/process_id")};
+                .process_id = StringAt(json, "/process_id"),
+                .writer = ValueAt<std::uint64_t>(json, "/writer")};
 }
 
 Status CollectorReports::Hear(std::string_view report, Instant now) {
@@ -190,7 +202,10 @@ bool CollectorReports::EraseReplaced(Report* report) {
     const bool is_same =
         known.spool_id == report->spool_id && known.process_id == report->process_id;
     if (!is_same && replaces(known, *report)) return false;
-    at = !is_same && replaces(*report, known) ? reports_.erase(at) : std::next(at);
+    const bool is_replaced = !is_same && replaces(*report, known);
+    if (is_replaced) report->former_writer = known.writer;
+    if (is_same && report->former_writer == 0) report->former_writer = known.former_writer;
+    at = is_replaced ? reports_.erase(at) : std::next(at);
   }
   return true;
 }
@@ -348,8 +363,21 @@ ClusterProblems CollectorReports::Advice(Instant now) const {
   count_rest(KnownKind("collector_clock"), advised["collector_clock"], "have a wrong clock");
   count_rest(KnownKind("collector_refused"), advised["collector_refused"], "have refused events");
   count_rest(KnownKind("ids_unchecked"), advised["ids_unchecked"], "have stored unchecked events");
+  count_rest(KnownKind("agent_stuck"), advised["agent_stuck"], "do not pass their events on");
   count_rest(KnownKind("dead_letters"), advised["dead_letters"], "have dead letters");
   return problems;
+}
+
+std::map<std::uint64_t, std::string> CollectorReports::NamesOfWriters() const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::uint64_t, std::string> names;
+  for (const auto& [key, report] : reports_) {
+    if (report.is_relayed) continue;  // it is no writer, whatever it claims
+    for (const std::uint64_t writer : {report.writer, report.former_writer}) {
+      if (writer != 0) names[writer] = report.name;
+    }
+  }
+  return names;
 }
 
 std::map<std::string, double> CollectorReports::SilentSeconds(Instant now) const {

@@ -66,6 +66,9 @@ class CollectorReports {
   ClusterProblems Problems(Instant now) const;
   // The problems of collectors that are only advice.
   ClusterProblems Advice(Instant now) const;
+  // The names of the collectors, by Seal::number. A collector that has replaced another one also
+  // has the number of that one. Collectors before version 0.9 are missing.
+  std::map<std::uint64_t, std::string> NamesOfWriters() const;
   // For the metrics, by name: for how many seconds each silent collector has been silent, and how
   // many errors of its sources each running agent lists.
   std::map<std::string, double> SilentSeconds(Instant now) const;
@@ -88,6 +91,8 @@ class CollectorReports {
     std::string process_id = {};  // empty: a version before 0.8
     // When the first process that is known on this spool and under this name has started.
     Instant spool_used_since = {};
+    std::uint64_t writer = 0;         // Seal::number; 0: none is known
+    std::uint64_t former_writer = 0;  // of the process that this one has replaced
   };
   using Key = std::tuple<std::string, std::string, std::string>;  // name, spool, process
 

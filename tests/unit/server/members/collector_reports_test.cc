@@ -64,6 +64,29 @@ TEST_F(CollectorReportsTest, TheProblemsOfACollectorCountWhileItReports) {
   EXPECT_TRUE(first_.Problems(now_).empty());
 }
 
+TEST_F(CollectorReportsTest, AnAgentThatIsStuckIsOnlyAdvice) {
+  constexpr char kStuck[] = R"(,"stuck":{"kind":"disk_full","text":"t\u001b","next":"n"})";
+  EXPECT_TRUE(
+      first_.Hear(ReportOf("a", "1", kStuck + std::string(R"(,"relayed":true)")), now_).ok());
+  EXPECT_TRUE(first_.Hear(ReportOf("direct", "2", kStuck), now_).ok());
+  const ClusterProblems advice = first_.Advice(now_);
+  ASSERT_THAT(advice, SizeIs(1));
+  EXPECT_EQ(VerdictOf(advice), HealthVerdict::kNodesWell);
+  EXPECT_THAT(advice[0].text, HasSubstr("on the agent a, t"));
+  EXPECT_EQ(advice[0].text.find('\x1b'), std::string::npos);
+  EXPECT_THAT(advice[0].next, HasSubstr("free space"));
+}
+
+TEST_F(CollectorReportsTest, NamesTheWritersOfACollectorAndOfItsCrashedPredecessor) {
+  EXPECT_TRUE(first_.Hear(ReportOf("a", "1", R"(,"process_id":"x","writer":5)"), now_).ok());
+  for (const int later : {10, 11}) {
+    const std::string report = ReportOf("a", "1", R"(,"process_id":"y","writer":6)");
+    EXPECT_TRUE(first_.Hear(report, now_ + seconds(later)).ok());
+  }
+  EXPECT_TRUE(first_.Hear(ReportOf("agent", "2", R"(,"relayed":true,"writer":6)"), now_).ok());
+  EXPECT_EQ(first_.NamesOfWriters(), (std::map<std::uint64_t, std::string>{{5, "a"}, {6, "a"}}));
+}
+
 TEST_F(CollectorReportsTest, ForgetsWhoIsSilent) {
   EXPECT_TRUE(first_.Hear(R"({"name":"a"})", now_).ok());
   EXPECT_THAT(first_.Encode(now_ + CollectorReports::kKept, kAll), HasSubstr("\"a\""));
