@@ -201,6 +201,22 @@ ClusterProblems Agent::Problems() const {
   return problems;
 }
 
+Status Agent::WriteError() const {
+  Status error = tailer_ == nullptr ? OkStatus() : positions_->save_error();
+  if (journal_ != nullptr) error.Update(journal_position_->save_error());
+  return error;
+}
+
+std::uint64_t Agent::OverQuotaBytes(Instant now) {
+  if (tailer_ == nullptr) return 0;
+  const TailCounts& counts = tailer_->counts();
+  const std::uint64_t refusals = counts.over_quota;
+  if (std::exchange(over_quota_, refusals) != refusals) {
+    over_quota_until_ = now + FileTailer::kMostRetry + std::chrono::seconds(2);
+  }
+  return now < over_quota_until_ ? counts.behind.load() : 0;
+}
+
 void Agent::AddNumbers(CollectorMetrics* metrics) {
   const auto add = [&](const char* name, const char* help,
                        const std::atomic<std::uint64_t>& number) {

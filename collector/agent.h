@@ -67,6 +67,12 @@ class Agent {
   void Start(const Reception* reception, Pipeline* pipeline, CollectorMetrics* metrics);
   // The sources that cannot be read now, with the reasons. Threads: any, after Start.
   ClusterProblems Problems() const;
+  // Why the read positions cannot be written to the spool. No line is read meanwhile. Threads: any,
+  // after Start.
+  Status WriteError() const;
+  // The unread bytes of the followed files while a quota holds them back, otherwise 0. Call it
+  // about once a second.
+  std::uint64_t OverQuotaBytes(Instant now);
   // Returns when nothing of it is under way.
   void Stop();
 
@@ -81,6 +87,8 @@ class Agent {
   std::unique_ptr<JournalStore> journal_position_;
   std::unique_ptr<JournalFollower> journal_;
   std::unique_ptr<HostReporter> reporter_;
+  std::uint64_t over_quota_ = 0;  // as in TailCounts
+  Instant over_quota_until_;
 };
 
 }  // namespace carillon

@@ -54,7 +54,7 @@ bool AgentReporter::AwaitResponse(Duration patience) {
   if (!response_.valid()) return true;
   if (response_.wait_for(patience) != std::future_status::ready) return false;
   const Response response = response_.get();
-  has_reported_ = has_reported_ || response.http_status == 200;
+  if (response.http_status == 200) heard_at_ = clock_->Now();
   if (response.http_status / 100 == 4) due_at_[peer_] = clock_->Now() + kPauseAfterRefusedReport;
   if (!response.has_time) peer_ = (peer_ + 1) % urls_.size();
   return true;
@@ -71,10 +71,15 @@ void AgentReporter::Report(std::string status) {
   Send(std::move(status));
 }
 
+std::optional<Duration> AgentReporter::SinceHeard() const {
+  if (!heard_at_) return std::nullopt;
+  return clock_->Now() - *heard_at_;
+}
+
 void AgentReporter::SayGoodbye(const std::string& status) {
   const Instant until = clock_->Now() + 2 * kAwaitReport;
   AwaitResponse(kAwaitReport);
-  for (std::size_t i = 0; has_reported_ && i < urls_.size(); ++i) {
+  for (std::size_t i = 0; heard_at_ && i < urls_.size(); ++i) {
     const std::size_t asked = peer_;
     Send(status);
     if (!AwaitResponse(until - clock_->Now()) || peer_ == asked) return;

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ class AgentReporter {
   void Report(std::string status);
   // Sends `status` at once, and waits briefly for the response.
   void SayGoodbye(const std::string& status);
+  // The time since a collector last accepted a request; nullopt: none has.
+  std::optional<Duration> SinceHeard() const;
 
  private:
   struct Response {
@@ -43,9 +46,9 @@ class AgentReporter {
   const std::vector<std::string> urls_;
   const std::string key_;
   ClusterClock* const clock_;
-  std::size_t peer_ = 0;         // the collector that is asked
-  std::vector<Instant> due_at_;  // for each collector
-  bool has_reported_ = false;    // a collector has accepted a request
+  std::size_t peer_ = 0;             // the collector that is asked
+  std::vector<Instant> due_at_;      // for each collector
+  std::optional<Instant> heard_at_;  // when a collector last accepted a request
   std::future<Response> response_;
   HttpPool pool_;
 };

@@ -93,17 +93,6 @@ PipelineOptions PipelineOptionsOf(const CollectorConfig& config, Agent* agent,
   return options;
 }
 
-EdgeLimits LimitsOf(const CollectorConfig& config, const CollectorSizing& sizing) {
-  EdgeLimits limits;
-  limits.max_bodies_bytes = sizing.request_bytes;
-  limits.max_connections = config.max_connections;
-  limits.idle_timeout = std::chrono::seconds(config.idle_seconds);
-  limits.max_body_bytes = config.max_body_kib * 1024;
-  limits.max_unpacked_bytes = config.max_unpacked_mib * kMiB;
-  limits.max_unpack_ratio = config.max_unpack_ratio;
-  return limits;
-}
-
 std::vector<std::string_view> DialectNames() {
   std::vector<std::string_view> names = {kForward, kSyslog, kRelp};
   for (const Dialect* dialect : AllDialects()) names.push_back(dialect->name());
@@ -177,7 +166,7 @@ class Collector {
     reception_->SetChunkIntake(pipeline_.get());
     if (!config_.mirror.empty()) {
       ASSIGN_OR_RETURN(mirror_, Mirror::Start({.url = config_.mirror}));
-      AddMirrorNumbers();
+      AddMirrorNumbers(*mirror_, &metrics_);
     }
     host_ = std::make_unique<EdgeHost>(EdgeHostOptions{
         .limits = LimitsOf(config_, sizing_),
@@ -260,7 +249,8 @@ class Collector {
       }
       PollUserAgents();
       LogClockError();
-      LogIntakeProblems();
+      SampleBacklog();
+      LogEventProblems();
       certificates_->Poll();
       page_->Sample(SystemClock().Now());
       Report();
@@ -364,19 +354,6 @@ class Collector {
     return StartStream(kRelp, config_.relp, [] { return std::make_unique<RelpSession>(); });
   }
 
-  void AddMirrorNumbers() {
-    const auto add = [this](const char* name, const char* help,
-                            const std::atomic<std::uint64_t>& number) {
-      metrics_.AddNumber(name, help, [&number] { return static_cast<double>(number); });
-    };
-    const MirrorCounts& counts = mirror_->counts();
-    add("mirror_sent_total", "Requests that the mirror accepted.", counts.sent);
-    add("mirror_refused_total", "Requests that the mirror refused.", counts.refused);
-    add("mirror_failed_total", "Requests that did not reach the mirror in time.", counts.failed);
-    add("mirror_dropped_total", "Requests that were dropped because the mirror lagged.",
-        counts.dropped);
-  }
-
   // A tenant that wants them may have come, from the file or from the ring.
   void PollUserAgents() {
     if (user_agents_.Poll(WantsUserAgents(*tenants_->Current()->table), SystemClock().Now())) {
@@ -397,19 +374,38 @@ class Collector {
     }
   }
 
-  ClusterProblems IntakeProblems() const {
-    return ProblemsOfIntake(metrics_.LastingFailures(), pipeline_->stats().write_error);
+  void SampleBacklog() {
+    const Instant now = SystemClock().Now();
+    std::optional<Duration> unheard = Duration(0);
+    if (reporter_ != nullptr) unheard = reporter_->SinceHeard();
+    if (others_ == nullptr) unheard = follower_->SinceHeard();
+    backlog_.Sample({.spool = pipeline_->stats(),
+                     .unheard = unheard.value_or(Duration::max()),
+                     .over_quota_bytes = agent_->OverQuotaBytes(now)},
+                    now);
+  }
+
+  Status WriteError(const PipelineStats& stats) const {
+    return stats.write_error.ok() ? agent_->WriteError() : stats.write_error;
+  }
+
+  // With taking events, and with passing them on.
+  ClusterProblems EventProblems() const {
+    const Status write_error = WriteError(pipeline_->stats());
+    ClusterProblems problems = ProblemsOfIntake(metrics_.LastingFailures(), write_error);
+    if (auto problem = backlog_.Current()) problems.push_back(*std::move(problem));
+    return problems;
   }
 
   // The other problems are logged where they are found.
-  void LogIntakeProblems() {
-    for (const auto& line : problem_log_.Observe(IntakeProblems(), SystemClock().Now())) {
+  void LogEventProblems() {
+    for (const auto& line : problem_log_.Observe(EventProblems(), SystemClock().Now())) {
       LogLine(line.level, line.text);
     }
   }
 
   ClusterProblems Problems() const {
-    ClusterProblems problems = IntakeProblems();
+    ClusterProblems problems = EventProblems();
     for (ClusterProblem& problem : certificates_->Problems())
       problems.push_back(std::move(problem));
     if (auto problem = user_agents_.Problem()) problems.push_back(*std::move(problem));
@@ -435,7 +431,7 @@ class Collector {
     if (!stats.failure.ok()) return ToString(stats.failure);  // first: a failure is no goodbye
     if (stopping_) return kCollectorStopping;
     if (const Status spool = CheckSpool(); !spool.ok()) return std::string(Message(spool));
-    if (!stats.write_error.ok()) return WriteErrorText(stats.write_error);
+    if (const Status error = WriteError(stats); !error.ok()) return WriteErrorText(error);
     return stats.is_full ? "the spool is full" : "";
   }
 
@@ -528,6 +524,7 @@ class Collector {
   ClusterClock clock_{UnsettledTime::kIgnore};
   bool is_clock_wrong_ = false;  // as the log has it
   ProblemLog problem_log_;
+  BacklogProblem backlog_;
   const std::uint64_t process_id_ = RandomSeed();
   AgentRelay relay_{&clock_};
   std::unique_ptr<AgentReporter> reporter_;  // null unless it sends to collectors

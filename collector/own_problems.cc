@@ -5,9 +5,39 @@
 #include <utility>
 
 #include "base/model/problem_table.h"
+#include "base/text/controls.h"
+#include "base/text/units.h"
 #include "ring/report/member_problems.h"
 
 namespace carillon {
+namespace {
+
+ClusterProblem ProblemOfSpool(const PipelineStats& spool) {
+  constexpr std::size_t kMaxCauseBytes = 300;  // a report has a limited size
+  const Status& failure = spool.recent_failure;
+  std::string cause = failure.ok() ? "they are sent more slowly than they arrive"
+                                   : EscapeControls(ToString(failure));
+  if (cause.size() > kMaxCauseBytes) cause = cause.substr(0, cause.rfind(' ', kMaxCauseBytes));
+  const bool lacks_room = failure.code() == StatusCode::kResourceExhausted;
+  return {.kind = KnownKind("backlog"),
+          .text = fmt::format("events have waited in the spool for {}, and the backlog does not "
+                              "shrink: {}",
+                              FormatSeconds(std::chrono::duration<double>(spool.oldest).count()),
+                              cause),
+          .next = lacks_room ? "add space, or raise the quota or limit that the message names"
+                             : "fix the nodes' problems, if any; else check the bandwidth, the "
+                               "MTU, and the firewalls on its path to each node"};
+}
+
+ClusterProblem ProblemOfFiles(std::uint64_t bytes) {
+  return {.kind = KnownKind("backlog"),
+          .text = fmt::format("{} of its files are unread, and the backlog does not shrink: the "
+                              "tenant is over its quota",
+                              FormatBytes(bytes)),
+          .next = "raise the tenant's quota"};
+}
+
+}  // namespace
 
 Status CheckSpoolExists(const std::string& spool) {
   std::error_code error;
@@ -29,6 +59,23 @@ ClusterProblems ProblemsOfIntake(std::vector<LastingFailure> failures, const Sta
                       .next = is_full ? "free space on the disk of its spool"
                                       : "journalctl -u carillon-collector, on its machine"});
   return problems;
+}
+
+void BacklogProblem::Sample(const Backlog& backlog, Instant now) {
+  const PipelineStats& spool = backlog.spool;
+  // Refused chunks are the advice `collector_refused`, and end as dead letters.
+  const bool is_judged = backlog.unheard < kCutOffAfter && spool.refusal.ok();
+  const std::lock_guard lock(mutex_);
+  spool_.Sample(is_judged ? spool.overdue : 0, now);
+  files_.Sample(backlog.over_quota_bytes, now);
+  problem_.reset();
+  if (files_.is_stuck()) problem_ = ProblemOfFiles(backlog.over_quota_bytes);
+  if (spool_.is_stuck()) problem_ = ProblemOfSpool(spool);
+}
+
+std::optional<ClusterProblem> BacklogProblem::Current() const {
+  const std::lock_guard lock(mutex_);
+  return problem_;
 }
 
 std::vector<MetricSample> SamplesOfProblems(const ClusterProblems& problems) {

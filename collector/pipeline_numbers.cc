@@ -162,4 +162,17 @@ PipelineStats PipelineNumbers::Stats() {
   return stats_;
 }
 
+void AddMirrorNumbers(const Mirror& mirror, CollectorMetrics* metrics) {
+  const auto add = [metrics](const char* name, const char* help,
+                             const std::atomic<std::uint64_t>& number) {
+    metrics->AddNumber(name, help, [&number] { return static_cast<double>(number); });
+  };
+  const MirrorCounts& counts = mirror.counts();
+  add("mirror_sent_total", "Requests that the mirror accepted.", counts.sent);
+  add("mirror_refused_total", "Requests that the mirror refused.", counts.refused);
+  add("mirror_failed_total", "Requests that did not reach the mirror in time.", counts.failed);
+  add("mirror_dropped_total", "Requests that were dropped because the mirror lagged.",
+      counts.dropped);
+}
+
 }  // namespace carillon

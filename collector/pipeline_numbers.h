@@ -7,6 +7,7 @@
 
 #include "base/time/clock.h"
 #include "collector/edge/collector_metrics.h"
+#include "collector/edge/mirror.h"
 #include "collector/pipeline/pipeline.h"
 
 namespace carillon {
@@ -31,5 +32,8 @@ class PipelineNumbers {
   Instant asked_;
   PipelineStats stats_;
 };
+
+// Adds the metrics of the mirror, which outlives their use.
+void AddMirrorNumbers(const Mirror& mirror, CollectorMetrics* metrics);
 
 }  // namespace carillon

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "collector/edge/edge_host.h"
+#include "base/text/units.h"
 
 namespace carillon {
 
@@ -20,6 +20,17 @@ CollectorSizing SizeCollector(const CollectorConfig& config, const CollectorReso
           .request_bytes = std::min(std::max(resources.memory_bytes / 4, largest),
                                     EdgeLimits().max_bodies_bytes),
           .waiting_bytes = std::min(resources.memory_bytes / 4, kMaxWaitingBytes)};
+}
+
+EdgeLimits LimitsOf(const CollectorConfig& config, const CollectorSizing& sizing) {
+  EdgeLimits limits;
+  limits.max_bodies_bytes = sizing.request_bytes;
+  limits.max_connections = config.max_connections;
+  limits.idle_timeout = std::chrono::seconds(config.idle_seconds);
+  limits.max_body_bytes = config.max_body_kib * 1024;
+  limits.max_unpacked_bytes = config.max_unpacked_mib * kMiB;
+  limits.max_unpack_ratio = config.max_unpack_ratio;
+  return limits;
 }
 
 }  // namespace carillon

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "collector/config.h"
+#include "collector/edge/edge_host.h"
 
 namespace carillon {
 
@@ -21,5 +22,8 @@ struct CollectorSizing {
 
 // Sizes a collector so that it fits its memory, however many cores it sees. Pure.
 CollectorSizing SizeCollector(const CollectorConfig& config, const CollectorResources& resources);
+
+// The limits of each port.
+EdgeLimits LimitsOf(const CollectorConfig& config, const CollectorSizing& sizing);
 
 }  // namespace carillon

@@ -529,6 +529,7 @@ void FileTailer::Finish(Batch* batch) {
     careful_[batch->tail->name] = lines;
     return;
   }
+  if (status.code() == StatusCode::kResourceExhausted) ++counts_.over_quota;
   LogPace& pace = retry_warnings_.try_emplace(batch->tail->name, 1, kWarnEvery).first->second;
   if (pace.Take(clock_->Now())) {
     LogWarning("tail: {}: cannot store its lines, retrying: {}", batch->tail->name,

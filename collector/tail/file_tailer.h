@@ -44,15 +44,16 @@ struct TailCounts {
   std::atomic<std::uint64_t> files{0};  // open now
   std::atomic<std::uint64_t> lines{0};
   std::atomic<std::uint64_t> bytes{0};
-  std::atomic<std::uint64_t> cut{0};       // lines that were too long
-  std::atomic<std::uint64_t> no_json{0};   // should have been JSON, or have had a time
-  std::atomic<std::uint64_t> refused{0};   // lines that cannot be kept, ever
-  std::atomic<std::uint64_t> replaced{0};  // files that were truncated
-  std::atomic<std::uint64_t> too_many{0};  // times that a file was not followed
-  std::atomic<std::uint64_t> behind{0};    // bytes that are not read yet, now
-  std::atomic<std::uint64_t> copies{0};    // files left out: their lines were read in others
-  std::atomic<std::uint64_t> lost{0};      // files that may have had more, and were not found
-  std::atomic<std::uint64_t> packed{0};    // packed files that could not be looked into
+  std::atomic<std::uint64_t> cut{0};         // lines that were too long
+  std::atomic<std::uint64_t> no_json{0};     // should have been JSON, or have had a time
+  std::atomic<std::uint64_t> refused{0};     // lines that cannot be kept, ever
+  std::atomic<std::uint64_t> replaced{0};    // files that were truncated
+  std::atomic<std::uint64_t> too_many{0};    // times that a file was not followed
+  std::atomic<std::uint64_t> behind{0};      // bytes that are not read yet, now
+  std::atomic<std::uint64_t> copies{0};      // files left out: their lines were read in others
+  std::atomic<std::uint64_t> lost{0};        // files that may have had more, and were not found
+  std::atomic<std::uint64_t> packed{0};      // packed files that could not be looked into
+  std::atomic<std::uint64_t> over_quota{0};  // times that lines had to wait for a quota
 };
 
 // Keeps events of `tenant` and calls `done` once, from any thread: OK, RESOURCE_EXHAUSTED or

@@ -79,9 +79,16 @@ Status JournalStore::Save() {
   const std::lock_guard saving(saving_);
   Bytes bytes = EncodeJournalPosition(position());
   if (bytes == saved_) return OkStatus();
-  RETURN_IF_ERROR(ReplaceFile(files_, directory_, kJournalFileName, bytes));
-  saved_ = std::move(bytes);
-  return OkStatus();
+  const Status status = ReplaceFile(files_, directory_, kJournalFileName, bytes);
+  if (status.ok()) saved_ = std::move(bytes);
+  const std::lock_guard lock(mutex_);
+  save_error_ = status;
+  return save_error_;
+}
+
+Status JournalStore::save_error() const {
+  const std::lock_guard lock(mutex_);
+  return save_error_;
 }
 
 }  // namespace carillon

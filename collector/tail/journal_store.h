@@ -49,6 +49,8 @@ class JournalStore {
   // Writes the journal position to the file JOURNAL, with an fdatasync, if it has changed. The file
   // is replaced atomically (ReplaceFile), and errors of the file system are passed on.
   Status Save();
+  // The result of the last Save that had something to write.
+  Status save_error() const;
 
  private:
   JournalStore(FileSystem* files, std::string directory, JournalPosition position,
@@ -60,8 +62,9 @@ class JournalStore {
   const std::uint64_t history_end_us_;
   std::mutex saving_;  // before mutex_; guards saved_
   Bytes saved_;
-  mutable std::mutex mutex_;  // guards position_
+  mutable std::mutex mutex_;  // guards what follows
   JournalPosition position_;
+  Status save_error_;
 };
 
 }  // namespace carillon

@@ -96,11 +96,15 @@ Status TailStore::Save() {
   }
   Status status = ReplaceFile(files_, directory_, kFileName, bytes);
   if (status.ok()) status = ReplaceFile(files_, directory_, kSecondName, bytes);
-  if (!status.ok()) {
-    const std::lock_guard lock(mutex_);
-    saved_ = false;
-  }
+  const std::lock_guard lock(mutex_);
+  saved_ = saved_ && status.ok();
+  save_error_ = status;
   return status;
+}
+
+Status TailStore::save_error() const {
+  const std::lock_guard lock(mutex_);
+  return save_error_;
 }
 
 }  // namespace carillon

@@ -39,6 +39,8 @@ class TailStore {
   // Makes what was set so far survive a crash. Cost: nothing, or two writes, each with an
   // fdatasync. Errors: as ReplaceFile.
   Status Save();
+  // The result of the last Save that had something to write.
+  Status save_error() const;
 
  private:
   TailStore(FileSystem* files, std::string directory)
@@ -50,6 +52,7 @@ class TailStore {
   mutable std::mutex mutex_;
   TailState state_;
   bool saved_ = false;
+  Status save_error_;
 };
 
 }  // namespace carillon
