@@ -118,10 +118,10 @@ class SurvivingRecords {
 
   // The log must keep the last seal of a writer, for an index that is rebuilt.
   Status Add(const SegmentKey& key, const SegmentKey::WriterMark& mark) {
-    ASSIGN_OR_RETURN(const std::uint64_t last,
+    ASSIGN_OR_RETURN(const WriterSeal last,
                      index_->SealOf(SealMetaKey(key.bucket, mark.dc, mark.seal.writer)));
     const std::optional<std::uint64_t> ttl = NewTtl(key, mark.second, mark.expire_at);
-    if (ttl && last == mark.seal.epoch.value())
+    if (ttl && last.sealed == mark.seal.epoch)
       CommitOf(key, mark.second, mark.dc, *ttl).seal = mark.seal;
     return OkStatus();
   }

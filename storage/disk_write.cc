@@ -243,11 +243,12 @@ bool Disk::PlanCommit(const CommitWrite& write, bool moves, IndexUpdate* overlay
     overlay->MoveLines(partition, write.commit, SegmentId(0), item->expire_at);
     return true;
   }
+  const std::size_t renewed = overlay->renewed_seals();
   const auto news =
       overlay->AddCommit(partition, write.commit, SegmentId(0), item->expire_at, NowSeconds());
   outcome->status = news.status();
   outcome->already_stored = news.ok() && *news == 0;
-  return news.ok() && *news > 0;
+  return news.ok() && (*news > 0 || overlay->renewed_seals() > renewed);
 }
 
 // Decides for each request, in order and as if those before it were done, whether it is refused,

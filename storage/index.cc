@@ -386,11 +386,10 @@ StatusOr<std::vector<OpenRemoval>> Index::OpenRemovals(std::size_t most) const {
   return open;
 }
 
-StatusOr<std::uint64_t> Index::SealOf(const Bytes& seal_key) const {
+StatusOr<WriterSeal> Index::SealOf(const Bytes& seal_key) const {
   ASSIGN_OR_RETURN(const std::optional<Bytes> value, entries_->Get(Family::kMeta, seal_key));
-  if (!value) return std::uint64_t{0};
-  ASSIGN_OR_RETURN(const WriterSeal seal, DecodeSeal(seal_key, *value));
-  return seal.sealed.value();
+  if (!value) return WriterSeal();
+  return DecodeSeal(seal_key, *value);
 }
 
 }  // namespace carillon

@@ -172,6 +172,8 @@ class IndexUpdate {
                 const std::optional<ClaimEntry>& before, const ClaimEntry& entry);
   // Its homes have removed the chunk: Index::OpenRemovals forgets it.
   void CloseRemoval(const OpenRemoval& removal);
+  // Counts the seals that were no news to AddCommit, but whose time it has renewed.
+  std::size_t renewed_seals() const { return renewed_seals_; }
   void DeleteSeal(const WriterSeal& seal);
   void PutSegment(const SegmentEntry& segment);
   void DeleteSegment(SegmentId id);
@@ -216,7 +218,8 @@ class IndexUpdate {
   std::unordered_map<Bytes, std::optional<ClaimEntry>> claims_;  // likewise, by id
   std::map<Bytes, Digest> digests_;                              // what is to be added
   std::map<Bytes, std::optional<ManifestEntry>> manifests_;      // likewise
-  std::map<Bytes, std::uint64_t> seals_;                         // likewise
+  std::map<Bytes, WriterSeal> seals_;                            // likewise
+  std::size_t renewed_seals_ = 0;
 };
 
 // Threads: reads and Flush from any; Apply one caller at a time.
@@ -288,7 +291,7 @@ class Index {
   StatusOr<std::vector<WriterSeal>> Seals() const;
   // Of manifest lines that remove chunks, since CloseRemoval was last told of them.
   StatusOr<std::vector<OpenRemoval>> OpenRemovals(std::size_t most) const;
-  StatusOr<std::uint64_t> SealOf(const Bytes& seal_key) const;  // 0: none
+  StatusOr<WriterSeal> SealOf(const Bytes& seal_key) const;  // with the epoch 0: none
 
   const KeyValueStore& entries() const { return *entries_; }
 

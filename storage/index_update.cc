@@ -109,18 +109,19 @@ StatusOr<std::size_t> IndexUpdate::AddCommit(PartitionId partition, const Commit
     if (replaced.contains(index_key)) continue;
     AddDigest(partition, commit.bucket, chunk->key, kManifestKind, chunk->value_crc, false);
   }
-  if (commit.seal) {
-    Bytes seal_key = SealMetaKey(commit.bucket, commit.dc, commit.seal->writer);
-    const auto changed = seals_.find(seal_key);
-    std::uint64_t before = changed == seals_.end() ? 0 : changed->second;
-    if (changed == seals_.end()) {
-      ASSIGN_OR_RETURN(before, index_->SealOf(seal_key));
-    }
-    if (commit.seal->epoch.value() > before) {
-      ++news;
-      seals_[seal_key] = commit.seal->epoch.value();
-      batch_.Put(Family::kMeta, std::move(seal_key), EncodeSealValue(commit.seal->epoch, heard_at));
-    }
+  if (!commit.seal) return news;
+  // A writer that is held up repeats its seal, and must still be live after a restart of all nodes.
+  constexpr std::uint64_t kRenewSealSeconds = 20;
+  Bytes seal_key = SealMetaKey(commit.bucket, commit.dc, commit.seal->writer);
+  const auto changed = seals_.find(seal_key);
+  ASSIGN_OR_RETURN(WriterSeal stored,
+                   changed == seals_.end() ? index_->SealOf(seal_key) : changed->second);
+  if (commit.seal->epoch > stored.sealed || heard_at >= stored.heard_at + kRenewSealSeconds) {
+    ++(commit.seal->epoch > stored.sealed ? news : renewed_seals_);
+    stored.sealed = std::max(stored.sealed, commit.seal->epoch);
+    stored.heard_at = heard_at;
+    seals_[seal_key] = stored;
+    batch_.Put(Family::kMeta, std::move(seal_key), EncodeSealValue(stored.sealed, heard_at));
   }
   return news;
 }

@@ -282,6 +282,21 @@ TEST_P(SimulatedMergeTest, TheWatermarkDropsNoProgress) {
   EXPECT_EQ(store_->stats().segments_dropped_for_space, 0U);
 }
 
+TEST_P(StoreMergeTest, ARepeatedSealShowsThatItsWriterLives) {
+  Open();
+  CommitWrite write = TestCommit({TestChunk(1, "", Epoch(kTestNow))});
+  write.commit.chunks.clear();
+  write.commit.seal = Seal{.writer = 1, .epoch = Epoch(kTestNow)};
+  ASSERT_EQ(Commit(write).status, OkStatus());
+  EXPECT_TRUE(Commit(write).already_stored);
+  Pass(300);
+  write.commit.seal->epoch = Epoch(kTestNow - 5);
+  EXPECT_TRUE(Commit(write).already_stored);
+  const WriterSeal stored = store_->Seals().value().at(0);
+  EXPECT_EQ(stored.sealed, Epoch(kTestNow));
+  EXPECT_GE(stored.heard_at, kTestNow + 300);
+}
+
 TEST_P(StoreMergeTest, TheSealsOfWritersThatHaveGoneAreForgotten) {
   const auto seal = [this](std::uint64_t writer, std::uint64_t epoch) {
     CommitWrite write = TestCommit({TestChunk(1, "", Epoch(epoch))});
