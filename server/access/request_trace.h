@@ -54,6 +54,9 @@ class RequestTrace {
   RequestTrace(const RequestTrace&) = delete;
   RequestTrace& operator=(const RequestTrace&) = delete;
 
+  const Caller& caller() const { return *caller_; }
+  const std::string& address() const { return address_; }
+
   // Sets the name of what the request accesses, usually a bucket. It replaces the name with which
   // the request was admitted (Visit::object).
   void SetObject(std::string_view object);

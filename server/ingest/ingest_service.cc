@@ -309,6 +309,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     };
     const RequestId id = core_->node()->NewRequest();
     Input call = blob_->NextCall(id);
+    if (auto* commit = std::get_if<CommitInput>(&call)) commit->origin.cell = request_.blob->cell;
     if (!std::holds_alternative<GetChunksInput>(call)) {
       core_->node()->Ask(id, std::move(call), done, request_.trace);
       return OkStatus();
@@ -400,9 +401,14 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     return OkStatus();
   }
 
-  // Counts the events of a blob that a repeat would not store either; at least one.
+  // Counts the events of a blob that a repeat would not store either; at least one. A logger that
+  // must repeat its blob stays a live writer.
   void ReportRefusal(const ChunkKey& key, const Status& status) const {
-    if (IsAway(status) || status.code() == StatusCode::kResourceExhausted) return;
+    if (IsAway(status) || status.code() == StatusCode::kResourceExhausted) {
+      if (!request_.seal) return;
+      return core_->node()->HandleWriterAttempt(
+          {.bucket = rules_.target.bucket, .dc = key.dc, .seal = *request_.seal});
+    }
     const std::size_t events =
         blob_ ? blob_->counts().accepted
               : ForEachEvent(request_.body, [](std::string_view) { return true; });

@@ -28,11 +28,32 @@ Node::Node(NodeOptions options, SavedRing saved, std::vector<HeardSeal> seals, c
 }
 
 // The clock may have been ahead in an earlier life: no writer lives longer for it.
+// The newest seal tells until when this node has run, at least.
 void Node::HearStoredSeals() {
-  for (HeardSeal& seal : std::exchange(seals_, {})) {
+  if (std::exchange(has_heard_stored_seals_, true)) return;
+  std::uint64_t stopped_at = 0;
+  for (HeardSeal& seal : seals_) {
     seal.heard_at = std::min(seal.heard_at, scene_.now_seconds());
-    watermarks_.Hear(seal);
+    stopped_at = std::max(stopped_at, seal.heard_at);
   }
+  watermarks_.HandleOutage(EpochsFrom(stopped_at, scene_.now_seconds()));
+  for (const HeardSeal& seal : std::exchange(seals_, {})) watermarks_.Hear(seal);
+}
+
+// Gossip steps a running node at least once a second.
+void Node::NoteOutage(const NodeTime& before) {
+  constexpr Duration kSuspendedAfter = std::chrono::seconds(5);
+  const std::uint64_t now = scene_.now_seconds();
+  if (now == WallSeconds(before.wall)) return;
+  const std::vector<NodeId> voters = VotersOf(*state_);
+  const auto up = std::ranges::count_if(voters, [this](const NodeId& voter) {
+    return voter == options_.self || ring_.reachability().IsUp(voter);
+  });
+  const Duration passed = scene_.time.now - before.now;
+  if (passed < kSuspendedAfter && 2 * up > std::ssize(voters)) return;
+  const auto seconds =
+      static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::seconds>(passed).count());
+  watermarks_.HandleOutage(EpochsFrom(now - std::min(now, seconds), now));
 }
 
 std::uint64_t Node::SetBackSeconds(const NodeTime& time) const {
@@ -61,7 +82,9 @@ void Node::RefreshScene(const NodeTime& time) {
 
 void Node::Step(const NodeTime& time, Input input, Effects* effects) {
   effects_ = effects;
+  const NodeTime before = scene_.state == nullptr ? time : scene_.time;
   RefreshScene(time);
+  NoteOutage(before);
   const std::size_t first_effect = effects->size();
   const auto handle = [this](auto&& one) { Handle(std::move(one)); };
   for (Input& failure : std::exchange(refused_, {})) std::visit(handle, std::move(failure));
@@ -217,6 +240,13 @@ void Node::Handle(CommitInput input) {
   const RequestId request = input.request;
   if (Status admitted = Admit(0); !admitted.ok()) return Refuse(request, std::move(admitted));
   Begin(request, CommitCoordinator(std::move(input), options_.max_future_seconds));
+}
+
+void Node::Handle(WriterAttemptInput input) {
+  watermarks_.HearAttempt({.bucket = std::move(input.bucket),
+                           .dc = std::move(input.dc),
+                           .seal = input.seal,
+                           .heard_at = scene_.now_seconds()});
 }
 
 void Node::Handle(ClaimInput input) {

@@ -94,6 +94,7 @@ class Node {
   const BucketQuota& quota() const { return quota_; }
   const Losses& losses() const { return losses_; }
   const RemovedMembers& removed() const { return removed_; }
+  const Watermarks& watermarks() const { return watermarks_; }
   const Handoff& handoff() const;
   // nullptr: not before StartInput.
   const Handoff* FindHandoff() const;
@@ -125,6 +126,7 @@ class Node {
   // node.cc: requests of clients.
   void Handle(PutChunkInput input);
   void Handle(CommitInput input);
+  void Handle(WriterAttemptInput input);
   void Handle(ClaimInput input);
   void Handle(ListSecondsInput input);
   void Handle(ListHoursInput input);
@@ -224,6 +226,8 @@ class Node {
   std::uint64_t SetBackSeconds(const NodeTime& time) const;
   void RefreshScene(const NodeTime& time);
   void HearStoredSeals();
+  // Tells the watermarks if this node could not hear writers since its last step.
+  void NoteOutage(const NodeTime& before);
 
   static constexpr std::uint64_t kInternal = std::uint64_t{1} << 63;
   static constexpr RequestId kRing{kInternal};
@@ -266,7 +270,8 @@ class Node {
   std::optional<Instant> hold_until_;
   Instant behind_until_{};  // of those that wait
   const NodeTime started_;
-  std::vector<HeardSeal> seals_;     // of the store, until the time is known
+  std::vector<HeardSeal> seals_;  // of the store, until the time is known
+  bool has_heard_stored_seals_ = false;
   Instant state_since_{};            // the state is in force
   std::optional<Instant> drive_at_;  // when to look for a step of the ring to propose
   std::optional<Instant> ready_at_;  // when to say again which partitions are ready

@@ -111,6 +111,10 @@ void NodeLoop::Ask(RequestId request, Input input, std::function<void(Answer)> d
     return;
   }
   if (trace != nullptr) Tell(trace.get(), request, input);
+  if (auto* commit = std::get_if<CommitInput>(&input); commit && commit->commit.seal && trace) {
+    commit->origin.address = HostOf(trace->address());
+    commit->origin.user = trace->caller().name;
+  }
   Admit({.input = std::move(input),
          .done = std::move(done),
          .receiver = {},

@@ -95,6 +95,7 @@ class NodeLoop final : public PeerSink {
   void HandleGossip(GossipMessage message, std::string address) override;
   // Takes the reports of the DiskWatchdog.
   void HandleDiskStall(Duration waited) { PostCompletion(DiskStallInput{.waited = waited}); }
+  void HandleWriterAttempt(WriterAttemptInput attempt) { PostCompletion(std::move(attempt)); }
 
   // Every request begins with an id of its own, to be set in its input.
   RequestId NewRequest() { return NewRequests(1); }

@@ -19,6 +19,7 @@
 #include "server/node/protocol/chunk_place.h"
 #include "server/node/protocol/peer_messages.h"
 #include "server/node/repair/losses.h"
+#include "server/node/write/writer_status.h"
 
 // Everything a node can be told, as plain data: what clients ask, and how effects ended.
 namespace carillon {
@@ -78,6 +79,13 @@ struct CommitInput {
   RequestId request;
   Route route;
   Commit commit;
+  WriterOrigin origin = {};  // of a commit with a seal; NodeLoop adds the address and the user
+};
+// A writer's request has failed before its seal was sent, by no fault of the writer. No answer.
+struct WriterAttemptInput {
+  std::string bucket;
+  std::string dc;
+  Seal seal;
 };
 struct ClaimInput {  // -> ClaimsAnswer
   RequestId request;
@@ -304,6 +312,6 @@ using Input =
                  StatDone, ReadDone, ScanDone, DigestsDone, EntriesDone, ClaimsListed, HeldDone,
                  MeasuredDone, RemovalsDone, DropDone, RenumberDone, SavedDone, PeerReplied,
                  PeerRequest, GossipReceived, StartInput, TickInput, ListHoursInput,
-                 ListChangesInput, HoursDone, DiskStallInput>;
+                 ListChangesInput, HoursDone, DiskStallInput, WriterAttemptInput>;
 
 }  // namespace carillon

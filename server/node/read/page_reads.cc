@@ -31,7 +31,7 @@ void PageReads::Start(const std::string& bucket, EpochRange range, const std::st
   bucket_ = bucket;
   range_ = range;
   dc_ = dc;
-  known_ = out->scene().watermarks->KnownOf(bucket);
+  known_ = out->scene().watermarks->KnownOf(bucket, out->scene().now_seconds());
   reads_.Start(bucket, range, dc, max_chunks, out);
   Conclude(out);
 }
@@ -74,13 +74,14 @@ void PageReads::HandleFirst(Outbox* out) {
   HearSeals(reads_, scene);
   seconds_ = reads_.TakeSeconds();
   next_from_ = reads_.next_from();
-  if (scene.mutations.marks_after_scan) known_ = scene.watermarks->KnownOf(bucket_);
+  if (scene.mutations.marks_after_scan)
+    known_ = scene.watermarks->KnownOf(bucket_, scene.now_seconds());
   marks_ = scene.watermarks->MarksAfter(known_, bucket_, scene.now_seconds());
   newer_ = scene.watermarks->MarksOf(bucket_, scene.now_seconds());
   const EpochRange news = MadeComplete(newer_);
   const bool has_news = news.first < news.limit;
   if (partial_ || !has_news || scene.state->FindBucket(bucket_) == nullptr) return Finish(scene);
-  known_ = scene.watermarks->KnownOf(bucket_);
+  known_ = scene.watermarks->KnownOf(bucket_, scene.now_seconds());
   again_.emplace().Start(bucket_, news, dc_, kMaxListedChunks, out);
 }
 
@@ -145,10 +146,7 @@ void PageReads::Finish(const Scene& scene) {
     const auto mark = marks_.find(second.dc);
     second.complete = mark != marks_.end() && second.epoch <= mark->second;
   }
-  for (const auto& [dc, mark] : marks_) {
-    const Epoch now(scene.now_seconds());
-    scene.watermarks->HearComplete(bucket_, dc, std::min(mark, now));
-  }
+  scene.watermarks->HandleListed(bucket_, marks_, scene.now_seconds());
 }
 
 }  // namespace carillon

@@ -29,6 +29,14 @@ std::vector<ChunkKey> RemovedIn(const Commit& commit) {
   return removed;
 }
 
+// Requires: the commit has a seal.
+HeardSeal SealOf(const Commit& commit, const Scene& scene) {
+  return {.bucket = commit.bucket,
+          .dc = commit.dc,
+          .seal = *commit.seal,
+          .heard_at = scene.now_seconds()};
+}
+
 Status CheckRemovals(const Commit& commit, const ClusterState& state) {
   const std::vector<ChunkKey> removed = RemovedIn(commit);
   if (removed.empty()) return OkStatus();
@@ -82,6 +90,7 @@ Status CommitCoordinator::Check(const Scene& scene) const {
 void CommitCoordinator::Start(Outbox* out) {
   if (Status status = Check(out->scene()); !status.ok()) return Fail(std::move(status), out);
   const Commit& commit = input_.commit;
+  if (commit.seal) out->scene().watermarks->HearAttempt(SealOf(commit, out->scene()));
   version_ = out->scene().state->version;
   wait_.End();
   phase_ = Phase::kChecking;
@@ -424,11 +433,9 @@ void CommitCoordinator::HandleVerdict(Outbox* out) {
 void CommitCoordinator::Answer(Outbox* out) {
   INVARIANT(phase_ != Phase::kAnswered && writes_.verdict() == ReplicaWrites::Verdict::kMet);
   phase_ = Phase::kAnswered;
-  if (input_.commit.seal) {
-    out->scene().watermarks->Hear({.bucket = input_.commit.bucket,
-                                   .dc = input_.commit.dc,
-                                   .seal = *input_.commit.seal,
-                                   .heard_at = out->scene().now_seconds()});
+  if (const Commit& commit = input_.commit; commit.seal) {
+    if (!commit.chunks.empty()) input_.origin.cell = commit.chunks.back().key.cell;
+    out->scene().watermarks->Hear(SealOf(commit, out->scene()), input_.origin);
   }
   out->AnswerWith(WriteAnswer{.cost = {.replicas_written = writes_.acks()},
                               .already_stored = writes_.already_stored()});

@@ -8,183 +8,292 @@
 namespace carillon {
 namespace {
 
-// Says up to where a dc is complete, among seals that are told to other nodes. Those of earlier
-// versions take it for a writer that has been gone for long.
+// These stand among the seals that are told to other nodes. A node that does not know one takes it
+// for a writer that has left.
+//
+// The dc is complete up to the epoch.
 constexpr std::uint64_t kSaysComplete = std::numeric_limits<std::uint64_t>::max();
+// The cluster has listened from the epoch until heard_at. The dc means nothing.
+constexpr std::uint64_t kSaysListened = kSaysComplete - 1;
 
-// Each list looks at every writer, and each run of a short program is a new one. A writer that has
-// left stays until no node repeats its seals, or as long as it has the greatest seal.
-// `whole` returns a writer with what it has said for all its buckets.
-template <typename Writers, typename Whole>
-void ForgetDeparted(Writers* writers, const Whole& whole) {
-  const auto greatest = [&](const auto& key) {
-    return std::ranges::max_element(*writers, {}, key)->first;
-  };
-  const std::uint64_t own = greatest([](const auto& one) { return one.second.sealed; });
-  const std::uint64_t any = greatest([&](const auto& one) { return whole(one).sealed; });
-  const std::uint64_t newest =
-      writers->at(greatest([](const auto& one) { return one.second.heard_at; })).heard_at;
-  std::erase_if(*writers, [&](const auto& one) {
-    const auto writer = whole(one);
-    return writer.has_left && writer.heard_at + 2 * Watermarks::kWriterLifeSeconds < newest &&
-           one.first != own && one.first != any;
-  });
+// Writers fall silent *with* the last one of a dc if they were heard this shortly before it.
+constexpr std::uint64_t kTogetherSeconds = 30;
+
+void Update(const WriterOrigin& news, WriterOrigin* origin) {
+  if (!news.address.empty()) origin->address = news.address;
+  if (!news.user.empty()) origin->user = news.user;
+  if (!news.cell.empty()) origin->cell = news.cell;
 }
 
 }  // namespace
 
-void Watermarks::Writer::Hear(const Seal& seal, std::uint64_t heard) {
-  sealed = std::max(sealed, seal.epoch);
-  heard_at = std::max(heard_at, heard);
-  has_left = has_left || seal.leaves();
+void Watermarks::Heard::HandleSign(std::uint64_t heard_at) {
+  if (at != 0 && heard_at >= at + kQuietSeconds) silence = EpochsFrom(at, heard_at);
+  at = std::max(at, heard_at);
+}
+
+template <typename Visit>
+void Watermarks::ForEachDc(const std::string& bucket, const Visit& visit) const {
+  const auto dcs = writers_.find(bucket);
+  if (dcs == writers_.end()) return;
+  for (const auto& [dc, writers] : dcs->second) visit(dc, writers);
 }
 
 void Watermarks::HandleTime(std::uint64_t now_seconds, std::uint64_t max_future_seconds) {
   horizon_ = Epoch(now_seconds + max_future_seconds + kClockToleranceSeconds);
+  if (now_seconds == latest_seconds_) return;
+  outages_.Trim(now_seconds, kListedSeconds);
   latest_seconds_ = std::max(latest_seconds_, now_seconds);
   if (!IsFromFuture(latest_seconds_, now_seconds)) return;
   latest_seconds_ = now_seconds;
   const auto set_back = [&](Writers* writers) {
-    for (auto& [number, writer] : *writers) {
-      if (writer.sealed > horizon_) writer.sealed = Seal::kNothing;
-      writer.heard_at = std::min(writer.heard_at, now_seconds);
+    for (auto& [number, writer] : writers->by_number) {
+      if (writer.heard.sealed > horizon_) writer.heard.sealed = Seal::kNothing;
+      writer.heard.at = std::min(writer.heard.at, now_seconds);
+      writer.heard.silence = {};
     }
+    if (writers->complete > horizon_) writers->complete.reset();
+    writers->quiet_since = 0;
   };
-  for (auto& [name, writers] : writers_) set_back(&writers);
+  for (auto& [bucket, dcs] : writers_) {
+    for (auto& [dc, writers] : dcs) set_back(&writers);
+  }
   for (auto& [dc, writers] : of_all_buckets_) set_back(&writers);
-  std::erase_if(complete_, [this](const auto& one) { return one.second > horizon_; });
 }
 
-void Watermarks::Hear(const HeardSeal& heard) {
-  if (heard.seal.writer == kSaysComplete) {
-    return HearComplete(heard.bucket, heard.dc, heard.seal.epoch);
-  }
-  Writers& writers =
-      heard.seal.of_all_buckets() ? of_all_buckets_[heard.dc] : writers_[{heard.bucket, heard.dc}];
-  Writer& writer = writers[heard.seal.number()];
-  const bool leaves = heard.seal.leaves() && !writer.has_left;
-  Seal seal = heard.seal;
-  if (seal.epoch > horizon_) seal.epoch = Seal::kNothing;
-  writer.Hear(seal, heard.heard_at);
-  if (leaves && !heard.seal.of_all_buckets()) {
-    ForgetDeparted(&writers,
-                   [&](const auto& one) { return Find(heard.dc, one.first, one.second); });
-  }
-  if (writers.size() > kMaxWriters) ForgetOldest(heard.dc, &writers);
+Watermarks::Writers& Watermarks::WritersFor(const HeardSeal& heard) {
+  return heard.seal.of_all_buckets() ? of_all_buckets_[heard.dc] : writers_[heard.bucket][heard.dc];
 }
 
-void Watermarks::ForgetOldest(const std::string& dc, Writers* writers) const {
-  const auto heard_at = [&](const auto& one) { return Find(dc, one.first, one.second).heard_at; };
-  writers->erase(
-      std::min_element(writers->begin(), writers->end(),
-                       [&](const auto& a, const auto& b) { return heard_at(a) < heard_at(b); }));
+void Watermarks::Hear(const HeardSeal& heard, const WriterOrigin& origin) {
+  const Seal& seal = heard.seal;
+  if (seal.writer == kSaysComplete) return HearComplete(heard.bucket, heard.dc, seal.epoch);
+  if (seal.writer == kSaysListened) {
+    return outages_.HearListened({.first = seal.epoch, .limit = Epoch(heard.heard_at)});
+  }
+  if (seal.leaves() && seal.number() >= kReservedNumbers) return;
+  Writers& writers = WritersFor(heard);
+  Writer& writer = writers.by_number[seal.number()];
+  writer.heard.sealed =
+      std::max(writer.heard.sealed, seal.epoch > horizon_ ? Seal::kNothing : seal.epoch);
+  writer.heard.has_left = writer.heard.has_left || seal.leaves();
+  writer.heard.HandleSign(heard.heard_at);
+  if (origin != WriterOrigin()) {
+    if (writer.origin == nullptr) writer.origin = std::make_unique<WriterOrigin>();
+    Update(origin, writer.origin.get());
+  }
+  if (writers.by_number.size() >= writers.trim_at) Trim(heard, &writers);
+}
+
+void Watermarks::HearAttempt(const HeardSeal& attempt) {
+  const bool is_of_all = attempt.seal.of_all_buckets();
+  const auto bucket = writers_.find(attempt.bucket);
+  if (!is_of_all && bucket == writers_.end()) return;
+  std::map<std::string, Writers>& dcs = is_of_all ? of_all_buckets_ : bucket->second;
+  const auto dc = dcs.find(attempt.dc);
+  if (dc == dcs.end()) return;
+  const auto writer = dc->second.by_number.find(attempt.seal.number());
+  if (writer != dc->second.by_number.end()) writer->second.heard.HandleSign(attempt.heard_at);
 }
 
 void Watermarks::HearComplete(const std::string& bucket, const std::string& dc, Epoch epoch) {
   if (epoch > horizon_) return;
-  Epoch& complete = complete_[{bucket, dc}];
-  complete = std::max(complete, epoch);
+  std::optional<Epoch>& complete = writers_[bucket][dc].complete;
+  complete = std::max(complete.value_or(epoch), epoch);
 }
 
-// With what the writer said for all its buckets.
-Watermarks::Writer Watermarks::Find(const std::string& dc, std::uint64_t number,
-                                    Writer writer) const {
+void Watermarks::HandleListed(const std::string& bucket, const Marks& marks,
+                              std::uint64_t now_seconds) {
+  for (const auto& [dc, mark] : marks) HearComplete(bucket, dc, std::min(mark, Epoch(now_seconds)));
+  const auto dcs = writers_.find(bucket);
+  if (dcs == writers_.end()) return;
+  for (auto& [dc, writers] : dcs->second) {
+    std::uint64_t newest = 0;
+    for (const Joined& one : Join(dc, writers, now_seconds)) {
+      newest = std::max(newest, one.heard.at);
+    }
+    if (newest + kQuietSeconds <= now_seconds) writers.quiet_since = newest;
+  }
+}
+
+std::vector<Watermarks::Joined> Watermarks::Join(const std::string& dc, const Writers& writers,
+                                                 std::uint64_t now_seconds) const {
   const auto of_dc = of_all_buckets_.find(dc);
-  if (of_dc == of_all_buckets_.end()) return writer;
-  const auto found = of_dc->second.find(number);
-  if (found == of_dc->second.end()) return writer;
-  writer.sealed = std::max(writer.sealed, found->second.sealed);
-  writer.heard_at = std::max(writer.heard_at, found->second.heard_at);
-  writer.has_left = writer.has_left || found->second.has_left;
-  return writer;
+  const std::uint64_t live_from = outages_.Before(now_seconds, kWriterLifeSeconds);
+  const auto fell_silent_with_all = [&](std::uint64_t at) {
+    return at <= writers.quiet_since && at + kTogetherSeconds >= writers.quiet_since;
+  };
+  const auto has_just_returned = [&](const Writer& writer) {
+    const EpochRange& silence = writer.heard.silence;
+    return writers.quiet_since != 0 && fell_silent_with_all(silence.first.value()) &&
+           silence.limit.value() >= live_from;
+  };
+  bool was_cut_off = false;
+  std::vector<Joined> all;
+  all.reserve(writers.by_number.size());
+  for (const auto& [number, writer] : writers.by_number) {
+    Joined& one =
+        all.emplace_back(Joined{.number = number, .heard = writer.heard, .of_bucket = &writer});
+    was_cut_off = was_cut_off || has_just_returned(writer);
+    if (of_dc == of_all_buckets_.end()) continue;
+    const auto found = of_dc->second.by_number.find(number);
+    if (found == of_dc->second.by_number.end()) continue;
+    one.of_all = &found->second;
+    one.heard.sealed = std::max(one.heard.sealed, one.of_all->heard.sealed);
+    one.heard.at = std::max(one.heard.at, one.of_all->heard.at);
+    one.heard.has_left = one.heard.has_left || one.of_all->heard.has_left;
+    was_cut_off = was_cut_off || has_just_returned(*one.of_all);
+  }
+  for (Joined& one : all) {
+    one.is_recent =
+        one.heard.at >= live_from || (was_cut_off && fell_silent_with_all(one.heard.at));
+  }
+  return all;
 }
 
-Watermarks::Known Watermarks::KnownOf(const std::string& bucket) const {
-  Known known;
-  for (auto it = writers_.lower_bound({bucket, ""});
-       it != writers_.end() && it->first.first == bucket; ++it) {
-    const std::string& dc = it->first.second;
-    for (const auto& [number, writer] : it->second) {
-      known.seals.emplace(std::pair(dc, number), Find(dc, number, writer).sealed);
+// Each list looks at every writer, and each run of a short program is a new one. A writer that has
+// left stays while it is listed, because a node that has missed its last seal would list it as
+// given up. A silent one stays longer, because it may return with a seal for all its buckets only.
+void Watermarks::Trim(const HeardSeal& heard, Writers* writers) const {
+  constexpr std::size_t kMinGrowth = 64;
+  const std::uint64_t now = std::max(latest_seconds_, heard.heard_at);
+  const std::uint64_t listed_from = outages_.Before(now, kListedSeconds);
+  std::vector<Joined> live;
+  std::vector<Joined> former;
+  const std::vector<Joined> all = Join(heard.dc, *writers, now);
+  const Joined& greatest =
+      *std::ranges::max_element(all, {}, [](const Joined& one) { return one.heard.sealed; });
+  for (const Joined& one : all) {
+    if (&one == &greatest) continue;
+    // Without the last seal for all buckets, the writer would seem silent in each of them.
+    const bool is_obsolete =
+        one.heard.has_left && one.heard.at < listed_from && !heard.seal.of_all_buckets();
+    if (is_obsolete) {
+      writers->by_number.erase(one.number);
+    } else {
+      (one.is_live() ? live : former).push_back(one);
     }
   }
-  for (auto it = complete_.lower_bound({bucket, ""});
-       it != complete_.end() && it->first.first == bucket; ++it) {
-    known.complete.emplace(it->first.second, it->second);
+  std::ranges::stable_sort(former, std::greater(), [](const Joined& one) { return one.heard.at; });
+  for (std::size_t i = kMaxFormerWriters; i < former.size(); ++i) {
+    writers->by_number.erase(former[i].number);
   }
+  if (live.size() > kMaxWriters) Fold(std::move(live), writers);
+  writers->trim_at = writers->by_number.size() * 9 / 8 + kMinGrowth;
+}
+
+// Replaces the writers that were heard longest ago by one that is as slow as the slowest of them,
+// and lives as long as the last. So the limit delays seconds, and completes none.
+void Watermarks::Fold(std::vector<Joined> live, Writers* writers) {
+  std::ranges::stable_sort(live, {}, [](const Joined& one) { return one.heard.at; });
+  live.resize(live.size() - kMaxWriters + 1);
+  const Joined slowest =
+      *std::ranges::min_element(live, {}, [](const Joined& one) { return one.heard.sealed; });
+  Writer folded{.heard = {.sealed = slowest.heard.sealed, .at = live.back().heard.at},
+                .origin = std::move(writers->by_number.at(slowest.number).origin)};
+  for (const Joined& one : live) writers->by_number.erase(one.number);
+  // A number that no writer raises, and that another node gives only to an equal seal.
+  constexpr std::uint64_t kOdd = 0x9e3779b97f4a7c15;
+  const std::uint64_t number = (slowest.number + folded.heard.sealed.value()) * kOdd;
+  writers->by_number[number % kReservedNumbers] = std::move(folded);
+}
+
+Watermarks::Known Watermarks::KnownOf(const std::string& bucket, std::uint64_t now_seconds) const {
+  Known known;
+  ForEachDc(bucket, [&](const std::string& dc, const Writers& writers) {
+    KnownOfDc& of_dc = known[dc];
+    of_dc.complete = writers.complete;
+    for (const Joined& one : Join(dc, writers, now_seconds)) {
+      of_dc.greatest = std::max(of_dc.greatest, one.heard.sealed);
+      if (one.heard.has_left && !one.is_recent) continue;
+      of_dc.seals.emplace_back(one.number,
+                               one.heard.has_left ? Epoch(kMaxEpoch) : one.heard.sealed);
+    }
+  });
   return known;
 }
 
 Watermarks::Marks Watermarks::MarksAfter(const Known& known, const std::string& bucket,
                                          std::uint64_t now_seconds) const {
-  Marks marks = known.complete;
-  for (auto it = writers_.lower_bound({bucket, ""});
-       it != writers_.end() && it->first.first == bucket; ++it) {
-    const std::string& dc = it->first.second;
-    std::optional<Epoch> greatest;
-    std::optional<Epoch> least_live;
-    bool is_new = false;  // a live writer that had sealed nothing then
-    for (const auto& [number, one] : it->second) {
-      const auto sealed = known.seals.find({dc, number});
-      const bool live = Find(dc, number, one).IsLive(now_seconds);
-      if (sealed == known.seals.end()) {
-        is_new = is_new || live;
-        continue;
-      }
-      greatest = std::max(greatest.value_or(sealed->second), sealed->second);
-      if (live) least_live = std::min(least_live.value_or(sealed->second), sealed->second);
+  Marks marks;
+  ForEachDc(bucket, [&](const std::string& dc, const Writers& writers) {
+    const auto then = known.find(dc);
+    if (then == known.end()) return;
+    if (then->second.complete) marks[dc] = *then->second.complete;
+    Epoch mark = then->second.greatest;
+    auto seal = then->second.seals.begin();
+    const auto end = then->second.seals.end();
+    for (const Joined& one : Join(dc, writers, now_seconds)) {
+      if (!one.is_recent) continue;
+      while (seal != end && seal->first < one.number) ++seal;
+      if (seal == end || seal->first != one.number) return;  // it had sealed nothing then
+      mark = std::min(mark, seal->second);
     }
-    const std::optional<Epoch> mark = least_live ? least_live : greatest;
-    if (is_new || !mark || *mark <= Seal::kNothing) continue;
     // A writer's clock may be ahead.
-    marks[dc] = std::max(marks[dc], std::min(*mark, Epoch(now_seconds)));
-  }
+    if (mark > Seal::kNothing) marks[dc] = std::max(marks[dc], std::min(mark, Epoch(now_seconds)));
+  });
   return marks;
 }
 
 bool Watermarks::HasLiveWriter(const std::string& bucket, const std::string& dc,
                                std::uint64_t now_seconds) const {
-  const auto writers = writers_.find({bucket, dc});
-  return writers != writers_.end() &&
-         std::any_of(writers->second.begin(), writers->second.end(), [&](const auto& one) {
-           return Find(dc, one.first, one.second).IsLive(now_seconds);
-         });
+  bool has_one = false;
+  ForEachDc(bucket, [&](const std::string& name, const Writers& writers) {
+    if (name == dc) has_one = std::ranges::any_of(Join(dc, writers, now_seconds), &Joined::is_live);
+  });
+  return has_one;
+}
+
+std::vector<WriterStatus> Watermarks::WritersOf(const std::string& bucket,
+                                                std::uint64_t now_seconds) const {
+  const std::uint64_t listed_from = outages_.Before(now_seconds, kListedSeconds);
+  std::vector<WriterStatus> listed;
+  ForEachDc(bucket, [&](const std::string& dc, const Writers& writers) {
+    for (const Joined& one : Join(dc, writers, now_seconds)) {
+      if (!one.is_recent && one.heard.at < listed_from) continue;
+      const WriterState former = one.heard.has_left ? WriterState::kLeft : WriterState::kGivenUp;
+      WriterStatus& status =
+          listed.emplace_back(WriterStatus{.dc = dc,
+                                           .number = one.number,
+                                           .sealed = one.heard.sealed,
+                                           .heard_at = one.heard.at,
+                                           .state = one.is_live() ? WriterState::kLive : former});
+      for (const Writer* writer : {one.of_bucket, one.of_all}) {
+        if (writer != nullptr && writer->origin != nullptr) Update(*writer->origin, &status.origin);
+      }
+    }
+  });
+  return listed;
 }
 
 std::vector<HeardSeal> Watermarks::SealsOf(const std::string& bucket,
                                            std::uint64_t now_seconds) const {
   std::vector<HeardSeal> seals;
-  const auto is_recent = [now_seconds](const Writer& writer) {
-    return writer.heard_at + kWriterLifeSeconds >= now_seconds;
-  };
-  const auto add = [&](const std::string& dc, std::uint64_t writer, const Writer& of) {
+  const auto add = [&](const std::string& dc, std::uint64_t writer, const Heard& of) {
     seals.push_back(
         {.bucket = bucket,
          .dc = dc,
          .seal = {.writer = writer | (of.has_left ? Seal::kLeaves : 0), .epoch = of.sealed},
-         .heard_at = of.heard_at});
+         .heard_at = of.at});
   };
-  for (auto it = writers_.lower_bound({bucket, ""});
-       it != writers_.end() && it->first.first == bucket; ++it) {
-    const auto greatest = std::max_element(
-        it->second.begin(), it->second.end(),
-        [](const auto& a, const auto& b) { return a.second.sealed < b.second.sealed; });
-    for (const auto& one : it->second) {
-      if (is_recent(Find(it->first.second, one.first, one.second)) ||
-          one.first == greatest->first) {
-        add(it->first.second, one.first, one.second);
-      }
-    }
+  for (const EpochRange& range : outages_.Listened(now_seconds)) {
+    add("1", kSaysListened, {.sealed = range.first, .at = range.limit.value()});
   }
+  const std::uint64_t live_from = outages_.Before(now_seconds, kWriterLifeSeconds);
   for (const auto& [dc, writers] : of_all_buckets_) {
-    for (const auto& [number, writer] : writers) {
-      if (is_recent(writer)) add(dc, number | Seal::kOfAllBuckets, writer);
+    for (const auto& [number, writer] : writers.by_number) {
+      if (writer.heard.at >= live_from) add(dc, number | Seal::kOfAllBuckets, writer.heard);
     }
   }
-  for (auto it = complete_.lower_bound({bucket, ""});
-       it != complete_.end() && it->first.first == bucket; ++it) {
-    add(it->first.second, kSaysComplete, {.sealed = it->second});
-  }
+  ForEachDc(bucket, [&](const std::string& dc, const Writers& writers) {
+    const std::vector<Joined> all = Join(dc, writers, now_seconds);
+    const auto greatest = std::ranges::max_element(
+        all, {}, [](const Joined& one) { return one.of_bucket->heard.sealed; });
+    for (const Joined& one : all) {
+      if (one.is_recent || &one == &*greatest) add(dc, one.number, one.of_bucket->heard);
+    }
+    if (writers.complete) add(dc, kSaysComplete, {.sealed = *writers.complete});
+  });
   return seals;
 }
 

@@ -9,6 +9,7 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::Pair;
+using testing::SizeIs;
 
 class WatermarksTest : public testing::Test {
  protected:
@@ -41,7 +42,9 @@ TEST_F(WatermarksTest, ForgetWritersThatHaveLeftButNeitherASilentOneNorTheGreate
     Hear(second, second - 1, second);
     Hear(second | Seal::kLeaves, second, second);
   }
-  EXPECT_LT(marks_.KnownOf("e").seals.size(), 3 * Watermarks::kWriterLifeSeconds);
+  EXPECT_LT(marks_.KnownOf("e", 4000).at("1").seals.size(), 2 * Watermarks::kWriterLifeSeconds);
+  EXPECT_LT(marks_.SealsOf("e", 4000).size(), 2 * Watermarks::kWriterLifeSeconds);
+  EXPECT_LT(marks_.WritersOf("e", 0).size(), Watermarks::kListedSeconds * 5 / 4);  // all it keeps
   EXPECT_EQ(MarkAt(9000), 9000u);
   Hear(1, 10, 4000);
   EXPECT_EQ(MarkAt(4000), 50u);
@@ -101,7 +104,7 @@ TEST_F(WatermarksTest, SayNothingWhereNobodyHasSealedASecond) {
 
 TEST_F(WatermarksTest, StayWhenAWriterBeginsWhereAllIsComplete) {
   Hear(1, 100);
-  marks_.HearComplete("e", "1", Epoch(100));
+  marks_.HandleListed("e", {{"1", Epoch(100)}}, 100);
   Hear(2, 50);
   EXPECT_EQ(MarkAt(100), 100u);
 }
@@ -122,7 +125,7 @@ TEST_F(WatermarksTest, OneSealCountsForAllBucketsOfAWriter) {
 TEST_F(WatermarksTest, AreKnownToWhomIsToldWhatIsHeard) {
   Hear(7, 90);
   Hear(7 | Seal::kOfAllBuckets, 110, 110, "other");
-  marks_.HearComplete("e", "1", Epoch(105));
+  marks_.HandleListed("e", {{"1", Epoch(105)}}, 110);
   Watermarks told;
   for (const HeardSeal& heard : marks_.SealsOf("e", 110)) told.Hear(heard);
   EXPECT_EQ(told.MarksOf("e", 110), marks_.MarksOf("e", 110));
@@ -131,26 +134,126 @@ TEST_F(WatermarksTest, AreKnownToWhomIsToldWhatIsHeard) {
 
 TEST_F(WatermarksTest, OfAnEarlierTimeLeaveOutWhatWasSealedSince) {
   Hear(1, 100);
-  const auto before = marks_.KnownOf("e");
+  const auto before = marks_.KnownOf("e", 100);
   Hear(1, 105);
   EXPECT_THAT(marks_.MarksAfter(before, "e", 105), ElementsAre(Pair("1", Epoch(100))));
   Hear(2, 104);  // live then, and not heard of
   EXPECT_THAT(marks_.MarksAfter(before, "e", 105), IsEmpty());
 }
 
-TEST_F(WatermarksTest, ForgetTheWriterHeardLongestAgoWhenThereAreTooMany) {
-  for (std::uint64_t i = 0; i <= Watermarks::kMaxWriters; ++i) Hear(i, 10 + i, 100 + i);
-  EXPECT_EQ(MarkAt(101), 11u);
+// Its last commit may have come after the manifests were read.
+TEST_F(WatermarksTest, OfAnEarlierTimeWaitForAWriterThatHasLeftSince) {
+  Hear(1, 100);
+  Hear(2, 90);
+  const auto before = marks_.KnownOf("e", 100);
+  Hear(2 | Seal::kLeaves, 95);
+  EXPECT_THAT(marks_.MarksAfter(before, "e", 101), ElementsAre(Pair("1", Epoch(90))));
+  Hear(3 | Seal::kLeaves, 99);  // it has come and gone
+  EXPECT_THAT(marks_.MarksAfter(before, "e", 101), IsEmpty());
+  EXPECT_EQ(MarkAt(101), 100u);
+}
+
+TEST_F(WatermarksTest, WaitForTheSlowestWriterAlsoWhenThereAreTooMany) {
+  constexpr std::uint64_t kWriters = Watermarks::kMaxWriters * 3 / 2;
+  Hear(kWriters, 50, 100);
+  for (std::uint64_t i = 0; i < kWriters; ++i) Hear(i, 99, 101);
+  EXPECT_LT(marks_.WritersOf("e", 101).size(), Watermarks::kMaxWriters * 5 / 4);
+  EXPECT_EQ(MarkAt(101), 50u);
+  Hear(kWriters + 1, 229, 230);
+  EXPECT_EQ(MarkAt(230), 229u);
+}
+
+TEST_F(WatermarksTest, KeepALimitedNumberOfSilentWriters) {
+  for (std::uint64_t i = 0; i < 3 * Watermarks::kMaxFormerWriters; ++i) Hear(i, 99 + i, 100 + i);
+  EXPECT_LT(marks_.WritersOf("e", 0).size(), Watermarks::kMaxFormerWriters * 5 / 4);
+}
+
+TEST_F(WatermarksTest, CountNoOutageAsSilence) {
+  Hear(1, 99, 100);
+  Hear(2, 99, 100);
+  Hear(3, 9, 10);  // silent for 100 s before the outage
+  marks_.HandleOutage(EpochsFrom(110, 1000));
+  Hear(1, 999, 1000);
+  EXPECT_EQ(MarkAt(1020), 9u);
+  EXPECT_EQ(MarkAt(1021), 99u);
+  marks_.HandleOutage(EpochsFrom(1100, 2000));
+  EXPECT_EQ(MarkAt(2010), 99u);
+  EXPECT_EQ(MarkAt(2011), 999u);
+}
+
+TEST_F(WatermarksTest, CountTheOutageOfOneNodeAsSilenceIfAnotherListened) {
+  Hear(1, 999, 1000);
+  Hear(2, 99, 100);
+  marks_.HandleOutage(EpochsFrom(100, 1000));
+  Watermarks also_down;
+  also_down.HandleOutage(EpochsFrom(105, 990));
+  for (const HeardSeal& heard : also_down.SealsOf("e", 1000)) marks_.Hear(heard);
+  EXPECT_EQ(MarkAt(1000), 99u);
+  for (const HeardSeal& heard : Watermarks().SealsOf("e", 1000)) marks_.Hear(heard);
+  EXPECT_EQ(MarkAt(1000), 999u);
+}
+
+TEST_F(WatermarksTest, WaitForAWriterWhoseAttemptsFail) {
+  Hear(1, 99, 100);
+  Hear(2, 299, 300);
+  for (const std::uint64_t writer : {1, 3}) {
+    marks_.HearAttempt({"e", "1", {.writer = writer, .epoch = Epoch(150)}, 290});
+  }
+  EXPECT_EQ(MarkAt(300), 99u);
+  EXPECT_THAT(marks_.WritersOf("e", 300), SizeIs(2));
+}
+
+TEST_F(WatermarksTest, WaitAgainForWritersThatWereCutOffWithOneThatReturns) {
+  Hear(1, 999, 1000);
+  Hear(2, 998, 999);
+  Hear(3, 899, 900);  // it had crashed before
+  marks_.HandleListed("e", {}, 1200);
+  EXPECT_FALSE(marks_.HasLiveWriter("e", "1", 1200));
+  Hear(1, 1299, 1300);
+  EXPECT_EQ(MarkAt(1300), 998u);
+  Hear(1, 1320, 1321);
+  EXPECT_EQ(MarkAt(1420), 998u);
+  EXPECT_EQ(MarkAt(1421), 1320u);
+}
+
+TEST_F(WatermarksTest, DoNotWaitAgainForCrashedWritersWhenANewOneComes) {
+  Hear(1, 999, 1000);
+  marks_.HandleListed("e", {}, 1200);
+  Hear(2, 1299, 1300);
+  EXPECT_EQ(MarkAt(1300), 1299u);
+}
+
+TEST_F(WatermarksTest, DoNotWaitForeverForACrashedWriterBesideARareOne) {
+  Hear(1, 999, 1000);
+  for (const std::uint64_t now : {1000, 1200, 1400}) {
+    marks_.HandleListed("e", {}, now);
+    Hear(2, now - 1, now);
+  }
+  EXPECT_EQ(MarkAt(1400), 1399u);
+}
+
+TEST_F(WatermarksTest, ListWritersWithTheirOrigins) {
+  marks_.Hear({"e", "1", {.writer = 7, .epoch = Epoch(90)}, 100}, {.address = "a", .cell = "c"});
+  marks_.Hear({"x", "1", {.writer = 7 | Seal::kOfAllBuckets, .epoch = Epoch(299)}, 300},
+              {.address = "b", .user = "u"});
+  Hear(8, 99, 100);
+  Hear(9 | Seal::kLeaves, 99, 100);
+  EXPECT_THAT(
+      marks_.WritersOf("e", 300),
+      ElementsAre(WriterStatus{"1", 7, Epoch(299), 300, WriterState::kLive, {"b", "u", "c"}},
+                  WriterStatus{"1", 8, Epoch(99), 100, WriterState::kGivenUp},
+                  WriterStatus{"1", 9, Epoch(99), 100, WriterState::kLeft}));
+  EXPECT_THAT(marks_.WritersOf("e", 101 + Watermarks::kListedSeconds), SizeIs(1));
 }
 
 TEST_F(WatermarksTest, IgnoreSealsOfAClockThatWasAhead) {
   marks_.HandleTime(7300, 300);
   Hear(1, 7298, 7300);
-  marks_.HearComplete("e", "1", Epoch(7298));
+  marks_.HandleListed("e", {{"1", Epoch(7298)}}, 7300);
   marks_.HandleTime(100, 300);
   EXPECT_EQ(MarkAt(100), 0u);
   Hear(1, 7298);  // from a disk, or another node
-  marks_.HearComplete("e", "1", Epoch(7298));
+  marks_.HandleListed("e", {{"1", Epoch(7298)}}, 7300);
   EXPECT_EQ(MarkAt(100), 0u);
   Hear(1, 98);
   EXPECT_EQ(MarkAt(100), 98u);

@@ -38,6 +38,12 @@ class WriterLifeTest : public ThreeNodesFixture {
     return {};
   }
 
+  // What the others say if they have run without a pause until now.
+  std::vector<HeardSealLine> Listened() const {
+    const HeardSeal heard = Watermarks().SealsOf("events", WallSeconds(time_.wall)).at(0);
+    return {{.dc = heard.dc, .seal = heard.seal, .heard_at = heard.heard_at}};
+  }
+
   // Whether a second between the two seals is complete.
   bool IsCompleteBetween(const std::vector<HeardSealLine>& seals) {
     const std::vector<Second> found = List(Epoch(kNow - 5), seals).seconds;
@@ -50,7 +56,7 @@ TEST_F(WriterLifeTest, IsNoLongerWhenTheClockWasAheadInAnEarlierLifeOfTheNode) {
                                {.bucket = "events", .dc = "1", .seal = kLast, .heard_at = kNow}});
   EXPECT_FALSE(IsCompleteBetween({}));
   GoTo(time_.now + seconds(Watermarks::kWriterLifeSeconds + 1));
-  EXPECT_TRUE(IsCompleteBetween({}));
+  EXPECT_TRUE(IsCompleteBetween(Listened()));
 }
 
 TEST_F(WriterLifeTest, IsNoLongerWhenTheClockOfAnotherHomeIsAhead) {
@@ -58,7 +64,27 @@ TEST_F(WriterLifeTest, IsNoLongerWhenTheClockOfAnotherHomeIsAhead) {
   EXPECT_FALSE(IsCompleteBetween({{.dc = "1", .seal = kGone, .heard_at = kAhead},
                                   {.dc = "1", .seal = kLast, .heard_at = kNow}}));
   GoTo(time_.now + seconds(Watermarks::kWriterLifeSeconds + 1));
-  EXPECT_TRUE(IsCompleteBetween({}));
+  EXPECT_TRUE(IsCompleteBetween(Listened()));
+}
+
+TEST_F(WriterLifeTest, LastsThroughTheTimeInWhichAllNodesWereDown) {
+  Start(std::vector<HeardSeal>{
+      {.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow - 1000}});
+  EXPECT_FALSE(IsCompleteBetween({{.dc = "1", .seal = kLast, .heard_at = kNow}}));
+  EXPECT_TRUE(IsCompleteBetween(Listened()));
+}
+
+TEST_F(WriterLifeTest, LastsThroughTheTimeInWhichAllNodesWereSuspended) {
+  Start(std::vector<HeardSeal>{{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow}});
+  GoTo(time_.now + seconds(1000));
+  EXPECT_FALSE(IsCompleteBetween({{.dc = "1", .seal = kLast, .heard_at = kNow + 1000}}));
+  EXPECT_TRUE(IsCompleteBetween(Listened()));
+}
+
+TEST_F(WriterLifeTest, LastsThroughTheTimeWithoutAMajority) {
+  Start(std::vector<HeardSeal>{{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow}});
+  Pass(seconds(300));  // nobody answers the gossip
+  EXPECT_TRUE(node_->watermarks().HasLiveWriter("events", "1", kNow + 300));
 }
 
 TEST_F(WriterLifeTest, ShowsInTheFirstListOfANodeEvenIfNoListedSecondIsSealed) {
