@@ -243,9 +243,11 @@ void ReplicationRun::Report(const ReplicationWorker::State& state) {
   report_.set_first_conflict(state.first_conflict);
   if (progress.complete_to != Epoch()) {
     report_.mutable_replication()->set_complete_to(progress.complete_to.value());
+    report_.mutable_replication()->set_writer(progress.writer);
   }
   const bool has_news = report_.trouble().empty() != reported_.trouble().empty() ||
                         report_.conflicts() != reported_.conflicts() ||
+                        report_.replication().writer() != reported_.replication().writer() ||
                         report_.current_at() > reported_.current_at() + options_.max_lag_seconds;
   const Instant now = Now();
   if (now < (has_news ? earliest_report_at_ : report_at_)) return;

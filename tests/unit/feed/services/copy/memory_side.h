@@ -39,6 +39,9 @@ class MemorySide final : public CopySide {
   std::map<ChunkKey, Bytes> dictionaries;
   std::map<std::string, Epoch> watermarks;
   int seals = 0;
+  std::vector<std::string> idle_dcs;  // with seals: as they say
+  std::set<std::uint64_t> live_writers;
+  std::set<std::uint64_t> left_writers;
   std::uint64_t removal_time = 0;
   std::function<Status()> before_call = OkStatus;
   std::function<Status(const Commit&)> check_commit = [](const Commit&) { return OkStatus(); };
@@ -101,7 +104,7 @@ class MemorySide final : public CopySide {
     constexpr std::size_t kSecondsOfPage = 5;
     RETURN_IF_ERROR(before_call());
     listed.push_back(range);
-    SidePage page{.watermarks = watermarks};
+    SidePage page{.watermarks = watermarks, .idle_dcs = idle_dcs};
     for (auto line = lines.lower_bound({.epoch = range.first});
          line != lines.end() && line->first.epoch < range.limit; ++line) {
       const ChunkKey& key = line->first;
@@ -188,8 +191,12 @@ class MemorySide final : public CopySide {
       if (!results.back().ok()) continue;
       for (const ChunkInfo& line : commit.chunks) lines[line.key] = line;
       if (!commit.chunks.empty()) acknowledged.push_back(commit);
-      seals += commit.seal ? 1 : 0;
-      if (commit.seal) watermarks[commit.dc] = std::max(watermarks[commit.dc], commit.seal->epoch);
+      if (!commit.seal) continue;
+      ++seals;
+      watermarks[commit.dc] = std::max(watermarks[commit.dc], commit.seal->epoch);
+      (commit.seal->leaves() ? left_writers : live_writers).insert(commit.seal->number());
+      std::erase_if(live_writers, [&](std::uint64_t one) { return left_writers.contains(one); });
+      idle_dcs.assign(live_writers.empty() ? 1 : 0, commit.dc);
     }
     return results;
   }

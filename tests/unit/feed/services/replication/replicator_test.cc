@@ -27,7 +27,7 @@ class ReplicatorTest : public testing::Test {
   void RunFor(int seconds) {
     const Duration until = clock_.passed + std::chrono::seconds(seconds);
     while (clock_.passed < until) {
-      source_.watermarks["1"] = Epoch(Now() - 1);
+      if (source_seals_) source_.watermarks["1"] = Epoch(Now() - 1);
       const Duration pause = replicator_->Step().value_or(std::chrono::seconds(1));
       ASSERT_EQ(replicator_->Seal(), OkStatus());
       for (const auto& [key, line] : source_.lines) {
@@ -44,6 +44,7 @@ class ReplicatorTest : public testing::Test {
   MemorySide target_;
   std::set<ChunkKey> late_;
   bool is_cut_ = false;
+  bool source_seals_ = true;
   std::optional<Replicator> replicator_;
 };
 
@@ -99,6 +100,51 @@ TEST_F(ReplicatorTest, ItStopsSealingIfTheSourceHasLostItsWatermark) {
   }
   EXPECT_GT(seals, 0);
   EXPECT_EQ(target_.seals, seals);
+}
+
+TEST_F(ReplicatorTest, ItHoldsTheTargetOnlyWhileTheSourceHasWriters) {
+  Start();
+  RunFor(5);
+  EXPECT_THAT(target_.live_writers, testing::SizeIs(1));
+  for (int round = 0; round < 3; ++round) {
+    source_seals_ = false;
+    source_.idle_dcs = {"1"};
+    RunFor(1);
+    EXPECT_THAT(target_.live_writers, testing::IsEmpty());
+    EXPECT_EQ(Mark(), source_.watermarks["1"]);
+    const int seals = target_.seals;
+    RunFor(60);
+    EXPECT_EQ(target_.seals, seals);
+    source_.idle_dcs.clear();  // a writer has announced itself, and sealed nothing new
+    RunFor(1);
+    EXPECT_THAT(target_.live_writers, testing::ElementsAre(replicator_->progress().writer));
+    source_seals_ = true;
+    RunFor(3);
+  }
+}
+
+TEST_F(ReplicatorTest, ItSkipsTheNumbersWithWhichAnEarlierProcessHasLeft) {
+  target_.left_writers = {0, 1, 2};
+  target_.watermarks["1"] = source_.watermarks["1"] = Epoch(kBegin - 5);
+  source_seals_ = false;
+  Start();
+  RunFor(2);
+  EXPECT_THAT(target_.live_writers, testing::ElementsAre(3));
+}
+
+TEST_F(ReplicatorTest, ItHoldsTheTargetUntilAnIdleSourceIsCopied) {
+  Start();
+  RunFor(2);
+  const ChunkKey unreadable = source_.Add(Now(), 1);
+  source_.values.clear();
+  RunFor(2);
+  source_seals_ = false;
+  source_.idle_dcs = {"1"};
+  RunFor(30);
+  EXPECT_THAT(target_.live_writers, testing::SizeIs(1));
+  source_.values[unreadable] = "value";
+  RunFor(25);
+  EXPECT_THAT(target_.live_writers, testing::IsEmpty());
 }
 
 TEST_F(ReplicatorTest, AChunkThatCannotBeReadHoldsBackTheSeal) {
