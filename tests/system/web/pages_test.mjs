@@ -134,6 +134,19 @@ test('Data says what buckets hold, how collectors fare, and what is used of a qu
   await reads('#tenants tbody', /^shop\s+none\s+[1-9][\d,]* events of 1,000,000 events/);
 });
 
+test('Data names the writer that holds a bucket back', async () => {
+  await ring.carillon('bucket', 'create', 'clicks');
+  const key = `${Math.floor(Date.now() / 1000) - 600}:1:web7:click::chunk9000000000`;
+  const seal = (more) => fetch(`${home}v1/chunks/${key}?bucket=clicks&commit=1&seal=7${more}`, { method: 'PUT' });
+  assert.equal((await seal('')).status, 200);
+  await open('#/data');
+  await reads('#writers tbody', /^127.0.0.1, cell web7\s+clicks dc 1\s+behind[^]*collector \S+\s+events dc 1\s+ok/);
+  await reads('.headline', /^Complete seconds of clicks wait for 127.0.0.1, cell web7: 10 min/);
+  assert.equal((await seal('&leaves=1')).status, 200);
+  await reads('#writers tbody', /^collector/);
+  await ring.carillon('bucket', 'remove', 'clicks', '--yes');
+});
+
 test('Data lists a backup that reports to the cluster', async () => {
   const place = join(ring.directory, 'backup');
   await ring.carillon('backup', place, '--once', '--max-lag', '1h');

@@ -1,0 +1,93 @@
+// The writers that seal seconds, and how far behind each is.
+
+import { call, messageOf, Refusal } from './api.js';
+import { ofStore, readBuckets } from './buckets.js';
+import { h } from './dom.js';
+import { count, lasting, of } from './numbers.js';
+import { head, instead, number, table } from './table.js';
+import { full } from './time.js';
+
+/** The table shows this many live writers, and as many that were given up. */
+const shownWriters = 10;
+/** A writer holds its bucket back from this lag on. A collector may wait a minute for late events. */
+const slowSeconds = 75;
+
+/** @typedef {{ writers: any[], partial: boolean, failures: string[] }} Writers */
+
+/**
+ * The writers of all buckets that the user may read, the slowest first.
+ * @param {AbortSignal} signal @returns {Promise<Writers>}
+ */
+export async function readWriters(signal) {
+  const { buckets, views } = await readBuckets(signal);
+  /** @type {Writers} */
+  const found = { writers: [], partial: false, failures: [] };
+  const read = async (/** @type {string} */ bucket) => {
+    try {
+      const { writers, partial } = await call(`v1/writers?bucket=${encodeURIComponent(bucket)}`, { signal });
+      found.writers = found.writers.concat(writers.map((/** @type {any} */ one) => ({ ...one, bucket })));
+      found.partial ||= partial;
+    } catch (error) {
+      if (signal.aborted) throw error;
+      if (!(error instanceof Refusal && error.status === 403)) found.failures.push(messageOf(error));
+    }
+  };
+  await Promise.all(buckets.filter((one) => !ofStore(one) && !views.has(one.name)).map(({ name }) => read(name)));
+  found.writers.sort((a, b) => a.sealed - b.sealed || a.bucket.localeCompare(b.bucket));
+  return found;
+}
+
+const isLive = (/** @type {any} */ one) => one.state === 'live';
+const isSlow = (/** @type {any} */ one) => isLive(one) && one.lag_seconds >= slowSeconds;
+
+/** @param {any} one @returns {string} */
+function nameOf({ writer, collector, replication, user, address, cell }) {
+  if (collector) return `collector ${collector}`;
+  if (replication) return `replication from ${replication}`;
+  const sender = user && address ? `${user} at ${address}` : address;
+  return [sender, cell && `cell ${cell}`].filter(Boolean).join(', ') || `writer ${writer}`;
+}
+
+/** A sentence about the writer that holds a bucket back, if one does. @param {Writers} found */
+export function writerTrouble({ writers, partial }) {
+  const slowest = partial ? undefined : writers.find(isSlow);
+  if (!slowest) return '';
+  return `Complete seconds of ${slowest.bucket} wait for ${nameOf(slowest)}: ${lasting(slowest.lag_seconds)} behind.`;
+}
+
+/** @param {any} one */
+const rowOf = (one) =>
+  h(
+    'tr',
+    {},
+    h('th', { scope: 'row', title: `writer ${one.writer}` }, nameOf(one)),
+    h('td', {}, one.bucket, h('small', {}, ` dc ${one.dc}`)),
+    h('td', { class: isSlow(one) ? 'wrong' : null }, isSlow(one) ? 'behind' : isLive(one) ? 'ok' : 'given up'),
+    number(one.sealed ? full(one.sealed) : '–'),
+    number(one.sealed ? lasting(one.lag_seconds) : '–'),
+    number(`${lasting(one.heard_seconds_ago)} ago`),
+  );
+
+/** @param {Writers} found */
+export function writersOf({ writers, partial, failures }) {
+  const failure = failures.length ? `Not all buckets are listed: ${failures[0]}` : '';
+  if (writers.length === 0) {
+    return instead('Writers', failure || 'No writer seals seconds, so no new second becomes complete.');
+  }
+  const shown = [writers.filter(isLive), writers.filter((one) => !isLive(one))].flatMap((some) =>
+    some.slice(0, shownWriters),
+  );
+  const remarks = [
+    'A second is complete when all live writers of its bucket and dc have sealed it.',
+    shown.length < writers.length &&
+      `These are the slowest ${count(shown.length)} of ${of(writers.length, 'writer')}; carillon seconds --writers lists all.`,
+    partial && 'Too few nodes respond, so the list may be outdated.',
+    failure,
+  ];
+  return table(
+    'Writers',
+    head(['writer', 'bucket', 'state'], ['last seal', 'lag', 'last heard']),
+    shown.map(rowOf),
+    remarks.filter(Boolean).join(' '),
+  );
+}
