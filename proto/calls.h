@@ -90,7 +90,8 @@
   ROW(ListCopies,          "copies",               kLogin,     kPlain)   \
   ROW(RemoveCopy,          "delete_copy",          kAdminSome, kAudited) \
   ROW(GetBucketRemoval,    "",                     kRead,      kPlain)   \
-  ROW(ListBucketSizes,     "sizes",                kReadAll,   kPlain)
+  ROW(ListBucketSizes,     "sizes",                kReadAll,   kPlain)   \
+  ROW(ListWriters,         "writers",              kReadSome,  kPlain)
 
 #define CARILLON_JOB_CALLS(ROW)                                          \
   ROW(StartDeletion,       "start_deletion",       kAdmin,     kOnce)    \

@@ -50,6 +50,7 @@
 #include "server/shell/rights_watch.h"
 #include "server/shell/server_core.h"
 #include "server/start_warnings.h"
+#include "server/writer_monitor.h"
 
 namespace carillon {
 namespace {
@@ -286,7 +287,8 @@ FollowerService::Options FollowerOptionsOf(const ServerConfig& config, ServerCor
 
 CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* core,
                                      const Runtime& runtime, QueryService* queries,
-                                     GroupService* groups, MemberReports* members) {
+                                     GroupService* groups, MemberReports* members,
+                                     const WriterMonitor* writers) {
   const AllowedHosts hosts =
       *AllowedHosts::Parse(config.allowed_hosts, config.receiver_credentials);
   return {.node = core->node(),
@@ -298,7 +300,8 @@ CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* cor
           .run_query = AwaitedQueries(queries),
           .search_chunks = std::bind_front(FindMatchingSeconds, queries->parts()),
           .allowed_hosts = hosts,
-          .post_alert = std::bind_front(PostAlert, hosts)};
+          .post_alert = std::bind_front(PostAlert, hosts),
+          .list_writers = std::bind_front(&WriterMonitor::List, writers)};
 }
 
 Acceptor::Options PortOptions(const ServerConfig& config, const TlsDoor& door) {
@@ -317,6 +320,12 @@ ServerCoreOptions MemberOptions(const ServerConfig& config, const Acceptor& acce
     return JoinAtSeeds(seeds, self, door, [&] { return IsStopped(signals); });
   };
   return options;
+}
+
+// In the order given.
+template <typename... Services>
+void StartAll(Services&... services) {
+  (services.Start(), ...);
 }
 
 // In the order given.
@@ -366,8 +375,10 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   SetPutChecks(core->node(), formation, dictionaries);
   NodeStop stop(core.get());
   MemberReports members(core.get(), core_options.directories, SecurityOf(door));
+  WriterMonitor writers(core.get(), &members, runtime.parts());
   CatalogService catalog(
-      CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups, &members));
+      CatalogPartsOf(config, core.get(), runtime.parts(), &queries, &groups, &members, &writers));
+  writers.SetCopies(catalog.copies());
   CopyMonitor copies(core.get(), runtime.parts(), catalog.copies());
   CollectorExchange collectors(core.get(), &members, core_options.directories.front());
   ClusterLog log(*core->node()->state());
@@ -386,10 +397,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   rights.Start();
   SayReady(config, core.get(), *grpc, http.get());
   queries.StartBackgroundWork();
-  followers.Start();
-  dictionaries.Start();
-  copies.Start();
-  formation.Start();
+  StartAll(followers, dictionaries, copies, writers, formation);
   TaskGroup checks(&runtime.scheduler);
   checks.Add(ChecksOf(core.get(), &network, certificates, &members, &log));
   checks.Add(SeedSearchOf(config, core_options.address, core.get(), network.peers()));
@@ -401,7 +409,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   checks.Stop();
   collectors.Save();
   stop.Drain(std::chrono::seconds(config.drain_seconds), http.get(), grpc.get(), kStopGrace);
-  StopAll(formation, catalog, followers, dictionaries, copies, queries, members);
+  StopAll(formation, catalog, followers, dictionaries, copies, writers, queries, members);
   stop.AwaitPorts();
   peers->Stop();
   core->node()->Stop(kStopGrace);

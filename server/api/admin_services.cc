@@ -17,6 +17,7 @@
 #include "server/catalog/jobs.h"
 #include "server/catalog/saved_items.h"
 #include "server/catalog/views.h"
+#include "server/catalog/writers.h"
 
 namespace carillon {
 namespace {

@@ -17,6 +17,7 @@ namespace carillon {
 class CopyReports;
 class JobRunner;
 struct BucketSizes;
+struct WriterList;
 
 // The services that the catalog needs from its node. Calls block. Threads: any, at once.
 class CatalogHost {
@@ -62,6 +63,7 @@ struct CatalogCall {
   std::function<bool()> is_cancelled = {};  // true when the node is stopping
   AllowedHosts allowed_hosts = {};
   PostAlertFunction post_alert = {};  // null: this node sends nothing
+  std::function<StatusOr<WriterList>(const std::string& bucket)> list_writers = {};  // may be null
 
   BucketStore* store() const { return host->store(); }
   bool May(Right right, const std::string& bucket) const { return require(right, bucket).ok(); }

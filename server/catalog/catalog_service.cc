@@ -161,7 +161,8 @@ Status CatalogService::Call(const Caller& caller, const Work& work) {
                .run_query = parts_.run_query,
                .is_cancelled = [this] { return calls_.stopping().load(); },
                .allowed_hosts = parts_.allowed_hosts,
-               .post_alert = parts_.post_alert});
+               .post_alert = parts_.post_alert,
+               .list_writers = parts_.list_writers});
 }
 
 void CatalogService::Stop() {

@@ -27,6 +27,7 @@ class CatalogHost;
 class CopyReports;
 class NodeLoop;
 struct CatalogCall;
+struct WriterList;
 
 // Runs the catalog's calls, such as those that manage definitions. They block on the cluster, so
 // they run outside the threads that serve requests. It also owns the node's JobRunner.
@@ -52,6 +53,8 @@ class CatalogService {
     SearchChunks search_chunks = {};
     AllowedHosts allowed_hosts = {};
     PostAlertFunction post_alert = {};
+    // WriterMonitor::List.
+    std::function<StatusOr<WriterList>(const std::string& bucket)> list_writers = {};
   };
   explicit CatalogService(Parts parts);
   ~CatalogService();  // Stop

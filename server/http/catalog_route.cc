@@ -12,6 +12,7 @@
 #include "server/catalog/jobs.h"
 #include "server/catalog/saved_items.h"
 #include "server/catalog/views.h"
+#include "server/catalog/writers.h"
 #include "server/http/anomalies_route.h"
 #include "server/http/message_json.h"
 #include "server/http/problem_json.h"
@@ -155,6 +156,7 @@ std::vector<HttpRoute> CatalogRoutes() {
                         HandleCatalog<ReplaceDictionaries>, "/replace"),
       RouteOfDefinition("POST", "/v1/dictionaries/", "remove_dictionaries",
                         HandleCatalog<RemoveDictionaries>, "/remove"),
+      {"GET", "/v1/writers", "writers", 0, HandleCatalog<ListWriters>},
       {"GET", "/v1/copies", "copies", 0, HandleCatalog<ListCopies>},
       RouteOfDefinition("DELETE", "/v1/copies/", "delete_copy", HandleCatalog<RemoveCopy>),
   };

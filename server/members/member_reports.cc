@@ -14,6 +14,7 @@
 #include "ring/report/ring_json.h"
 #include "server/members/activity_report.h"
 #include "server/members/problem_reports.h"
+#include "server/members/writer_reports.h"
 #include "server/node/node.h"
 #include "server/shell/core_problems.h"
 
@@ -24,10 +25,11 @@ constexpr auto kPartitionsKept = std::chrono::seconds(5);
 // Somebody looks at a page: a member that hangs does not hold up the others.
 constexpr auto kAnswerWithin = std::chrono::seconds(1);
 constexpr Duration kProblemsWithin = std::chrono::seconds(2);
-constexpr Duration kSizesWithin = std::chrono::seconds(2);
+constexpr Duration kAwaitWithin = std::chrono::seconds(2);
 // Every member may ask every other: in a larger cluster each does so less often.
 constexpr auto kAskEveryPerMember = std::chrono::milliseconds(100);
-constexpr std::size_t kMaxReplyBytes = std::size_t{1} << 20;
+constexpr std::size_t kMaxReplyBytes = std::size_t{8} << 20;
+constexpr std::size_t kMaxCollectorsBytes = std::size_t{1} << 20;  // what version 0.8 accepts
 constexpr int kLane = 0;
 
 // The answers of all members, until the last one is there.
@@ -151,8 +153,7 @@ std::string MemberReports::NodeJson() {
   } else {
     json.Null();
   }
-  json.Key("problems");
-  WriteProblems(core_->OwnProblems(), &json);
+  WriteReportedProblems(core_->OwnProblems(), &json);
   return json.EndObject().Take();
 }
 
@@ -183,15 +184,23 @@ std::shared_ptr<const StoreSizes> MemberReports::MeasurePartitions() const {
   return sizes.ok() ? std::make_shared<StoreSizes>(*std::move(sizes)) : nullptr;
 }
 
-std::optional<std::map<std::string, std::uint64_t>> MemberReports::AwaitBucketBytes() {
+MemberReports::Reports MemberReports::AwaitReports(std::string_view subject) {
   const auto promise = std::make_shared<std::promise<Reports>>();
   std::future<Reports> answered = promise->get_future();
-  AskWithin(*core_->node()->state(), kBuckets, kSizesWithin,
+  AskWithin(*core_->node()->state(), subject, kAwaitWithin,
             [promise](const Reports& reports) { promise->set_value(reports); });
-  if (answered.wait_for(kSizesWithin) != std::future_status::ready) return std::nullopt;
+  // The reports of the others come when the time for a hanging node is over.
+  constexpr Duration kMargin = std::chrono::milliseconds(200);
+  return answered.wait_for(kAwaitWithin + kMargin) == std::future_status::ready ? answered.get()
+                                                                                : Reports();
+}
+
+std::optional<std::map<std::string, std::uint64_t>> MemberReports::AwaitBucketBytes() {
+  const Reports reports = AwaitReports(kBuckets);
+  if (reports.empty()) return std::nullopt;
   std::map<std::string, std::uint64_t> sums;
   simdjson::dom::parser parser;
-  for (const StatusOr<std::string>& report : answered.get()) {
+  for (const StatusOr<std::string>& report : reports) {
     simdjson::dom::object buckets;
     if (!report.ok() || parser.parse(*report).get(buckets) != simdjson::SUCCESS)
       return std::nullopt;
@@ -214,7 +223,15 @@ void MemberReports::Describe(std::string_view subject, Done done) {
     return partitions_.Ask([done](const auto& sizes) { done(BucketBytesJson(sizes.get())); });
   }
   if (subject == kCollectors) {
-    return done(collectors_.Encode(SystemClock().Now(), kMaxReplyBytes));
+    return done(collectors_.Encode(SystemClock().Now(), kMaxCollectorsBytes));
+  }
+  if (subject.starts_with(kWriters)) {
+    const std::string bucket(subject.substr(kWriters.size()));
+    const std::uint64_t now = WallSeconds(core_->clock().WallNow());
+    std::vector<WriterStatus> writers;
+    core_->node()->Look(
+        [&](const Node& node) { writers = node.watermarks().WritersOf(bucket, now); });
+    return done(EncodeWriters(std::move(writers), kMaxReplyBytes));
   }
   done(Unimplemented("unknown report '{}'", subject));
 }

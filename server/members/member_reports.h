@@ -39,6 +39,8 @@ class MemberReports {
   static constexpr std::string_view kBuckets = "buckets";
   // CollectorReports::Encode: the reports of collectors that this node has.
   static constexpr std::string_view kCollectors = "collectors";
+  // EncodeWriters: the writers that the node knows. The name of their bucket follows these letters.
+  static constexpr std::string_view kWriters = "writers of ";
 
   // `core` outlives it. `directories`: the node's data directories. `security`: the security
   // settings for connections to other nodes.
@@ -71,6 +73,9 @@ class MemberReports {
   // does not respond. UNIMPLEMENTED: it runs an older version.
   void AskAll(const SharedState& state, std::string_view subject,
               std::function<void(const Reports&)> done);
+
+  // As AskAll, but it waits for the reports, up to 2 s. Empty: this node's own has taken longer.
+  Reports AwaitReports(std::string_view subject);
 
   // The bytes of each bucket's chunks on all nodes together, surplus copies included. nullopt: some
   // node has not reported them. It waits up to 2 s for this node's disks and for the other nodes.

@@ -1,9 +1,12 @@
 #include "server/members/problem_reports.h"
 
+#include <algorithm>
+
 #include <simdjson.h>
 
 #include "base/model/problem_table.h"
 #include "ring/report/member_problems.h"
+#include "ring/report/ring_json.h"
 #include "ring/report/ring_summary.h"
 
 namespace carillon {
@@ -46,10 +49,30 @@ StatusOr<ClusterProblems> ProblemsInReport(const StatusOr<std::string>& report) 
   }
   ClusterProblems problems;
   for (const simdjson::dom::element one : list) problems.push_back(ProblemFrom(one));
+  if (json["advice"].get(list) != simdjson::SUCCESS) return problems;
+  for (const simdjson::dom::element one : list) {
+    ClusterProblem& advice = problems.emplace_back(ProblemFrom(one));
+    advice.kind = ReceivedKind(advice.kind.name(), HealthVerdict::kAllWell);
+  }
   return problems;
 }
 
 }  // namespace
+
+// A node takes a kind in `problems` that it does not know for a failure. So the advice that is
+// newer than version 0.8 has a member of its own.
+void WriteReportedProblems(ClusterProblems problems, JsonWriter* json) {
+  const auto newer =
+      std::stable_partition(problems.begin(), problems.end(), [](const ClusterProblem& problem) {
+        return problem.kind != "watermark_stands" && problem.kind != "writer_behind";
+      });
+  const ClusterProblems advice(newer, problems.end());
+  problems.erase(newer, problems.end());
+  json->Key("problems");
+  WriteProblems(problems, json);
+  json->Key("advice");
+  WriteProblems(advice, json);
+}
 
 ClusterProblems ProblemsInReports(const ClusterView& view,
                                   const std::vector<StatusOr<std::string>>& reports) {

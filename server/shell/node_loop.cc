@@ -13,33 +13,9 @@
 #include "server/node/read/own_chunk.h"
 #include "server/shell/claim_writes.h"
 #include "server/shell/read_kinds.h"
+#include "server/shell/traced_input.h"
 
 namespace carillon {
-namespace {
-
-// What `input` is about.
-void Tell(RequestTrace* trace, RequestId request, const Input& input) {
-  trace->AddWork(request.value());
-  if (const auto* put = std::get_if<PutChunkInput>(&input)) {
-    trace->SetSubject(put->key);
-    trace->AddBytesIn(put->value.size());
-    // A key begins with its second. The node checks the rest.
-    std::uint64_t second = 0;
-    std::from_chars(put->key.data(), put->key.data() + put->key.size(), second);
-    trace->AddWrittenSecond(Epoch(second));
-  } else if (const auto* get = std::get_if<GetChunksInput>(&input)) {
-    if (!get->keys.empty()) trace->SetSubject(get->keys.front());
-  } else if (const auto* commit = std::get_if<CommitInput>(&input)) {
-    trace->SetSubject(fmt::format("{}-{}", commit->commit.epoch, commit->commit.dc));
-    if (!commit->commit.chunks.empty()) trace->AddWrittenSecond(commit->commit.epoch);
-  } else if (const auto* list = std::get_if<ListSecondsInput>(&input)) {
-    trace->SetSubject(list->range);
-  } else if (const auto* read = std::get_if<ReadRangeInput>(&input)) {
-    trace->SetSubject(read->range);
-  }
-}
-
-}  // namespace
 
 NodeLoop::NodeLoop(std::unique_ptr<Node> node, StoreThreads* store, NodeClock* clock,
                    SaveRingState save_ring, PeerTransport* peers)
@@ -110,11 +86,7 @@ void NodeLoop::Ask(RequestId request, Input input, std::function<void(Answer)> d
                 .version = {}});
     return;
   }
-  if (trace != nullptr) Tell(trace.get(), request, input);
-  if (auto* commit = std::get_if<CommitInput>(&input); commit && commit->commit.seal && trace) {
-    commit->origin.address = HostOf(trace->address());
-    commit->origin.user = trace->caller().name;
-  }
+  if (trace != nullptr) LinkToTrace(trace.get(), request, &input);
   Admit({.input = std::move(input),
          .done = std::move(done),
          .receiver = {},
@@ -151,7 +123,7 @@ void NodeLoop::Admit(Posted posted) {
 
 void NodeLoop::Open(RequestId request, Input input, std::shared_ptr<StreamReceiver> receiver,
                     TraceRef trace) {
-  if (trace != nullptr) Tell(trace.get(), request, input);
+  if (trace != nullptr) LinkToTrace(trace.get(), request, &input);
   const auto* get = std::get_if<GetChunksInput>(&input);
   if (auto item = get == nullptr ? std::nullopt : ReadDirectly(*get)) {
     if (trace != nullptr) trace->AddBytesOut(item->value.size());

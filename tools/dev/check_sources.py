@@ -63,7 +63,7 @@ LAYERS = {
 # Decisions only: they take time and chance as arguments.
 PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/groups/", "feed/jobs/", "base/chunk/chunk_rewrite",
         "tools/postgres/rows/pages", "tools/postgres/rows/answer_text",
-        "tools/postgres/rows/cells", "server/node/",
+        "tools/postgres/rows/cells", "server/node/", "server/members/writer_",
         "base/time/clock_correction",
         "base/ingest/", "server/ingest/body_events", "server/ingest/chunk_writes",
         "server/ingest/event_cutter", "server/ingest/post_terms", "server/ingest/blob",

@@ -4,6 +4,7 @@
 #include "base/text/units.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/range_options.h"
+#include "tools/carillon/verbs/seconds_writers.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_text.h"
@@ -20,6 +21,7 @@ const VerbText kSecondsText = {
         "late events may still be added; its revision (--format json) then changes.\n\n"
         "  carillon seconds\n"
         "  carillon seconds --from -1h --dc 1\n"
+        "  carillon seconds --writers\n"
         "  carillon seconds --from 2015-05-17T10:05:00Z --to 2015-05-17T10:06:00Z\n"
         "  carillon seconds --format json | jq '.seconds[] | select(.events > 1000)'",
 };
@@ -127,12 +129,14 @@ Outcome RunSeconds(Session* session, const RangeOptions& options) {
   Totals all;
   TypeHint hint(filter.type);
   bool partial = false;
+  bool is_held = false;
   std::optional<Epoch> from = range.first;
   while (from.has_value()) {
     const ListQuery query{
         session->options.bucket, {*from, range.limit}, filter, 0, options.partial};
     ASSIGN_OR_RETURN(const SecondsPage page, client->ListSeconds(query));
     partial = partial || page.partial;
+    is_held = IsHeldByWriter(page, filter.dc, range);
     for (const Second& second : page.seconds) {
       // All of it was removed: of use to those who keep its revision.
       if (second.chunks.empty() && !session->json()) continue;
@@ -152,6 +156,7 @@ Outcome RunSeconds(Session* session, const RangeOptions& options) {
   }
   RETURN_IF_ERROR(session->out().Write(printer->End(all)));
   hint.Give(client, session->options.bucket, range);
+  if (is_held && !partial && !session->json()) NameSlowestWriter(session, filter.dc);
   if (!partial) return ExitCode::kDone;
   PrintError(
       "acknowledged seconds may be missing: nodes are down (ring status), or one has lost data "
@@ -167,7 +172,12 @@ void AddSeconds(CommandParser* parser, Session* session) {
   AddRange(&verb, options.get());
   AddPartial(&verb, options.get());
   AddFilter(&verb, options.get());
-  verb.OnRun([=] { return RunSeconds(session, *options); });
+  auto lists_writers = std::make_shared<bool>(false);
+  verb.Flag("--writers", lists_writers.get(),
+            "list the writers that seal the bucket's seconds instead, the slowest first");
+  verb.OnRun([=] {
+    return *lists_writers ? RunListWriters(session, *options) : RunSeconds(session, *options);
+  });
 }
 
 }  // namespace carillon

@@ -77,8 +77,9 @@ TEST_F(WriterLifeTest, LastsThroughTheTimeInWhichAllNodesWereDown) {
 TEST_F(WriterLifeTest, LastsThroughTheTimeInWhichAllNodesWereSuspended) {
   Start(std::vector<HeardSeal>{{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow}});
   GoTo(time_.now + seconds(1000));
-  EXPECT_FALSE(IsCompleteBetween({{.dc = "1", .seal = kLast, .heard_at = kNow + 1000}}));
-  EXPECT_TRUE(IsCompleteBetween(Listened()));
+  Step(TickInput{});
+  EXPECT_TRUE(node_->watermarks().HasLiveWriter("events", "1", kNow + 1120));
+  EXPECT_FALSE(node_->watermarks().HasLiveWriter("events", "1", kNow + 1121));
 }
 
 TEST_F(WriterLifeTest, LastsThroughTheTimeWithoutAMajority) {
