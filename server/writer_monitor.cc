@@ -94,6 +94,7 @@ void WriterMonitor::AddReports(const std::string& bucket, WriterList* list) cons
   list->writers =
       MergeWriters(std::move(list->writers),
                    members_->AwaitReports(fmt::format("{}{}", MemberReports::kWriters, bucket)));
+  list->collectors = members_->collectors()->NamesOfWriters();
   for (const v1::Copy& copy : copies_->Known()) {
     if (copy.has_replication()) list->replications[copy.replication().writer()] = copy.peer();
   }
