@@ -83,6 +83,11 @@ StatusOr<std::uint64_t> ClusterSide::GetRemovalTime() {
   return removal.removed_at();
 }
 
+StatusOr<Epoch> ClusterSide::GetFirstShown() {
+  ASSIGN_OR_RETURN(const NamedBucket found, GetBucket());
+  return found.edges ? found.edges->shown : Epoch();
+}
+
 StatusOr<BucketChanges> ClusterSide::ListChanges(const std::string& cursor) {
   return Labelled(client_->ListChanges(bucket_, cursor));
 }

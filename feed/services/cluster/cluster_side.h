@@ -49,6 +49,7 @@ class ClusterSide final : public CopySide {
   Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) override;
   StatusOr<Bytes> ReadDictionary(const ChunkKey& key) override;
   StatusOr<std::uint64_t> GetRemovalTime() override;
+  StatusOr<Epoch> GetFirstShown() override;
   StatusOr<BucketChanges> ListChanges(const std::string& cursor) override;
 
   StatusOr<std::set<ChunkKey>> ListDictionaries() override;

@@ -132,6 +132,7 @@ struct Copier::Batch {
   const std::map<Epoch, int>* comparisons_again = nullptr;  // of its plan
   std::set<Epoch> outdated = {};  // seconds of which the source has removed a listed chunk
   bool is_whole = true;
+  std::optional<Epoch> newest_expired = {};  // of the chunks that the source has called expired
   // The target's. They are listed for each batch, because a target may lose its data.
   std::optional<std::set<ChunkKey>> dictionaries = {};
 };
@@ -151,9 +152,12 @@ Status Copier::RunPass(HourSchedule* schedule) {
   const std::uint64_t now = WallSeconds(clock_->WallNow());
   for (const auto& task : schedule->DueTasks(clock_->Now(), now)) {
     const bool is_current = task.hour == now / kHourSeconds;
+    const std::uint64_t left_out = totals_.left_out;
     ASSIGN_OR_RETURN(const bool is_whole, is_current ? CopyCurrentHour(task)
                                                      : CopyHour(task, {EpochsOfHour(task.hour)}));
-    schedule->HandleCompared(task, is_whole, clock_->Now());
+    // An hour that the source hides stays due. That is no error: this clock may be the wrong one.
+    const bool is_hidden = !is_whole && totals_.left_out == left_out;
+    if (!is_hidden) schedule->HandleCompared(task, is_whole, clock_->Now());
     ++totals_.compared_hours;
   }
   return OkStatus();
@@ -225,6 +229,14 @@ EpochRange Copier::KeptRange() const {
   return {.first = std::min(first, options_.range.limit), .limit = options_.range.limit};
 }
 
+// A source whose clock has jumped ahead hides live seconds. They return with their old token, so a
+// comparison that has missed them must not finish their hour.
+StatusOr<bool> Copier::SourceHides(Epoch kept) {
+  if (source_ttl_ == 0) return false;
+  ASSIGN_OR_RETURN(const Epoch shown, source_->GetFirstShown());
+  return kept < shown && IsFromFuture(shown.value(), KeptRange().first.value());
+}
+
 // Removing a bucket removes each of its chunks. The bucket is closed first, so a check after a list
 // finds the cause of the list's removals.
 Status Copier::CheckSource() {
@@ -262,6 +274,11 @@ StatusOr<PendingCopy> Copier::Compare(const EpochRange& range) {
   if (page.next_from) plan.range.limit = *page.next_from;
   plan.watermarks = std::move(page.watermarks);
   plan.idle_dcs = std::move(page.idle_dcs);
+  // The polls for new seconds have no limit, and finish no hour.
+  if (range.limit < kEveryEpoch.limit) {
+    ASSIGN_OR_RETURN(const bool is_hidden, SourceHides(listed.first));
+    plan.is_whole = !is_hidden;
+  }
   if (page.seconds.empty()) return plan;
 
   const Epoch first = listed.first;
@@ -337,6 +354,10 @@ Status Copier::Apply(PendingCopy* plan, std::uint64_t max_bytes) {
               .comparisons_again = &plan->comparisons_again};
   if (options_.before_batch) RETURN_IF_ERROR(options_.before_batch(bytes));
   RETURN_IF_ERROR(MoveValues(&batch));
+  if (batch.newest_expired) {
+    ASSIGN_OR_RETURN(const bool is_hidden, SourceHides(*batch.newest_expired));
+    batch.is_whole = batch.is_whole && !is_hidden;
+  }
   RETURN_IF_ERROR(CommitBatch(&batch));
   std::vector<Commit> renewed;
   for (const Epoch second : batch.outdated) {
@@ -429,6 +450,7 @@ Status Copier::MoveValues(Batch* batch) {
                                value.status().code() == StatusCode::kDataLoss &&
                                IsProgressKey(source_->bucket(), key);
     if (may_be_merged) unreadable_progress.push_back(key);
+    if (SaysExpired(value.status())) batch->newest_expired = key.epoch;
     if (may_be_merged || SaysExpired(value.status())) {  // a later list would not have shown it
       WithholdChain(key, commit_of[i]);
       return OkStatus();

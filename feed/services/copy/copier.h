@@ -60,7 +60,7 @@ struct CopyTotals {
 struct PendingCopy {
   EpochRange range = {};
   std::deque<Commit> commits = {};  // not made yet
-  bool is_whole = true;             // no chunk was left out so far
+  bool is_whole = true;             // no chunk was left out, or hidden by the source's clock
   bool has_repeated = false;        // the comparison has repeated commits of the target
   // The source's watermark for each dc, read before the source's seconds were listed. So the
   // comparison has seen every commit in `range` that the watermark covers.
@@ -140,6 +140,7 @@ class Copier {
   StatusOr<bool> CopyHour(const HourSchedule::Task& task, const std::vector<EpochRange>& ranges);
   StatusOr<bool> CopyCurrentHour(const HourSchedule::Task& task);
   Status CheckSource();
+  StatusOr<bool> SourceHides(Epoch kept);
   StatusOr<std::vector<SideSecond>> ListAll(CopySide* side, EpochRange range,
                                             CopySide::Detail detail);
   Status RepeatListed(const std::vector<SideSecond>& here, const std::vector<SideSecond>& there,

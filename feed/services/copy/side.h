@@ -96,6 +96,8 @@ class CopySide {
   // new bucket of that name lists the old one's chunks as removed, which looks like a deletion of
   // events.
   virtual StatusOr<std::uint64_t> GetRemovalTime() { return 0; }
+  // The first second that lists and reads show now, by the source's own clock. 0: not known.
+  virtual StatusOr<Epoch> GetFirstShown() { return Epoch(); }
   // Returns the seconds, of any age, that were written to since the call that returned `cursor`. An
   // empty cursor begins now. A source need not implement it (UNIMPLEMENTED): it only lets a
   // replication copy late events sooner, and a pass skip the unchanged seconds of an hour.

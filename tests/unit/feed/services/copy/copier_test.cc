@@ -62,6 +62,29 @@ TEST_F(CopierTest, AnIdlePassListsNoSecondAlsoIfTheTargetJoinedAfterADeletion) {
   EXPECT_EQ(source_.bytes_read, 4);
 }
 
+TEST_F(CopierTest, AnHourThatTheSourcesClockHidesForAWhileIsComparedAgain) {
+  constexpr std::uint64_t kDay = 86'400;
+  source_.properties.ttl_seconds = kDay;
+  for (const bool jumps_after_list : {false, true}) {
+    const ChunkKey live = source_.Add(kNow - 9000, jumps_after_list ? 2 : 1);
+    source_.listed.clear();
+    source_.before_call = [&] {
+      if (jumps_after_list && source_.listed.size() < 2) return OkStatus();
+      source_.first_shown = Epoch(kNow + (39 * kDay));
+      source_.expired = {live};
+      return OkStatus();
+    };
+    ASSERT_EQ(Pass(), OkStatus());
+    EXPECT_FALSE(target_.Visible().contains(live));
+    EXPECT_EQ(hours_.CountIncomplete(), 0);
+    source_.before_call = OkStatus;
+    source_.first_shown = Epoch(kNow - kDay);
+    source_.expired.clear();
+    ASSERT_EQ(Pass(), OkStatus());
+    EXPECT_EQ(target_.Visible(), source_.Visible());
+  }
+}
+
 TEST_F(CopierTest, ListsOnlyTheChangedSecondsOfTheCurrentHour) {
   source_.changes = BucketChanges();
   target_.is_intact = true;

@@ -51,6 +51,7 @@ class MemorySide final : public CopySide {
   // What ListChanges returns, apart from the cursor and the seconds.
   StatusOr<BucketChanges> changes = Unimplemented("no change feed");
   bool is_intact = false;
+  Epoch first_shown = {};  // lists omit the seconds before it
 
   ChunkKey Add(std::uint64_t epoch, std::uint64_t number, const Bytes& value = "value",
                const std::string& type = "web") {
@@ -99,13 +100,14 @@ class MemorySide final : public CopySide {
     for (const auto& [hour, count] : counts) hours.tokens[hour] = std::to_string(count);
     return hours;
   }
+  StatusOr<Epoch> GetFirstShown() override { return first_shown; }
   StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& /*filter*/,
                                  Detail /*detail*/) override {
     constexpr std::size_t kSecondsOfPage = 5;
     RETURN_IF_ERROR(before_call());
     listed.push_back(range);
     SidePage page{.watermarks = watermarks, .idle_dcs = idle_dcs};
-    for (auto line = lines.lower_bound({.epoch = range.first});
+    for (auto line = lines.lower_bound({.epoch = std::max(range.first, first_shown)});
          line != lines.end() && line->first.epoch < range.limit; ++line) {
       const ChunkKey& key = line->first;
       if (page.seconds.empty() || page.seconds.back().epoch != key.epoch) {
