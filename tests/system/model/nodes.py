@@ -24,10 +24,6 @@ def request(address, method, path, body=None, headers=None, **query):
 class Node(cluster.Member):
     is_paused = False
 
-    @property
-    def http(self):
-        return f"{self.host}:{self.http_port}"
-
     def request(self, *arguments, **options):
         return request(self.http, *arguments, **options)
 

@@ -47,6 +47,7 @@ def set_replicas(world, bucket="events"):
 def pass_time(world, seconds):
     writes.drain_collector(world)
     let_copies_run(world, lambda event: not world.events.shows(event, world.now() + seconds + HOUR))
+    world.completeness = None  # the nodes may give the collector up
     world.clock.advance(seconds)
     time.sleep(world.chance.choice([0, 1.2]))  # the nodes remove expired segments once a second
 

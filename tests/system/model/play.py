@@ -22,6 +22,7 @@ def take_step(world, step, seed, kill_after_ms=None, **arguments):
         world.kill_soon(kill_after_ms / 1000)
     STEPS[step](world, **arguments)
     world.await_killer()
+    writes.note_complete_seconds(world)
     world.cluster.check_no_crash()
     for service in world.services.values():
         service.check_is_running()

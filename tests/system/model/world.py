@@ -69,6 +69,7 @@ class World:
         self.copies = {}  # by name
         self.services = {}  # by name
         self.collector_address = None
+        self.completeness = None  # while the collector is known to be a live writer
         self.killer = None
         self.counts = collections.Counter()
 

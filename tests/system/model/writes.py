@@ -4,6 +4,7 @@ import pathlib
 
 from model import files, nodes, reads
 from model.bucket import DAY, HOUR, REFUSED_MARGIN, SLACK, USERS, Event
+from model.completeness import Completeness
 from model.world import accepted
 
 EXPORT_MEMORY = 9 * DAY  # an export remembers its files at least this long
@@ -143,6 +144,14 @@ def load_again(world):
 def collect(world):
     if world.collector_address is None:
         return post(world, "now")
+    if not (world.completeness and world.completeness.is_current()):
+        send_to_collector(world)  # a writer is live from its first seal
+        drain_collector(world)
+        world.completeness = Completeness(world)
+    world.completeness.expect(send_to_collector(world))
+
+
+def send_to_collector(world):
     events = new_events(world, world.events, "now", margin=0)
     body = "".join(event.line(id=f"e{event.k}") for event in events)
     world.insist(
@@ -150,6 +159,7 @@ def collect(world):
     record(world, world.events, events, is_complete=True)
     for event in events:
         event.is_spooled = True
+    return events
 
 
 def drain_collector(world):
@@ -157,6 +167,7 @@ def drain_collector(world):
     spooled = [event for event in world.events.events.values() if event.is_spooled]
 
     def find_errors():
+        note_complete_seconds(world)
         stored = world.insist(lambda: reads.get_events(
             world.any_node(), to="now+1m", **{"from": min(event.second for event in spooled)}))
         for event in spooled:
@@ -166,6 +177,13 @@ def drain_collector(world):
 
     if spooled:
         world.await_none(find_errors)
+        if world.completeness:
+            world.completeness.check()
+
+
+def note_complete_seconds(world):
+    if world.completeness:
+        world.completeness.note()
 
 
 def restore_in_place(world, first, *flags, saved, undeleted=()):
