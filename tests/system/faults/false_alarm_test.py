@@ -1,9 +1,13 @@
-"""When everything is slow alike, no node gives up its disk, and no write fails."""
+"""When everything is slow alike, no node gives up its disk, and no write fails. Writers that
+restart, end, or backfill cause no problem in `ring status`."""
 
+import json
 import os
 import signal
+import subprocess
+import time
 
-from harness import cluster, debian_python, process  # noqa: F401
+from harness import cluster, debian_python, process, support, writers  # noqa: F401
 from harness.slow_disk import is_ready
 
 from hang_columns import ColumnsTest, now
@@ -71,6 +75,48 @@ class FalseAlarmTest(ColumnsTest):
         self.check_ready_for(3)
         self.delay_all()
         self.check_end("suspended for 16 s", is_disk_innocent=True, may_fail=POSTS)
+
+
+class WritersTest(cluster.ClusterTest):
+    # More than the minute after which a standing watermark is advice, and the 120 s of a writer.
+    WATCHED_SECONDS = 130
+
+    def status(self, member):
+        done = member.cli("ring", "status")
+        return done.returncode, done.stdout.decode().splitlines()[-1]
+
+    def test_restarts_a_backfill_and_buckets_without_writers_are_no_problem(self):
+        nodes = self.make_cluster(3)
+        for bucket in ("unused", "loaded", "backfill"):
+            nodes[0].node.output("bucket", "create", bucket)
+        first = int(time.time()) - 3 * 3600
+        nodes[0].node.output("--bucket", "loaded", "load", "-", "--time", first, "--type", "app",
+                             stdin=b"{}\n")
+        backfill = self.spawn(support.CLI, "--endpoint", ",".join(node.grpc for node in nodes),
+                              "--bucket", "backfill", "load", "-", "--type", "app",
+                              stdin=subprocess.PIPE, bufsize=0, cwd=self.root)
+        logger = writers.Logger(self, "logger", nodes)
+        for writer in (writers.Collector(self, "edge", nodes), logger):
+            writer.start()
+            writer.await_live()
+        self.await_well()
+        well = self.status(nodes[0])
+        self.assertRegex(well[1], "all is well")
+        logger.stop()
+        logger.start()
+        logger.await_live()
+        self.assertEqual(self.status(nodes[0]), well)
+        for node in nodes:
+            self.assertEqual(node.stop(), 0)
+            node.start()
+            self.await_well()
+        self.wait_until(lambda: all(self.status(node) == well for node in nodes), "all is well")
+        for n in range(self.WATCHED_SECONDS // 2):
+            backfill.stdin.write(json.dumps({"timestamp": first + n}).encode() + b"\n")
+            time.sleep(2)
+            self.assertEqual(self.status(nodes[n % 3]), well)
+        backfill.stdin.close()
+        self.assertEqual(backfill.wait(support.CLI_SECONDS), 0)
 
 
 if __name__ == "__main__":
