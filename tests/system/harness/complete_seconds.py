@@ -37,10 +37,16 @@ def ask(address, method, path, body=None, **query):
 
 def stored_events(address, first, **query):
     """Returns the key and the event of each event from the second `first` on."""
-    with http_client.HttpClient(http_client.connect(address)) as client:
-        answer = client.get("/v1/events", from_=first, to="now+1m", with_="key", strict=1, **query)
-    if answer.status != 200:
-        raise AssertionError(answer)
+    def read():
+        with contextlib.suppress(*NO_ANSWER):
+            with http_client.HttpClient(http_client.connect(address)) as client:
+                return client.get("/v1/events", from_=first, to="now+1m", with_="key", strict=1,
+                                  **query)
+        return None
+
+    answer = waiting.poll(read, lambda one: one and one.status < 500)
+    if not answer or answer.status != 200:
+        raise AssertionError(f"{address} returns no events: {answer}")
     return [(line["key"], line["event"]) for line in map(json.loads, answer.body.splitlines())]
 
 
