@@ -99,7 +99,6 @@ class CompleteLedger(cluster.ClusterTest):
             member.node.await_ready()
 
     def restart_the_writers(self):
-        self.await_well()
         self.assertEqual(self.replication.stop(), 0, self.replication.log())
         for writer in self.writers:
             writer.stop()

@@ -68,7 +68,7 @@ class CompleteLongTest(CompleteLedger):
             time.sleep(self.random.uniform(1, 15))
 
     def rebalance(self):
-        self.await_well()
+        self.await_well(MOVE_SECONDS)
         node = self.add_node("node4")
         self.change_ring(self.members[0], wait=False)
         self.members.append(node)
