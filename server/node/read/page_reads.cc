@@ -80,7 +80,15 @@ void PageReads::HandleFirst(Outbox* out) {
   newer_ = scene.watermarks->MarksOf(bucket_, scene.now_seconds());
   const EpochRange news = MadeComplete(newer_);
   const bool has_news = news.first < news.limit;
-  if (partial_ || !has_news || scene.state->FindBucket(bucket_) == nullptr) return Finish(scene);
+  if (partial_ || scene.state->FindBucket(bucket_) == nullptr) return Finish(scene);
+  if (!has_news) {
+    // The newer watermarks complete only seconds outside the page, which a reader lists later.
+    for (auto& [dc, mark] : marks_) {
+      const auto newer = newer_.find(dc);
+      if (newer != newer_.end() && (dc_.empty() || dc == dc_)) mark = std::max(mark, newer->second);
+    }
+    return Finish(scene);
+  }
   known_ = scene.watermarks->KnownOf(bucket_, scene.now_seconds());
   again_.emplace().Start(bucket_, news, dc_, kMaxListedChunks, out);
 }

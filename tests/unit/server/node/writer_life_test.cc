@@ -88,6 +88,13 @@ TEST_F(WriterLifeTest, LastsThroughTheTimeWithoutAMajority) {
   EXPECT_TRUE(node_->watermarks().HasLiveWriter("events", "1", kNow + 300));
 }
 
+TEST_F(WriterLifeTest, AListOfLaterSecondsHasTheNewestWatermarkOfAnyNode) {
+  Start(std::vector<HeardSeal>{{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow}});
+  const Seal newer{.writer = kGone.writer, .epoch = kLast.epoch};
+  const SecondsAnswer answer = List(Epoch(kNow), {{.dc = "1", .seal = newer, .heard_at = kNow}});
+  EXPECT_EQ(answer.watermarks, (std::vector<std::pair<std::string, Epoch>>{{"1", newer.epoch}}));
+}
+
 TEST_F(WriterLifeTest, ShowsInTheFirstListOfANodeEvenIfNoListedSecondIsSealed) {
   Start();
   const SecondsAnswer answer = List(Epoch(kNow), {{.dc = "1", .seal = kLast, .heard_at = kNow}});
