@@ -84,8 +84,9 @@ void TailMarks::HandleWatermarks(const List& list, std::vector<std::string>* not
   if (lag >= kLagNoticeSeconds && EpochAfter(epoch) < limit_ &&
       !std::exchange(told_of_lag_, true)) {
     notices->push_back(
-        fmt::format("waiting for a writer of dc {}: the newest complete second is {}, {} s ago", dc,
-                    TextOfTime(static_cast<std::int64_t>(epoch.value()) * kSecondUs), lag));
+        fmt::format("waiting for a writer of dc {}: the newest complete second is {}, {} s ago; "
+                    "carillon seconds --writers names it",
+                    dc, TextOfTime(static_cast<std::int64_t>(epoch.value()) * kSecondUs), lag));
   }
 }
 

@@ -8,6 +8,7 @@
 #include "base/model/system_buckets.h"
 #include "base/process/log.h"
 #include "base/text/units.h"
+#include "base/time/event_time.h"
 #include "feed/bucket_store.h"
 #include "server/catalog/copy_reports.h"
 #include "server/members/member_reports.h"
@@ -160,7 +161,7 @@ void WriterMonitor::RecordGivenUp(const std::string& bucket, const WriterList& l
     LogWarning("gave up {} in bucket {}, dc {}, after {} of silence; its events after {} are late",
                NameOfWriter(list, writer), bucket, writer.dc,
                FormatSeconds(static_cast<double>(list.SecondsSince(writer.heard_at))),
-               writer.sealed);
+               TextOfTime(static_cast<std::int64_t>(writer.sealed.value()) * kSecondUs));
   }
   if (given_up.size() > kMaxLines) {
     LogWarning("gave up {} more in bucket {}: carillon seconds --writers --bucket {}",

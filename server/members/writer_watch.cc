@@ -134,7 +134,9 @@ void WriterWatch::ObserveDc(const WriterList& list, const std::string& name,
                                                        SecondsText(age), name)
                                          : fmt::format("no second of dc {} is complete", name),
                            HoldersText(list, holders)),
-       .next = fmt::format("carillon seconds --writers --bucket {}", bucket_)});
+       .next = fmt::format("{}carillon seconds --writers --bucket {}",
+                           needs_admin ? "check its clock and its backlog, or stop it; " : "",
+                           bucket_)});
 }
 
 }  // namespace carillon

@@ -64,7 +64,7 @@ class Completeness:
             return None
         self._told_of_lag = True
         return (f"waiting for a writer of dc {slowest.dc}: the newest complete second is "
-                f"{slowest.epoch}, {lag} s ago")
+                f"{slowest.epoch}, {lag} s ago; carillon seconds --writers names it")
 
     def _advance(self, sealed: int, now: float) -> None:
         if sealed > self.sealed:
