@@ -169,7 +169,8 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
 }
 
 std::optional<Epoch> Tail::OldestUnread() const {
-  if (!polled_at_) return is_resumed_ ? std::optional(window_first_) : std::nullopt;
+  // A mark would make an expired second look complete and empty.
+  if (!polled_at_) return is_resumed_ || marks_ ? std::optional(window_first_) : std::nullopt;
   Epoch oldest = std::max(*polled_at_, floor_);
   for (const EpochSet* seconds : {&pending_, &again_}) {
     if (const auto first = seconds->FirstIn(kEveryEpoch)) oldest = std::min(oldest, first->first);

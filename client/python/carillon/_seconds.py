@@ -99,6 +99,7 @@ class Seconds:
         self._tail = Tail(first, time.time())
         self._changes = Changes(reader, self._tail)
         self._completeness = Completeness(key_filter["dc"], limit)
+        self._may_warn_at = 0.0
 
     def follow(self) -> Iterator[Second]:
         poll_at = 0.0
@@ -141,6 +142,7 @@ class Seconds:
             return False
         if warning := known.add(page.watermarks, asked_at):
             warnings.warn(warning, ResultWarning)
+        self._warn_of_expiry()
         limit = min(page.next_from or limit, known.complete)
         for epoch, events in self._read(page, limit):
             self._next = epoch + 1
@@ -149,6 +151,15 @@ class Seconds:
             self._next = limit
             yield Second(limit - 1, [], unsealed=limit > known.sealed)
         return True
+
+    def _warn_of_expiry(self) -> None:
+        """An expired second would look complete and empty."""
+        now = time.time()
+        ttl = self._reader.cluster.bucket(self._reader.bucket).ttl_seconds
+        if ttl and self._next <= now - ttl and now >= self._may_warn_at:
+            self._may_warn_at = now + _LAG_WARNING_SECONDS
+            warnings.warn(f"the seconds from {self._next} to {int(now) - ttl} have left the ttl of "
+                          f"bucket {self._reader.bucket}: their events are missing", ResultWarning)
 
     def _read(self, page: Message, limit: int) -> Iterator[tuple[int, list[Event]]]:
         """The new events of each second before `limit`. An error loses none of them."""

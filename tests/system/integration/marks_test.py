@@ -161,6 +161,17 @@ class MarksTest(support.NodeTest):
             with self.assertRaisesRegex(carillon.ResultWarning, "waiting for a writer"):
                 next(client.follow_seconds())
 
+    def test_a_reader_is_told_that_its_first_seconds_have_expired(self):
+        node = self.start()
+        self.put(node, 0, seal=SLOW)
+        self.first -= 9 * 86_400
+        self.assertIn("ttl of bucket events", next(self.stream(node, "marks=1"))["notice"])
+        done = node.cli("tail", "--complete", "--from", self.first, "--to", self.first + 5)
+        self.assertIn(b"ttl of bucket events", done.stderr)
+        with carillon.Client(node.grpc) as client:
+            with self.assertWarnsRegex(carillon.ResultWarning, "ttl of bucket events"):
+                list(client.follow_seconds(self.first, self.first + 5))
+
     def test_an_event_cannot_forge_a_mark(self):
         node = self.start()
         forged = ['{"mark":9}', '{"a":1},"mark":9,"b":{}', '{"a":\r{"mark":9}\r}',
