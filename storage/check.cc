@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "storage/data_directory.h"
+#include "storage/ended_damage.h"
 #include "storage/index.h"
 #include "storage/retention.h"
 #include "storage/segment_scanner.h"
@@ -39,6 +40,10 @@ class Checker {
     for (const SegmentEntry& entry : registered) {
       if (IsDoomed(entry)) doomed_.insert(entry.id);
       if (!IsEmptied(entry)) registered_.insert(entry.id);
+    }
+    ASSIGN_OR_RETURN(const auto quarantine, index_->Quarantine());
+    for (const QuarantineEntry& entry : quarantine) {
+      if (entry.reason.starts_with(kEnded)) ended_[{entry.segment, entry.offset}] = entry.limit;
     }
     if (numbering && numbering->split) {
       Find(false, "index", "the index's partitions are being split: the next start finishes that");
@@ -141,6 +146,11 @@ class Checker {
         bytes_done_ += item.limit - kSegmentHeaderBytes;
         progress_(bytes_done_, report_.segment_bytes);
         return OkStatus();
+      }
+      const bool is_bad = item.kind == ScanItem::Kind::kDamage || !item.value_status.ok();
+      if (is_bad && HasEnded(ended_, id, item.offset, item.limit)) {
+        Find(false, where, "damaged bytes that no record needs; they go with their segment");
+        continue;
       }
       if (item.kind == ScanItem::Kind::kDamage) {
         Find(true, where, fmt::format("{} bytes: {}", item.limit - item.offset, item.reason));
@@ -293,6 +303,7 @@ class Checker {
   std::set<SegmentId> registered_;
   std::set<SegmentId> doomed_;  // their entries are being removed
   std::map<SegmentId, std::shared_ptr<SegmentReader>> segments_;
+  EndedDamage ended_;
   std::vector<Suspect> suspects_;
   std::set<std::pair<SegmentId, std::uint64_t>> freed_;  // suspects that are explained
   std::map<std::uint32_t, std::vector<PartitionDrop>> drops_;

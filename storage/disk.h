@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "storage/data_directory.h"
+#include "storage/ended_damage.h"
 #include "storage/index.h"
 #include "storage/log_stream.h"
 #include "storage/merge_plan.h"
@@ -180,6 +181,7 @@ class Disk {
   // True: `at` has passed the last sealed segment.
   StatusOr<bool> ScrubFrom(ScrubPosition* at, std::uint64_t bytes);
   std::optional<Bytes> IndexKeyOf(const ScanItem& item) const;
+  bool IsKnownAsEnded(const ScanItem& item, SegmentId segment) const;
   bool IsDead(const ScanItem& item, SegmentId segment) const;
   void EraseIfRemoved(const ScanItem& item, SegmentId segment);
   void NoteDamage(QuarantineEntry entry) const;
@@ -196,12 +198,16 @@ class Disk {
     std::optional<SegmentKeyScanner> heads = {};  // while they are being read
     std::uint32_t partitions_left = 0;            // to be searched for entries that no head named
     SegmentKeys keys = {};                        // found, and still in the index
+    bool is_saving = false;                       // the search for the records to save has begun
     bool is_saved = false;                        // its extended or live records are written again
     bool begun = false;                           // its entries are being removed
     // Of an early removal: a first pass finds the edges, and decides on the segment.
     enum class Stage : std::uint8_t { kFindsEdges, kGoes, kStays, kPostponed };
     Stage stage = Stage::kGoes;
     std::map<std::string, Epoch> edges = {};
+    // Not empty: the segment stays. Its records, except chunks, are saved, and then this damage
+    // ends.
+    std::vector<QuarantineEntry> ends = {};
   };
   // Which index, and which keys: work that was begun for another is void.
   using IndexVersion = std::pair<std::uint64_t, std::uint32_t>;
@@ -247,14 +253,19 @@ class Disk {
     Instant plan_at = {};                    // until then, nothing calls for a look at all segments
     Instant retry_at = {};                   // of rules.postponed
     std::uint64_t seals_checked_at = 0;
+    Instant examine_at = {};      // the damaged segments
+    SegmentId examine_from = {};  // in this round
+    Duration examined_for = {};   // likewise
   };
   bool MergesProgress() const;
   bool MergesDeadBytes() const;
   std::uint64_t StoredBytesOfAll() const;
   std::uint64_t DiedBytesToSurvey() const;
+  std::uint64_t SurelyExpiredTo() const;
   bool SurveyStep();
   void PublishWaste();
   MergePlan ChooseMerge();
+  void BeginMerge(Doomed doomed);
   std::uint64_t MergeTime() const;
   std::uint32_t ClassWithoutTtl(const WriteRequest& request, const PlannedItem& item) const;
   // Whether a listing for other nodes leaves an entry out, because it is about to be forgotten.
@@ -302,9 +313,35 @@ class Disk {
   Health HealthOf(const ChunkEntry& entry) const;
   Health HealthOf(const ManifestEntry& entry) const;
   Health HealthIn(SegmentId segment) const;
+  struct EntryFilter {
+    std::function<bool(const ChunkEntry&)> chunk;
+    std::function<bool(const ManifestEntry&)> line;
+    std::optional<std::uint64_t> expired_to = {};  // nullopt: now
+  };
+  EntryFilter EntriesThatAre(Health health) const;
+  EpochRange SecondsOf(const SegmentEntry& entry) const;
   std::vector<EpochRange> DamagedSeconds(PartitionId partition) const;
   StatusOr<EntryPage> ListRange(const Index& index, const EntryCursor& after, const Bytes& first,
-                                const Bytes& limit, std::size_t max_entries, Health health) const;
+                                const Bytes& limit, std::size_t max_entries,
+                                const EntryFilter& filter) const;
+  StatusOr<std::vector<SyncEntry>> ListSeconds(const Index& index, PartitionId partition,
+                                               const std::string& bucket,
+                                               const std::vector<EpochRange>& seconds,
+                                               std::size_t max_entries,
+                                               const EntryFilter& filter) const;
+
+  // The end of damage (disk_damage.cc).
+  bool DamageStep();
+  std::optional<SegmentId> NextDamaged(SegmentId from) const;
+  Status ExamineDamage(SegmentId id);
+  static EntryFilter EntriesIn(SegmentId segment);
+  StatusOr<bool> IsNeeded(const SegmentEntry& segment,
+                          const std::vector<QuarantineEntry>& ranges) const;
+  Status EndDamage(const std::vector<QuarantineEntry>& ranges);
+  void EndDamage(QuarantineEntry range, IndexUpdate* update);
+  void EndDamageOfRecord(const RecordLocation& replaced, IndexUpdate* update);
+  Status KeepLossesOf(PartitionId partition, const std::string& bucket);
+  void PublishDamage();
 
   // Of index_mutex_, shared at least: keys as the index has them now.
   Bytes KeyAt(std::uint16_t position, std::string_view bucket, const ChunkKey& key) const {
@@ -339,6 +376,7 @@ class Disk {
   mutable std::map<std::pair<SegmentId, std::uint64_t>, QuarantineEntry> quarantine_;
   mutable std::vector<QuarantineEntry> new_damage_;  // found by readers, not in the index yet
   mutable std::vector<std::pair<SegmentId, std::uint64_t>> whole_again_;  // likewise
+  EndedDamage ended_;                                                     // not in quarantine_
 
   mutable std::mutex losses_mutex_;  // before quarantine_mutex_
   // By place: 0 of a missing segment. nullopt: damage that took no commit.

@@ -85,6 +85,7 @@ Status Disk::DropIndexed(PartitionId partition, const std::string& bucket, bool 
   RETURN_IF_ERROR(Writable());
   ASSIGN_OR_RETURN(const bool held, index_->HasPartition(partition, bucket));
   if (!held) return OkStatus();
+  RETURN_IF_ERROR(KeepLossesOf(partition, bucket));
   ASSIGN_OR_RETURN(const auto sums, index_->BucketDigests(partition));
   for (const auto& [name, sum] : sums) {
     if (bucket.empty() || name == bucket) died_bytes_ += sum.count * kBytesPerDroppedEntry;

@@ -150,7 +150,7 @@ std::size_t Disk::KeysPerStep(const Doomed& doomed) const {
 
 Status Disk::SaveStep(Doomed* doomed) {
   INVARIANT(!doomed->begun);  // saving finds the records through their entries
-  if (doomed->reader == nullptr) RETURN_IF_ERROR(BeginToFindKeys(doomed));
+  if (!std::exchange(doomed->is_saving, true)) RETURN_IF_ERROR(BeginToFindKeys(doomed));
   if (doomed->keys.empty()) {
     ASSIGN_OR_RETURN(const bool more, FindKeys(doomed));
     doomed->is_saved = !more;
@@ -159,7 +159,13 @@ Status Disk::SaveStep(Doomed* doomed) {
     ASSIGN_OR_RETURN(const SegmentKeys kept, TakeKeptKeys(doomed));
     return SaveRecords(kept, *doomed);
   }
-  return SaveRecords(TakeKeys(&doomed->keys, options_.expiry_step_entries), *doomed);
+  SegmentKeys keys = TakeKeys(&doomed->keys, options_.expiry_step_entries);
+  if (!doomed->ends.empty()) {
+    std::erase_if(keys, [](const SegmentKey& key) {
+      return std::holds_alternative<SegmentKey::Chunk>(key.name);
+    });
+  }
+  return SaveRecords(keys, *doomed);
 }
 
 // True: the segment is emptied.
@@ -170,6 +176,12 @@ StatusOr<bool> Disk::EmptyStep(Doomed* doomed) {
   }
   if (!doomed->is_saved) {
     RETURN_IF_ERROR(SaveStep(doomed));
+    return false;
+  }
+  if (!doomed->ends.empty()) {
+    RETURN_IF_ERROR(EndDamage(doomed->ends));
+    merging_.rules.postponed.erase(doomed->entry.id);
+    doomed->stage = Doomed::Stage::kStays;
     return false;
   }
   if (!doomed->begun) {
@@ -247,6 +259,10 @@ Status Disk::MarkEmptied(const Doomed& doomed) {
            it != quarantine_.end() && it->first.first == entry.id; it = quarantine_.erase(it)) {
         update.DeleteQuarantine(entry.id, it->first.second);
       }
+      for (auto it = ended_.lower_bound({entry.id, 0});
+           it != ended_.end() && it->first.first == entry.id; it = ended_.erase(it)) {
+        update.DeleteQuarantine(entry.id, it->first.second);
+      }
     }
     RETURN_IF_ERROR(index_->Apply(&update));
     if (doomed.has_file) segments_.Update(entry);
@@ -273,7 +289,9 @@ Status Disk::RemoveEmptied() {
         just_removed_.push_front(doomed.entry.id);
         if (just_removed_.size() > kMaxJustRemoved) just_removed_.pop_back();
       }
-      if (!doomed.has_file || RemoveFileOf(&doomed)) removed.push_back(doomed.entry.id);
+      // A missing segment may have a file, whose header is damaged.
+      const bool is_listed = doomed.has_file || segments_.IsMissing(doomed.entry.id);
+      if (!is_listed || RemoveFileOf(&doomed)) removed.push_back(doomed.entry.id);
     }
   }
   expiry_.emptied.clear();
@@ -298,12 +316,18 @@ bool Disk::RemoveFileOf(Doomed* doomed) {
   const Status status = options_.files->Remove(directory_.SegmentPath(id));
   if (!status.ok() && status.code() != StatusCode::kNotFound) {
     LogError("{}: expired segment {} cannot be removed: {}", directory_.path, id, ToString(status));
-    segments_.Add(*entry, doomed->reader);
+    if (doomed->has_file) {
+      segments_.Add(*entry, doomed->reader);
+    } else {
+      segments_.AddMissing(*entry);
+    }
     return false;
   }
   doomed->heads.reset();
   doomed->reader.reset();
-  if (doomed->reason == DropReason::kExpired) {
+  if (!doomed->has_file) {
+    LogInfo("segment {}: no longer counts as missing, because none of its records is needed", id);
+  } else if (doomed->reason == DropReason::kExpired) {
     ++expired_;
     LogInfo("segment {}: expired and removed", id);
   } else if (doomed->reason == DropReason::kMerge) {

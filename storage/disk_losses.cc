@@ -68,7 +68,8 @@ std::vector<Loss> Disk::Losses() const {
   {
     const std::lock_guard lock(quarantine_mutex_);
     for (const auto& [place, entry] : quarantine_) {
-      if (entry.reason.starts_with(kNotIndexed)) damaged.push_back(entry);
+      // A mark at 0 belongs to a missing segment (KeepLossesOf).
+      if (entry.reason.starts_with(kNotIndexed) && entry.offset != 0) damaged.push_back(entry);
     }
   }
   if (damaged.empty() && segments_.missing() == 0) return {};

@@ -202,7 +202,7 @@ StatusOr<bool> Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
       if (item.kind == ScanItem::Kind::kEnd) break;
       read += item.limit - item.offset;
       const bool bad = item.kind == ScanItem::Kind::kDamage || !item.value_status.ok();
-      if (bad && !IsDead(item, *id) && segments_.IsHere(*id)) {
+      if (bad && !IsDead(item, *id) && !IsKnownAsEnded(item, *id) && segments_.IsHere(*id)) {
         const bool torn = item.kind == ScanItem::Kind::kDamage;
         NoteDamage({.segment = *id,
                     .offset = item.offset,
@@ -246,6 +246,11 @@ void Disk::EraseIfRemoved(const ScanItem& item, SegmentId segment) {
   unpunched_.push_back({.segment = segment,
                         .offset = item.offset,
                         .record_bytes = static_cast<std::uint32_t>(item.header.RecordBytes())});
+}
+
+bool Disk::IsKnownAsEnded(const ScanItem& item, SegmentId segment) const {
+  const std::scoped_lock lock(quarantine_mutex_);
+  return HasEnded(ended_, segment, item.offset, item.limit);
 }
 
 // Whether the index no longer refers to a record: punched out, or written anew elsewhere.

@@ -131,6 +131,11 @@ std::uint64_t Disk::DiedBytesToSurvey() const {
   return died > options_.min_merge_bytes / 4 && died > StoredBytesOfAll() / 50 ? died : 0;
 }
 
+// 0 while the clock has not settled.
+std::uint64_t Disk::SurelyExpiredTo() const {
+  return expiry_.planned_at - std::min(expiry_.planned_at, options_.expiry_grace_seconds);
+}
+
 // False: no survey is due, or it has failed.
 bool Disk::SurveyStep() {
   std::optional<SpaceSurvey>& survey = merging_.survey;
@@ -149,13 +154,11 @@ bool Disk::SurveyStep() {
     merging_.plan_at = {};
     return true;
   }
-  const std::uint64_t expired_to =
-      expiry_.planned_at - std::min(expiry_.planned_at, options_.expiry_grace_seconds);
   const StatusOr<bool> stepped = WithIndex([&](const Index& index) -> StatusOr<bool> {
     if (survey) {
       RETURN_IF_ERROR(survey->Step(index, *ttl_changes()));
     } else {
-      ASSIGN_OR_RETURN(survey, SpaceSurvey::Begin(index, expired_to));
+      ASSIGN_OR_RETURN(survey, SpaceSurvey::Begin(index, SurelyExpiredTo()));
     }
     return true;
   });
@@ -197,14 +200,14 @@ MergePlan Disk::ChooseMerge() {
     PublishWaste();
   }
   const StatusOr<DiskSpace> space = options_.files->Space(directory_.path);
-  // The removal of a segment would also remove the record of a loss in it.
-  if (!space.ok() || !Losses().empty()) return {};
+  if (!space.ok()) return {};
+  PublishDamage();
   if (steady >= merging_.retry_at) rules.postponed.clear();
   rules.now_seconds = NowSeconds();
   rules.merge_time = MergeTime();
   rules.min_dead_bytes = options_.min_merge_bytes;
   rules.free_bytes = space->free_bytes;
-  if (rules.old_progress.empty() && (rules.waste.empty() || !is_due)) {
+  if (rules.old_progress.empty() && ((rules.waste.empty() && rules.repaired.empty()) || !is_due)) {
     return PlanMerge(segments_.EntriesOf(kProgressClass), rules);
   }
   std::vector<SegmentEntry> segments = segments_.Entries();
@@ -241,21 +244,25 @@ bool Disk::PlanMerging(bool knows_time) {
                                   DiedBytesToSurvey())) {
     return false;
   }
-  if (MeasureOldProgress() || SurveyStep()) return true;
+  if (MeasureOldProgress() || DamageStep() || SurveyStep()) return true;
   const MergePlan plan = ChooseMerge();
   segment_to_seal_ = plan.seal.value_or(SegmentId(0)).value();
   // Below level 8 the first survey is still to come.
   merge_pending_ = plan.merge || !MergesDeadBytes() || plan.seal || merging_.schedule.is_wanted();
   if (plan.merge || plan.seal) merging_.plan_at = {};
   if (!plan.merge) return false;
+  BeginMerge({.entry = *plan.merge,
+              .reason = DropReason::kMerge,
+              .forgets_progress = plan.forgets_progress && MergesProgress()});
+  return true;
+}
+
+void Disk::BeginMerge(Doomed doomed) {
   // If the segment is still there at the next plan, its merge has failed.
   if (merging_.rules.postponed.empty())
     merging_.retry_at = options_.clock->Now() + kRetryMergeAfter;
-  merging_.rules.postponed.insert(plan.merge->id);
-  expiry_.waiting.push_back({.entry = *plan.merge,
-                             .reason = DropReason::kMerge,
-                             .forgets_progress = plan.forgets_progress && MergesProgress()});
-  return true;
+  merging_.rules.postponed.insert(doomed.entry.id);
+  expiry_.waiting.push_back(std::move(doomed));
 }
 
 void Disk::ForgetSealsIfDue(std::uint64_t now) {

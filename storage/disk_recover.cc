@@ -307,7 +307,8 @@ Status Disk::Recover() {
                       &replayers.at(ttl_class)));
   }
   RETURN_IF_ERROR(LoadQuarantine());
-  ASSIGN_OR_RETURN(const auto damage, index_->Quarantine());
+  ASSIGN_OR_RETURN(auto damage, index_->Quarantine());
+  std::erase_if(damage, [](const QuarantineEntry& one) { return one.reason.starts_with(kEnded); });
   LogDamage(damage);
   return OkStatus();
 }
@@ -439,8 +440,13 @@ Status Disk::LoadQuarantine() {
   ASSIGN_OR_RETURN(const auto entries, index_->Quarantine());
   const std::lock_guard lock(quarantine_mutex_);
   quarantine_.clear();
+  ended_.clear();
   for (const QuarantineEntry& entry : entries) {
-    quarantine_[{entry.segment, entry.offset}] = entry;
+    if (entry.reason.starts_with(kEnded)) {
+      ended_[{entry.segment, entry.offset}] = entry.limit;
+    } else {
+      quarantine_[{entry.segment, entry.offset}] = entry;
+    }
   }
   for (const QuarantineEntry& entry : new_damage_) {
     quarantine_.try_emplace({entry.segment, entry.offset}, entry);

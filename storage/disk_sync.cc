@@ -58,6 +58,11 @@ Disk::Health Disk::HealthIn(SegmentId segment) const {
   return segments_.IsMissing(segment) ? Health::kDamaged : Health::kGone;
 }
 
+Disk::EntryFilter Disk::EntriesThatAre(Health health) const {
+  return {.chunk = [this, health](const ChunkEntry& entry) { return HealthOf(entry) == health; },
+          .line = [this, health](const ManifestEntry& entry) { return HealthOf(entry) == health; }};
+}
+
 StatusOr<std::vector<PartitionId>> Disk::HeldPartitions() const {
   return WithIndex([](const Index& index) { return index.HeldPartitions(); });
 }
@@ -106,9 +111,9 @@ StatusOr<std::vector<OpenRemoval>> Disk::OpenRemovals(std::span<const OpenRemova
 
 StatusOr<EntryPage> Disk::ListRange(const Index& index, const EntryCursor& after,
                                     const Bytes& first, const Bytes& limit, std::size_t max_entries,
-                                    Health health) const {
+                                    const EntryFilter& filter) const {
   EntryPage page;
-  const std::uint64_t now = NowSeconds();
+  const std::uint64_t now = filter.expired_to.value_or(NowSeconds());
   const std::shared_ptr<const TtlChanges> changes = ttl_changes();
   const auto if_live = [&](SyncEntry entry) -> std::optional<SyncEntry> {
     entry.expire_at = ExtendedExpiry(*changes, entry.bucket, entry.info.key.epoch, entry.expire_at);
@@ -122,7 +127,7 @@ StatusOr<EntryPage> Disk::ListRange(const Index& index, const EntryCursor& after
         [&](const ParsedIndexKey& key,
             std::string_view value) -> StatusOr<std::optional<SyncEntry>> {
           ASSIGN_OR_RETURN(const ChunkEntry entry, DecodeChunkEntry(value));
-          if (HealthOf(entry) != health || IsWithheld(key, entry)) return std::nullopt;
+          if (!filter.chunk(entry) || IsWithheld(key, entry)) return std::nullopt;
           return if_live(EntryOf(key, entry));
         },
         &page));
@@ -134,7 +139,7 @@ StatusOr<EntryPage> Disk::ListRange(const Index& index, const EntryCursor& after
       [&](const ParsedIndexKey& key, std::string_view value) -> StatusOr<std::optional<SyncEntry>> {
         ASSIGN_OR_RETURN(const ManifestEntry entry, DecodeManifestEntry(key.key, value));
         ASSIGN_OR_RETURN(const bool is_withheld, IsWithheld(index, key, entry));
-        if (HealthOf(entry) != health || is_withheld) return std::nullopt;
+        if (!filter.line(entry) || is_withheld) return std::nullopt;
         return if_live(EntryOf(key, entry));
       },
       &page));
@@ -148,8 +153,14 @@ StatusOr<EntryPage> Disk::ListEntries(PartitionId partition, const std::string& 
   const Bytes first = EpochPrefix(partition, bucket, Epoch(hour * 3600));
   const Bytes limit = EpochPrefix(partition, bucket, Epoch((hour + 1) * 3600));
   return WithIndex([&](const Index& index) {
-    return ListRange(index, cursor, first, limit, max_entries, Health::kWhole);
+    return ListRange(index, cursor, first, limit, max_entries, EntriesThatAre(Health::kWhole));
   });
+}
+
+// The seconds in which the entries of a segment may lie.
+EpochRange Disk::SecondsOf(const SegmentEntry& entry) const {
+  const bool known = entry.sealed && entry.summary.records > 0;
+  return known ? SecondsIn(entry) : EpochRange{.first = Epoch(0), .limit = Epoch(kMaxEpoch)};
 }
 
 // The seconds in which entries of a partition may be damaged. Requires: index_mutex_.
@@ -176,10 +187,7 @@ std::vector<EpochRange> Disk::DamagedSeconds(PartitionId partition) const {
   }
   for (const SegmentId id : segments) {
     const auto entry = segments_.Find(id);
-    if (!entry) continue;
-    const bool known = entry->sealed && entry->summary.records > 0;
-    seconds.push_back(known ? SecondsIn(*entry)
-                            : EpochRange{.first = Epoch(0), .limit = Epoch(kMaxEpoch)});
+    if (entry) seconds.push_back(SecondsOf(*entry));
   }
   return seconds;
 }
@@ -190,27 +198,37 @@ StatusOr<std::vector<SyncEntry>> Disk::DamagedEntries(PartitionId partition,
     const std::lock_guard lock(quarantine_mutex_);
     if (quarantine_.empty()) return std::vector<SyncEntry>();
   }
-  return WithIndex([&](const Index& index) -> StatusOr<std::vector<SyncEntry>> {
-    std::vector<SyncEntry> damaged;
-    const std::vector<EpochRange> seconds = DamagedSeconds(partition);
-    if (seconds.empty()) return damaged;
-    ASSIGN_OR_RETURN(const auto hours, index.ListDigests(partition));
-    for (const HourDigest& hour : hours) {
-      if (IsClaimSlot(hour.hour) || damaged.size() >= max_entries) continue;
-      const Epoch first(hour.hour * 3600);
-      const Epoch limit(first.value() + 3600);
-      const auto overlaps = [&](const EpochRange& range) {
-        return range.first < limit && first < range.limit;
-      };
-      if (std::none_of(seconds.begin(), seconds.end(), overlaps)) continue;
-      ASSIGN_OR_RETURN(EntryPage page,
-                       ListRange(index, {}, EpochPrefix(partition, hour.bucket, first),
-                                 EpochPrefix(partition, hour.bucket, limit),
-                                 max_entries - damaged.size(), Health::kDamaged));
-      std::move(page.entries.begin(), page.entries.end(), std::back_inserter(damaged));
-    }
-    return damaged;
+  return WithIndex([&](const Index& index) {
+    return ListSeconds(index, partition, /*bucket=*/{}, DamagedSeconds(partition), max_entries,
+                       EntriesThatAre(Health::kDamaged));
   });
+}
+
+// The live entries that pass `filter` in the hours of `seconds`. An empty `bucket` means all.
+StatusOr<std::vector<SyncEntry>> Disk::ListSeconds(const Index& index, PartitionId partition,
+                                                   const std::string& bucket,
+                                                   const std::vector<EpochRange>& seconds,
+                                                   std::size_t max_entries,
+                                                   const EntryFilter& filter) const {
+  std::vector<SyncEntry> entries;
+  if (seconds.empty()) return entries;
+  ASSIGN_OR_RETURN(const auto hours, index.ListDigests(partition));
+  for (const HourDigest& hour : hours) {
+    if (IsClaimSlot(hour.hour) || entries.size() >= max_entries) continue;
+    if (!bucket.empty() && hour.bucket != bucket) continue;
+    const Epoch first(hour.hour * 3600);
+    const Epoch limit(first.value() + 3600);
+    const auto overlaps = [&](const EpochRange& range) {
+      return range.first < limit && first < range.limit;
+    };
+    if (std::none_of(seconds.begin(), seconds.end(), overlaps)) continue;
+    ASSIGN_OR_RETURN(EntryPage page,
+                     ListRange(index, {}, EpochPrefix(partition, hour.bucket, first),
+                               EpochPrefix(partition, hour.bucket, limit),
+                               max_entries - entries.size(), filter));
+    std::move(page.entries.begin(), page.entries.end(), std::back_inserter(entries));
+  }
+  return entries;
 }
 
 }  // namespace carillon

@@ -423,15 +423,14 @@ Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest
                         before);
         if (!item.repairs || plan.leaving) continue;
         if (ttl_class != kProgressClass) died_bytes_ += item.repaired.record_bytes;
+        const bool deletes = before && !before->IsRemoval() && chunk->value.size() == 0;
+        if (before && !deletes && HealthOf(*before) == Health::kDamaged) ++repaired_;
         if (before && chunk->value.size() == 0) {
           INVARIANT(of_class.sync);  // the removal is on the disk before the bytes go
           removed.push_back(before->location);
           ++removed_chunks[chunk->bucket];
         }
-        ++repaired_;
-        const std::lock_guard lock(quarantine_mutex_);
-        quarantine_.erase({item.repaired.segment, item.repaired.offset});
-        update.DeleteQuarantine(item.repaired.segment, item.repaired.offset);
+        EndDamageOfRecord(item.repaired, &update);
       } else if (const auto& claims = requests[item.request].claims) {
         RETURN_IF_ERROR(IndexClaims(*claims, item, plan.failed, &update));
       } else {

@@ -39,6 +39,7 @@ bool CanMerge(const SegmentEntry& segment, const MergeRules& rules) {
   const SpaceUse use = UseOf(segment, rules);
   const std::uint64_t live = use.stored - use.dead;
   return segment.sealed && !rules.postponed.contains(segment.id) &&
+         !rules.with_losses.contains(segment.id) &&
          (segment.ttl_class == kProgressClass || live + (live / 4) <= rules.free_bytes);
 }
 
@@ -114,6 +115,20 @@ MergePlan PlanMergeOfDeadBytes(const std::vector<SegmentEntry>& segments, const 
   return dead >= rules.min_dead_bytes ? plan : MergePlan();
 }
 
+// Damaged bytes would look like a loss to an index that is rebuilt. They are not worth a copy of
+// all older segments, though, and progress is merged by its age.
+MergePlan PlanMergeOfRepaired(const std::vector<SegmentEntry>& segments, const MergeRules& rules) {
+  std::set<std::uint32_t> classes;
+  for (const SegmentEntry& segment : segments) {
+    const bool is_oldest = classes.insert(segment.ttl_class).second;
+    if (!rules.repaired.contains(segment.id) || segment.ttl_class == kProgressClass) continue;
+    if (segment.has_drops && !is_oldest) continue;
+    if (!segment.sealed) return {.seal = segment.id};
+    if (CanMerge(segment, rules)) return {.merge = segment};
+  }
+  return {};
+}
+
 }  // namespace
 
 void MergeClock::Advance(std::uint64_t now_seconds, bool is_node_down) {
@@ -168,9 +183,9 @@ MergePlan PlanMerge(const std::vector<SegmentEntry>& segments, const MergeRules&
   if (const std::optional<SegmentEntry> due = DueProgressSegment(segments, rules)) {
     return {.merge = due, .forgets_progress = true};
   }
-  const MergePlan plan =
-      rules.old_progress.empty() ? MergePlan() : PlanMergeOfClass0(segments, rules);
-  return plan.merge || plan.seal ? plan : PlanMergeOfDeadBytes(segments, rules);
+  MergePlan plan = rules.old_progress.empty() ? MergePlan() : PlanMergeOfClass0(segments, rules);
+  if (!plan.merge && !plan.seal) plan = PlanMergeOfDeadBytes(segments, rules);
+  return plan.merge || plan.seal ? plan : PlanMergeOfRepaired(segments, rules);
 }
 
 std::vector<WriterSeal> ObsoleteSeals(const std::vector<WriterSeal>& seals,

@@ -93,9 +93,11 @@ struct MergeRules {
   // The estimated bytes of progress in each segment of ttl class 0, where earlier releases put it.
   std::map<SegmentId, std::uint64_t> old_progress = {};
   std::map<SegmentId, SegmentWaste> waste = {};
-  std::uint64_t min_dead_bytes = 0;    // fewer are not worth a merge
-  std::uint64_t free_bytes = 0;        // of the disk
-  std::set<SegmentId> postponed = {};  // their merge has failed recently
+  std::uint64_t min_dead_bytes = 0;      // fewer are not worth a merge
+  std::uint64_t free_bytes = 0;          // of the disk
+  std::set<SegmentId> postponed = {};    // their merge has failed recently
+  std::set<SegmentId> with_losses = {};  // they stay, because they are the only record of a loss
+  std::set<SegmentId> repaired = {};     // they have damaged bytes that nothing needs any more
 };
 
 struct MergePlan {

@@ -42,10 +42,14 @@ class SegmentTest(cluster.ClusterTest):
                     file.write(bytes_)
         return hit
 
-    def check_mended(self, member, hit):
+    def check_mended(self, member, hit, ends=False):
+        """`ends`: the index knew all records before the damage, so it can prove their repair."""
         self.wait_until(lambda: member.metric("carillon_records_quarantined") == 0 or
                         member.metric("carillon_records_repaired_total") > 0, "something is mended")
         self.assert_done(self.members[0].cli("ring", "repair"))
+        if ends:
+            self.wait_until(lambda: member.metric("carillon_records_quarantined") == 0 and
+                            member.metric("carillon_segments_missing") == 0, "the damage has ended")
         self.await_well()
         self.check_set()
         self.say(f"{len(hit)} segments hit, quarantined "
@@ -82,7 +86,7 @@ class SegmentTest(cluster.ClusterTest):
         load.stop()
         self.check_operations()
         self.read_all(victim)
-        self.check_mended(victim, hit)
+        self.check_mended(victim, hit, ends=True)
 
     def test_a_segment_is_gone(self):
         self.loaded()
@@ -94,7 +98,7 @@ class SegmentTest(cluster.ClusterTest):
         victim.start()
         self.assertEqual(victim.metric("carillon_segments_missing"), 1)
         self.read_all(victim)
-        self.check_mended(victim, [lost])
+        self.check_mended(victim, [lost], ends=True)
 
     def read_all(self, member):
         """Through the damaged one: never other bytes, never 'not found'."""

@@ -150,7 +150,7 @@ TEST_P(LongerTtlTest, KeepsItsRecordsAndFreesTheOthers) {
   EXPECT_EQ(Counted(), 2 * kChunks);
   EXPECT_GE(store_->stats().segments_expired, 5U);
   EXPECT_LT(store_->stats().appended_bytes - bytes, bytes * 6 / 10);
-  EXPECT_EQ(store_->stats().records_repaired, 1U);  // by the removal
+  EXPECT_EQ(store_->stats().records_repaired, 0U);
   Reopen();  // the new records have the longer ttl themselves
   ExpectKept();
   clock_.Advance(86'400);
