@@ -3,6 +3,12 @@
 #include <algorithm>
 
 namespace carillon {
+namespace {
+
+// Damage may end, and other damage may bring the counts back to the same values.
+constexpr auto kTrustCountsFor = std::chrono::seconds(30);
+
+}  // namespace
 
 DamageSurvey::DamageSurvey(const Store* store)
     : store_(store), surveys_([this] { return Make(); }, std::chrono::seconds(1)) {}
@@ -19,14 +25,21 @@ std::shared_ptr<const DamageSurvey::Survey> DamageSurvey::Last() {
 
 DamageFacts DamageSurvey::Poll() {
   const Counts counts = CountsNow();
-  if (std::get<0>(counts) == 0 && std::get<1>(counts) == 0) return {};
+  const auto [quarantined, missing, repaired] = counts;
+  if (quarantined == 0 && missing == 0) {
+    const std::lock_guard lock(mutex_);
+    last_.reset();
+    return {};
+  }
+  const Instant now = SystemClock().Now();
   const std::shared_ptr<const Survey> last = Last();
   const bool is_current = last != nullptr && last->counts == counts;
-  if (is_current && last->facts.buckets.empty()) return {};
+  if (is_current && last->facts.buckets.empty() && now - last->made_at < kTrustCountsFor) return {};
   surveys_.Newest();  // records also expire, and are deleted
   DamageFacts facts = last == nullptr ? DamageFacts() : last->facts;
-  facts.is_unexamined = !is_current;
-  facts.has_lasted = is_current && SystemClock().Now() - last->unchanged_since >= kTimeToRepair;
+  facts.is_unexamined = last == nullptr || quarantined > std::get<0>(last->counts) ||
+                        missing > std::get<1>(last->counts);
+  facts.has_lasted = is_current && now - last->unchanged_since >= kTimeToRepair;
   return facts;
 }
 
@@ -35,7 +48,8 @@ std::shared_ptr<const DamageSurvey::Survey> DamageSurvey::Make() {
   survey->counts = CountsNow();
   const std::shared_ptr<const Survey> last = Last();
   const bool is_unchanged = last != nullptr && last->counts == survey->counts;
-  survey->unchanged_since = is_unchanged ? last->unchanged_since : SystemClock().Now();
+  survey->made_at = SystemClock().Now();
+  survey->unchanged_since = is_unchanged ? last->unchanged_since : survey->made_at;
   for (std::uint32_t p = 0; p < 1U << store_->partition_bits(); ++p) {
     const PartitionId partition(static_cast<std::uint16_t>(p));
     for (const SyncEntry& entry : store_->DamagedEntries(partition)) {

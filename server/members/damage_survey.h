@@ -11,8 +11,8 @@
 namespace carillon {
 
 // Finds out which chunks and manifest entries the damage in a store has hit. The store's count of
-// quarantined records cannot show that, because damaged bytes stay quarantined even after their
-// records have been repaired.
+// quarantined records cannot show that, because a quarantined range may hold many records, or
+// none that is still needed.
 //
 // Threads: any. The index is scanned on a thread of its own, and only while there is damage.
 class DamageSurvey {
@@ -34,6 +34,7 @@ class DamageSurvey {
   using Counts = std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>;
   struct Survey {
     Counts counts;
+    Instant made_at;
     Instant unchanged_since;
     DamageFacts facts;
   };
