@@ -91,7 +91,7 @@
   ROW(RemoveCopy,          "delete_copy",          kAdminSome, kAudited) \
   ROW(GetBucketRemoval,    "",                     kRead,      kPlain)   \
   ROW(ListBucketSizes,     "sizes",                kReadAll,   kPlain)   \
-  ROW(ListWriters,         "writers",              kReadSome,  kPlain)
+  ROW(ListWriters,         "writers",              kRead,      kPlain)
 
 #define CARILLON_JOB_CALLS(ROW)                                          \
   ROW(StartDeletion,       "start_deletion",       kAdmin,     kOnce)    \

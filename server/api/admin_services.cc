@@ -33,6 +33,7 @@ std::string ObjectOfRequest(const Request& request) {
   if constexpr (requires { request.user().name(); }) return request.user().name();
   if constexpr (requires { request.key().tenant(); }) return request.key().tenant();
   if constexpr (std::is_same_v<Request, v1::RevokeKeyRequest>) return request.id();
+  if constexpr (std::is_same_v<Request, v1::ListWritersRequest>) return BucketOfWriters(request);
   return {};
 }
 

@@ -6,9 +6,13 @@
 
 namespace carillon {
 
+std::string BucketOfWriters(const v1::ListWritersRequest& request) {
+  return request.bucket().empty() ? kDefaultBucket : request.bucket();
+}
+
 Status ListWriters(const CatalogCall& call, const v1::ListWritersRequest& request,
                    v1::ListWritersResponse* response) {
-  const std::string bucket = request.bucket().empty() ? kDefaultBucket : request.bucket();
+  const std::string bucket = BucketOfWriters(request);
   RETURN_IF_ERROR(CheckName("bucket", bucket));
   RETURN_IF_ERROR(call.require(Right::kRead, bucket));
   if (!call.list_writers) return Unimplemented("this node does not list writers");
