@@ -4,6 +4,7 @@ from harness import problem_kinds, releases, support
 from integration.problem_kinds_test import NodeWithProblem
 
 FIRST_WITH_ADVICE = 5  # the minor version
+ADVICE_OF_0_9 = ("agent_stuck", "watermark_stands", "writer_behind")
 
 
 @releases.for_each(releases.ALL[FIRST_WITH_ADVICE - 1:])
@@ -21,6 +22,8 @@ class ReleasedCommandLineTest(support.NodeTest):
             wanted = kind.summary if is_listed else "all is well"
             if (minor, kind.name) == (7, "follower_waits"):  # that command line's own rule
                 wanted = "the nodes are well"
+            if minor == 8 and kind.name in ADVICE_OF_0_9:  # it lists them, but has no verdict
+                wanted = "all is well"
             self.assertEqual(summary, wanted, kind)
 
 
