@@ -132,6 +132,7 @@ void SyncTarget::Compare(Outbox* out) {
     if (first && is_surplus) AddDigest(line, &total_);
     if ((!first && last == before.end()) || (only_surplus_ && !is_surplus)) continue;
     const bool only_removals = only_removals_ || !Keeps(line.bucket, out->scene());
+    needs_sync_ = Confirms();
     const auto found = mine.find({line.bucket, line.hour});
     const DigestLine own = found == mine.end() ? DigestLine() : *found->second;
     const bool damaged = damaged_.contains(name);
@@ -175,6 +176,7 @@ void SyncTarget::Compare(Outbox* out) {
 
 void SyncTarget::NextHour(Outbox* out) {
   if (hours_.empty()) {
+    if (std::exchange(needs_sync_, false) && shortfall_.ok()) return SyncDisk(out);
     if (settled_only_ && shortfall_.ok()) {
       uneven_->Remember({partition_, source_}, std::move(uneven_met_), *out->scene().state);
     }
@@ -188,6 +190,19 @@ void SyncTarget::NextHour(Outbox* out) {
   asked_at_ = out->scene().time.now;
   AskTheirs({}, out);
   AskOurs({}, out);
+}
+
+// A commit without chunks stores nothing, and so counts as a repeat. The store syncs all logs of
+// the partition's disk before it acknowledges a repeat with SyncMode::kAlways.
+void SyncTarget::SyncDisk(Outbox* out) {
+  StoreCommit commit;
+  commit.operation = out->Begin();
+  commit.place = {.partition = partition_,
+                  .ring_position = static_cast<std::uint16_t>(
+                      partition_.value() << (16 - out->scene().state->partition_bits))};
+  commit.sync = SyncMode::kAlways;
+  writes_.insert(commit.operation);
+  out->Do(std::move(commit));
 }
 
 void SyncTarget::AskTheirs(Bytes after, Outbox* out) {
@@ -294,6 +309,7 @@ void SyncTarget::GoOn(Outbox* out) {
   if (!missing_chunks_.empty()) return FetchBatch(out);
   if (!missing_lines_.empty()) return StoreLines(out);
   if (!missing_claims_.empty()) return StoreClaimBatch(out);
+  if (hours_.empty()) return End(OkStatus());  // SyncDisk has ended
   hours_.pop_front();
   ++progress_.hours_done;
   NextHour(out);

@@ -57,6 +57,10 @@ struct SyncProgress {
 //
 // With `only_surplus`, it leaves out the buckets of which the source is a replica.
 //
+// A pull with neither `settled_only` nor `only_removals` *confirms* a copy, which the source may
+// drop afterwards. It ends with a sync of this node's disk, whatever the buckets' `sync`. That also
+// covers the data that was here before the pull.
+//
 // Before this node's edge of early removal, it takes only removals (uneven_hours.h).
 //
 // Throttled, and behind live traffic: after each batch it rests as PauseAfterBatch says.
@@ -119,7 +123,9 @@ class SyncTarget {
   bool IsExpiring(const DigestLine& line, const Scene& scene) const;
   bool Keeps(const std::string& bucket, const Scene& scene) const;
   void LeaveOnlyRemovals(const Scene& scene);
+  bool Confirms() const { return !settled_only_ && !only_removals_; }
   void NextHour(Outbox* out);
+  void SyncDisk(Outbox* out);
   void AskTheirs(Bytes after, Outbox* out);
   void AskOurs(Bytes after, Outbox* out);
   void FindMissing(Outbox* out);
@@ -150,6 +156,7 @@ class SyncTarget {
   std::optional<std::vector<DigestLine>> theirs_;
   std::optional<std::vector<DigestLine>> ours_;
   DigestLine total_;
+  bool needs_sync_ = false;  // the pull confirms data, and has not asked for the sync yet
   int comparisons_ = 0;
   std::map<HourName, Difference> undecided_;  // to be compared again
   std::set<HourName> damaged_;                // here: to be pulled though digests agree
