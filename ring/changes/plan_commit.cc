@@ -56,6 +56,13 @@ StatusOr<ClusterState> WithPlanSaved(const ClusterState& state, const ChangePlan
         plan.made_from, state.version);
   }
   ClusterState next = NextVersionOf(state, fmt::format("plan {} saved", id));
+  // A node that was dead when its replacement was staged may be back. The plan then counts on its
+  // data, so it must not be given up.
+  for (const StagedChange& change : state.staged) {
+    if (change.kind != StagedChange::Kind::kReplace) continue;
+    std::erase(next.staged,
+               StagedChange{.kind = StagedChange::Kind::kWeight, .node = change.node, .weight = 0});
+  }
   for (const NodeId& node : plan.given_up) {
     std::erase_if(next.staged, [&](const StagedChange& change) {
       return change.kind == StagedChange::Kind::kWeight && change.node == node;
