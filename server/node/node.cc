@@ -196,7 +196,8 @@ void Node::Finish(RequestId request, const Coordinator& coordinator) {
 // Whoever gives a partition away must not forget bytes that this node may need in the place of its
 // own: pulls that meet such do not count until ConflictRepair has had the time to decide.
 Status Node::StatusOf(const PullKey& key, const SyncTarget& pull) {
-  if (!pull.status().ok()) return pull.status();
+  RETURN_IF_ERROR(pull.source_status());
+  RETURN_IF_ERROR(pull.status());
   if (pull.conflicts().empty()) {
     conflicting_pulls_.erase(key);
     return OkStatus();
@@ -349,6 +350,13 @@ void Node::LookForLosses(ReadDone* done) {
   if (lost.empty()) return;
   done->status = DataLoss("{}, and this node has lost some of its stored data for that second",
                           Message(done->status));
+}
+
+void Node::LookForLosses(DigestsDone* done) {
+  // Damage that cannot be listed is as unknown to another node as lost data.
+  if (done->more_damaged) done->losses.push_back({.number = Losses::kNeverRecovered});
+  done->lacking = losses_.BucketsLacking(done->losses, done->partition, *state_, options_.self,
+                                         scene_.now_seconds());
 }
 
 void Node::LookForLosses(HeldDone* done) {

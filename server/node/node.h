@@ -100,6 +100,10 @@ class Node {
   const Handoff* FindHandoff() const;
   NodeCounters counters() const;
   std::vector<Transfer> transfers() const;
+  // As SyncSchedule::BlockedPulls.
+  std::map<PullKey, Status> BlockedPulls() const {
+    return scene_.self == kNoMember ? std::map<PullKey, Status>() : schedule_.BlockedPulls(scene_);
+  }
   // As Operations::LongWaitsOf.
   std::vector<LongWait> LongWaitsOf(RequestId first, RequestId last, Instant now) const {
     return operations_.LongWaitsOf(first, last, now);
@@ -140,6 +144,7 @@ class Node {
   void LookForLosses(ScanDone* done);
   void LookForLosses(ReadDone* done);
   void LookForLosses(HeldDone* done);
+  void LookForLosses(DigestsDone* done);
   // Whether the store may have gone by other numbers of partitions than who asked it.
   bool IsOfOtherNumbers(const Operations::Owner& owner) const {
     return renumbering_.has_value() || owner.numbering != operations_.numbering();

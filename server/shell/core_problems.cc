@@ -60,6 +60,23 @@ ClusterProblems ProblemsOfCatchUp(const std::string& node, std::size_t partition
            .next = "carillon ring transfers --watch"}};
 }
 
+// One problem for each source, with the error of its first partition.
+ClusterProblems ProblemsOfBlockedPulls(const std::string& node,
+                                       const std::map<PullKey, Status>& blocked) {
+  std::map<NodeId, std::vector<const Status*>> by_source;
+  for (const auto& [key, error] : blocked) by_source[key.source].push_back(&error);
+  ClusterProblems problems;
+  for (const auto& [source, errors] : by_source) {
+    problems.push_back(
+        {.kind = KnownKind("data_lost"),
+         .node = node,
+         .text = fmt::format("{} waits to copy {}: {}", node, Counted(errors.size(), "partition"),
+                             Message(*errors.front())),
+         .next = "carillon ring transfers --watch"});
+  }
+  return problems;
+}
+
 }  // namespace
 
 ClusterProblems ProblemsOfEarlyRemoval(const ClusterState& state, std::uint64_t now_seconds) {
@@ -95,7 +112,9 @@ ClusterProblems ProblemsOfCore(const NodeLoop& loop, const Store& store,
   ClusterView view;
   std::vector<std::string> over_quota;
   std::size_t behind = 0;  // partitions
+  std::map<PullKey, Status> blocked;
   loop.Look([&](const Node& node) {
+    blocked = node.BlockedPulls();
     const Instant now = options.clock->Now();
     view = ViewOf(node, now, 0);
     if (view.refusal.empty())
@@ -111,7 +130,8 @@ ClusterProblems ProblemsOfCore(const NodeLoop& loop, const Store& store,
   ClusterProblems problems;
   for (const ClusterProblems& some :
        {ProblemsOfDisks(name, disks), ProblemsOfViewer(view), ProblemsOfQuotas(name, over_quota),
-        ProblemsOfLosses(*view.state, name, lost), ProblemsOfCatchUp(name, behind)}) {
+        ProblemsOfLosses(*view.state, name, lost), ProblemsOfCatchUp(name, behind),
+        ProblemsOfBlockedPulls(name, blocked)}) {
     problems.insert(problems.end(), some.begin(), some.end());
   }
   return problems;

@@ -18,6 +18,17 @@ EntryLine LineOf(SyncEntry entry) {
           .expire_at = entry.expire_at};
 }
 
+LostRange RangeOf(const Loss& loss) {
+  return {.number = loss.number,
+          .first_position = loss.first_position,
+          .last_position = loss.last_position,
+          .limit = loss.seconds.limit};
+}
+
+HourName HourOf(const SyncEntry& entry) {
+  return {.bucket = entry.bucket, .hour = entry.info.key.epoch.value() / 3600};
+}
+
 StatusOr<std::vector<HourDigest>> DigestsFor(const Store& store, const ListDigests& effect) {
   if (!effect.only_total) return store.ListDigests(effect.partition);
   ASSIGN_OR_RETURN(const auto sums, store.BucketDigests(effect.partition));
@@ -40,9 +51,7 @@ LostHere StoreEffects::LostOf(const std::string& bucket, EpochRange range) const
   LostHere lost{.bucket = bucket, .ranges = {}};
   for (const Loss& loss : store_->Losses()) {
     if (loss.seconds.first >= range.limit || range.first >= loss.seconds.limit) continue;
-    lost.ranges.push_back({.number = loss.number,
-                           .first_position = loss.first_position,
-                           .last_position = loss.last_position});
+    lost.ranges.push_back(RangeOf(loss));
   }
   return lost;
 }
@@ -112,9 +121,11 @@ DigestsDone StoreEffects::Do(const ListDigests& effect) const {
   const std::vector<SyncEntry> damaged = store_->DamagedEntries(effect.partition);
   done.more_damaged = damaged.size() >= Store::kMaxDamagedEntries;
   for (const SyncEntry& entry : damaged) {
-    const HourName hour{.bucket = entry.bucket, .hour = entry.info.key.epoch.value() / 3600};
+    const HourName hour = HourOf(entry);
     if (done.damaged.empty() || done.damaged.back() != hour) done.damaged.push_back(hour);
   }
+  done.partition = effect.partition;
+  for (const Loss& loss : store_->Losses()) done.losses.push_back(RangeOf(loss));
   return done;
 }
 
@@ -145,9 +156,18 @@ HoursDone StoreEffects::Do(const ListHourDigests& effect) const {
 }
 
 EntriesDone StoreEffects::Do(const ListEntries& effect) const {
-  auto page = store_->ListEntries(effect.partition, effect.bucket, effect.hour, effect.after,
-                                  entries_per_page_);
-  EntriesDone done{.operation = effect.operation, .status = page.status(), .page = {}};
+  EntriesDone done{.operation = effect.operation, .status = OkStatus(), .page = {}};
+  const bool with_damaged = effect.after == SyncEntries::kWithDamaged;
+  // The damaged entries come first, so that an entry that is repaired meanwhile is not missed.
+  if (with_damaged) {
+    const HourName hour{.bucket = effect.bucket, .hour = effect.hour};
+    for (SyncEntry& entry : store_->DamagedEntries(effect.partition)) {
+      if (HourOf(entry) == hour) done.page.entries.push_back(LineOf(std::move(entry)));
+    }
+  }
+  auto page = store_->ListEntries(effect.partition, effect.bucket, effect.hour,
+                                  with_damaged ? Bytes() : effect.after, entries_per_page_);
+  done.status = page.status();
   if (!page.ok()) return done;
   for (SyncEntry& entry : page->entries) done.page.entries.push_back(LineOf(std::move(entry)));
   done.page.next = std::move(page->next);

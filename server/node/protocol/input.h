@@ -234,6 +234,9 @@ struct DigestsDone {
   std::vector<DigestLine> lines;
   std::vector<HourName> damaged;  // hours with entries that are damaged here: digests do not tell
   bool more_damaged = false;      // there are more than are told at a time
+  PartitionId partition = {};
+  std::vector<LostRange> losses = {};     // of this node's store
+  std::vector<std::string> lacking = {};  // Losses::BucketsLacking: filled in by the node
 };
 struct HoursDone {
   OperationId operation;

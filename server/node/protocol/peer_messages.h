@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -73,6 +74,9 @@ struct SyncDigests {  // -> DigestsReply
   std::optional<DigestLine> unless_total = {};
 };
 struct SyncEntries {  // -> EntriesReply
+  // As `after`: the first page, with the hour's damaged entries before it. Only for an hour that
+  // the receiver has marked (DigestsReply).
+  static constexpr std::string_view kWithDamaged = "damaged";
   PartitionId partition;
   std::string bucket;
   std::uint64_t hour = 0;
@@ -175,7 +179,11 @@ struct ScanReply {
   std::vector<HeardSealLine> seals;  // of the bucket
   ScanGaps gaps;
 };
+// The digests are followed by *marks*: lines with a count of 0, which nodes of 0.8.0 ignore. A mark
+// names an hour that has damaged entries at the replier. With kLostData as its hour, it names a
+// bucket of which the replier may lack any data.
 struct DigestsReply {
+  static constexpr std::uint64_t kLostData = kMaxEpoch / 3600;
   std::vector<DigestLine> lines;  // by bucket, then hour
 };
 struct EntryLine {

@@ -8,6 +8,22 @@
 #include "server/node/repair/digest_sums.h"
 
 namespace carillon {
+namespace {
+
+// Appends the marks of a DigestsReply. A node that is being removed sends none: its plan has
+// counted on none of its data, or has accepted the loss.
+void AddMarks(const Scene& scene, DigestsDone* done) {
+  if (scene.self == kNoMember || IsGoneForGood(scene.state->members[scene.self])) return;
+  for (HourName& hour : done->damaged) {
+    done->lines.push_back({.bucket = std::move(hour.bucket), .hour = hour.hour, .sum = {}});
+  }
+  for (std::string& bucket : done->lacking) {
+    done->lines.push_back(
+        {.bucket = std::move(bucket), .hour = DigestsReply::kLostData, .sum = {}});
+  }
+}
+
+}  // namespace
 
 ReplicaRequest::ReplicaRequest(PeerRequest input) : input_(std::move(input)) {}
 
@@ -184,6 +200,7 @@ void ReplicaRequest::Handle(DigestsDone done, Outbox* out) {
     request->unless_total.reset();
     return agrees ? Reply(OkStatus(), DigestsReply{}, out) : Begin(*request, out);
   }
+  AddMarks(out->scene(), &done);
   Reply(std::move(done.status), DigestsReply{.lines = std::move(done.lines)}, out);
 }
 

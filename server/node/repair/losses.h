@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@ struct LostRange {
   std::uint64_t number = 0;          // increases with each loss since the store was opened
   std::uint16_t first_position = 0;  // on the ring
   std::uint16_t last_position = 0xffff;
+  Epoch limit = Epoch(kMaxEpoch);  // the lost data is of earlier seconds
 };
 // The ranges of the ring in which this node's store has lost data of `bucket`, so that a read from
 // the store may be incomplete.
@@ -34,6 +36,9 @@ struct LostHere {
 // Pure. Memory: a number for each partition and replica that was pulled from after a loss.
 class Losses {
  public:
+  // A LostRange::number that no pull makes good.
+  static constexpr std::uint64_t kNeverRecovered = ~std::uint64_t{0};
+
   // The store numbers its data losses in ascending order. Records that those up to `number` have
   // happened, and returns true if one of them was not known yet.
   bool Hear(std::uint64_t number);
@@ -51,8 +56,16 @@ class Losses {
   std::vector<PartitionId> StillLost(const LostHere& lost, const ClusterState& state,
                                      const NodeId& self) const;
 
+  // The buckets for which `self` cannot be the source of a move or of settling in `partition`: it
+  // is one of the replicas that acknowledged their writes, and has not recovered from `losses`.
+  // Data that has expired does not count.
+  std::vector<std::string> BucketsLacking(std::span<const LostRange> losses, PartitionId partition,
+                                          const ClusterState& state, const NodeId& self,
+                                          std::uint64_t now_seconds) const;
+
  private:
-  std::uint64_t GotBack(PartitionId partition, const ClusterState& state, const BucketRules& rules,
+  std::uint64_t GotBack(PartitionId partition, const PartitionHomes& homes,
+                        const ClusterState& state, const BucketRules& rules,
                         const NodeId& self) const;
 
   std::uint64_t newest_ = 0;

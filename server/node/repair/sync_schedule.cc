@@ -215,6 +215,7 @@ void SyncSchedule::HandleNewNumbers() {
   settles_.clear();
   settled_.clear();
   offered_.clear();
+  unreadable_.clear();
   begins_catch_up_ = begins_catch_up_ || !catch_ups_.empty();
   catch_ups_.clear();
 }
@@ -287,6 +288,7 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
   wake_at_ = scene.time.now;
   HandleCatchUpEnded(key, reason, status, scene);
   if (reason == SyncReason::kDeletions) return;
+  if (reason != SyncReason::kAntiEntropy) NoteOutcome(key, reason, status);
   if (!status.ok()) {
     // Anti-entropy has its next turn anyway.
     if (reason != SyncReason::kAntiEntropy) {
@@ -312,6 +314,39 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
   }
 }
 
+void SyncSchedule::NoteOutcome(const PullKey& key, SyncReason reason, const Status& status) {
+  const bool is_repeated = unreadable_.erase(key) > 0;
+  if (status.code() != StatusCode::kDataLoss) return;
+  unreadable_[key] = {.error = status, .reason = reason, .is_repeated = is_repeated};
+}
+
+// A move or settling is blocked if it would lack sources even after all pulls that can succeed.
+bool SyncSchedule::IsBlocked(const PullKey& key, SyncReason reason, const Scene& scene) const {
+  if (!IsSensible(key, reason, scene)) return false;
+  if (reason == SyncReason::kHandoff) return offered_.contains(key);
+  const PartitionHomes& partition = scene.state->placement[key.partition.value()];
+  const auto at_best = [&](Move move) {
+    for (const MemberIndex home : WriteSetsOf(partition, kMaxReplicas).members) {
+      const PullKey other{.partition = key.partition, .source = scene.NodeOf(home)};
+      if (scene.IsUp(home) && !unreadable_.contains(other)) move.pulled.insert(other.source);
+    }
+    return move;
+  };
+  const auto move = moves_.find(key.partition);
+  if (move != moves_.end() && !HasEnough(partition, at_best(move->second), scene)) return true;
+  const auto settle = settles_.find(key.partition);
+  return settle != settles_.end() && !settled_.contains(key.partition) &&
+         !HasEnoughToSettle(partition, at_best(settle->second), scene);
+}
+
+std::map<PullKey, Status> SyncSchedule::BlockedPulls(const Scene& scene) const {
+  std::map<PullKey, Status> blocked;
+  for (const auto& [key, last] : unreadable_) {
+    if (last.is_repeated && IsBlocked(key, last.reason, scene)) blocked.emplace(key, last.error);
+  }
+  return blocked;
+}
+
 void SyncSchedule::Tick(const Scene& scene) {
   const Instant now = scene.time.now;
   WantCatchUps(scene);
@@ -324,6 +359,9 @@ void SyncSchedule::Tick(const Scene& scene) {
   }
   std::erase_if(offered_,
                 [&](const auto& one) { return one.second.asked_at + kOfferForgottenAfter < now; });
+  std::erase_if(unreadable_, [&](const auto& one) {
+    return !wanted_.contains(one.first) && !running_.contains(one.first);
+  });
   wake_at_ = std::min(anti_entropy_at_, now + kNever);
   for (const auto& [key, wanted] : wanted_) {
     if (wanted.not_before > now) wake_at_ = std::min(wake_at_, wanted.not_before);

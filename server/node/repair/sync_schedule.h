@@ -90,6 +90,10 @@ class SyncSchedule {
   // up.
   std::size_t PartitionsToCatchUp(const Reachability& reachability) const;
 
+  // The pulls that keep failing because their source cannot read its data, and without which a
+  // move, the settling of a rule, or a handoff cannot end. Each comes with its last error.
+  std::map<PullKey, Status> BlockedPulls(const Scene& scene) const;
+
   const SyncScheduleOptions& options() const { return options_; }
   std::size_t running() const { return running_.size(); }
   std::size_t waiting() const { return wanted_.size(); }
@@ -116,6 +120,12 @@ class SyncSchedule {
     bool also_compares = false;  // anti-entropy follows, as a handoff leaves out the shared buckets
   };
 
+  struct Unreadable {  // the last pulls from a source have ended with DATA_LOSS
+    Status error;
+    SyncReason reason = SyncReason::kMove;
+    bool is_repeated = false;  // a single failure may be a chunk that has just expired or moved
+  };
+
   struct CatchUp {
     SyncReason next = SyncReason::kDeletions;  // and then kAntiEntropy
     int failures = 0;
@@ -129,6 +139,8 @@ class SyncSchedule {
   void WantCatchUps(const Scene& scene);
   void HandleCatchUpEnded(const PullKey& key, SyncReason reason, const Status& status,
                           const Scene& scene);
+  void NoteOutcome(const PullKey& key, SyncReason reason, const Status& status);
+  bool IsBlocked(const PullKey& key, SyncReason reason, const Scene& scene) const;
   void WantMoves(const Scene& scene);
   void WantSettling(const Scene& scene);
   void WantAntiEntropy(const Scene& scene, bool thorough);
@@ -146,6 +158,7 @@ class SyncSchedule {
   StateVersion settling_since_;
   std::map<PullKey, Offered> offered_;
   std::map<PullKey, CatchUp> catch_ups_;
+  std::map<PullKey, Unreadable> unreadable_;
   bool begins_catch_up_ = options_.catches_up;  // with the next state
   ReplicaRules rules_;                          // of the state in force
   Instant anti_entropy_at_{};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "ring/placement/hash_ring.h"
+#include "ring/report/ring_summary.h"
 #include "ring/state/bucket_ttl.h"
 #include "ring/state/ring_level.h"
 #include "server/node/protocol/request_checks.h"
@@ -90,6 +91,7 @@ void SyncTarget::Handle(PeerReplied replied, Outbox* out) {
   if (auto* digests = std::get_if<DigestsReply>(&reply.value)) {
     if (compares_totals_ && digests->lines.empty()) return End(OkStatus());
     theirs_ = std::move(digests->lines);
+    TakeMarks(out->scene());
     return compares_totals_ ? ListOurs(out) : Compare(out);
   }
   if (auto* entries = std::get_if<EntriesReply>(&reply.value)) {
@@ -117,6 +119,47 @@ bool SyncTarget::IsExpiring(const DigestLine& line, const Scene& scene) const {
 bool SyncTarget::Keeps(const std::string& bucket, const Scene& scene) const {
   return IsReplica(*scene.state, partition_, bucket, scene.node) ||
          scene.mutations.pulls_every_bucket;
+}
+
+// Takes the marks out of `theirs_`. Damage matters where the source gives up its copy: in the first
+// phase of a move, and in a handoff. Lost data does not hold up a handoff, which cannot drop it.
+void SyncTarget::TakeMarks(const Scene& scene) {
+  const auto is_mark = [](const DigestLine& line) { return line.count == 0; };
+  std::vector<std::string> lost;  // buckets
+  for (const DigestLine& line : *theirs_) {
+    if (!is_mark(line) || !Confirms() || !Keeps(line.bucket, scene)) continue;
+    if (line.hour != DigestsReply::kLostData) {
+      const bool gives_up = scene.state->placement[partition_.value()].phase == Phase::kDual ||
+                            !IsReplica(*scene.state, partition_, line.bucket, source_);
+      if (gives_up) their_damaged_.insert({.bucket = line.bucket, .hour = line.hour});
+    } else if (!only_surplus_) {
+      lost.push_back(line.bucket);
+    }
+  }
+  std::erase_if(*theirs_, is_mark);
+  if (lost.empty()) return;
+  their_damaged_.clear();  // the pull does not count anyway
+  source_status_ = DataLoss(
+      "{0} has lost data of bucket {1}{2}, and no other running replica is sure to have it; start "
+      "the nodes that are down; or restart {0} with its files and all data directories that it has "
+      "had, also one that stood in for an unmounted disk; or stop {0}, and give the data up with "
+      "`carillon segment accept-loss`",
+      NameOf(*scene.state, source_), lost.front(),
+      lost.size() > 1 ? fmt::format(" and {} more", lost.size() - 1) : "");
+}
+
+Status SyncTarget::CannotCopy(const ChunkKey& key, const Status& why, const Scene& scene) const {
+  const std::string name = NameOf(*scene.state, source_);
+  const Member* const source = scene.state->FindMember(source_);
+  const bool moves = scene.state->IsMoving();
+  const bool needs_plan = moves || source == nullptr || source->role == MemberRole::kNormal;
+  return DataLoss(
+      "{0} cannot read chunk {1} of bucket {2} ({3}); fix its disk, or put the chunk again, or "
+      "give "
+      "the chunk up with {4}`carillon ring remove {0}`{5}",
+      name, ToString(key), hours_.front().bucket, Message(why),
+      moves ? "`carillon ring abort`, " : "",
+      needs_plan ? " and `carillon ring plan --accept-loss`" : "");
 }
 
 void SyncTarget::Compare(Outbox* out) {
@@ -188,7 +231,8 @@ void SyncTarget::NextHour(Outbox* out) {
   our_claims_.clear();
   theirs_whole_ = ours_whole_ = false;
   asked_at_ = out->scene().time.now;
-  AskTheirs({}, out);
+  const bool with_damaged = their_damaged_.contains(hours_.front());
+  AskTheirs(with_damaged ? Bytes(SyncEntries::kWithDamaged) : Bytes(), out);
   AskOurs({}, out);
 }
 
@@ -339,9 +383,12 @@ void SyncTarget::StoreBatch(ReadReply reply, Outbox* out) {
   const std::string& bucket = hours_.front().bucket;
   for (std::size_t i = 0; i < batch_.size() && i < reply.values.size(); ++i) {
     ReplicaValue& value = reply.values[i];
+    if (value.status.code() == StatusCode::kDataLoss && batch_[i].info.value_bytes == 0) {
+      // The entry of a removal says all that its damaged record did.
+      value = {.status = OkStatus(), .value = {}, .value_crc = batch_[i].info.value_crc};
+    }
     if (!value.status.ok()) {
-      shortfall_ = DataLoss("cannot copy chunk {} from the source node: {}",
-                            ToString(batch_[i].info.key), Message(value.status));
+      shortfall_ = CannotCopy(batch_[i].info.key, value.status, out->scene());
       continue;
     }
     bytes += value.value.size();

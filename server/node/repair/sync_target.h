@@ -59,7 +59,8 @@ struct SyncProgress {
 //
 // A pull with neither `settled_only` nor `only_removals` *confirms* a copy, which the source may
 // drop afterwards. It ends with a sync of this node's disk, whatever the buckets' `sync`. That also
-// covers the data that was here before the pull.
+// covers the data that was here before the pull. It also heeds the source's marks (DigestsReply):
+// it fails for a damaged chunk that this node lacks too, and reports lost data in source_status.
 //
 // Before this node's edge of early removal, it takes only removals (uneven_hours.h).
 //
@@ -99,6 +100,9 @@ class SyncTarget {
   // Of a pull that is done. OK: this node holds all of its own buckets that the source held, as of
   // `total`; with `only_removals`, no chunk that the source had removed.
   const Status& status() const { return status_; }
+  // Of a pull that confirms. DATA_LOSS: the source may lack acknowledged data of a bucket that this
+  // node keeps, so it does not count as a source. The message names the remedy.
+  const Status& source_status() const { return source_status_; }
   // The sum of the digests that the source has listed of buckets of which it is no replica.
   const DigestLine& total() const { return total_; }
   const SyncProgress& progress() const { return progress_; }
@@ -119,6 +123,8 @@ class SyncTarget {
   void ListBoth(Outbox* out);
   void ListOurs(Outbox* out);
   void HandleTotal(const DigestsDone& done, Outbox* out);
+  void TakeMarks(const Scene& scene);
+  Status CannotCopy(const ChunkKey& key, const Status& why, const Scene& scene) const;
   void Compare(Outbox* out);
   bool IsExpiring(const DigestLine& line, const Scene& scene) const;
   bool Keeps(const std::string& bucket, const Scene& scene) const;
@@ -160,6 +166,7 @@ class SyncTarget {
   int comparisons_ = 0;
   std::map<HourName, Difference> undecided_;  // to be compared again
   std::set<HourName> damaged_;                // here: to be pulled though digests agree
+  std::set<HourName> their_damaged_;          // to be listed with their damaged entries
   std::deque<HourName> hours_;                // left, the first is under way
 
   std::vector<EntryLine> their_entries_;
@@ -178,6 +185,7 @@ class SyncTarget {
   Instant asked_at_;  // when the batch under way was asked for
   std::optional<Instant> pause_until_;
   Status shortfall_;  // something could not be had, the rest was
+  Status source_status_;
   SyncProgress progress_;
   Status status_;
   bool done_ = false;

@@ -1,6 +1,7 @@
 """The common repairs of a cluster are short: a new disk, a new machine, and a new IP address."""
 
 import json
+import os
 import re
 import shutil
 
@@ -62,6 +63,44 @@ class RepairsTest(shim.ShimTest):
         self.await_well()
         self.assertEqual(sorted(self.members_of(first)), ["node1", "node2", "node4"])
         self.assertEqual(len(self.assert_done(new.cli("read")).stdout.splitlines()), EVENTS)
+
+    def replace_a_node_without_its_second_disk(self):
+        """Returns the stopped node, after the move has named it as the reason for its wait."""
+        old = self.make_member("node1")
+        self.disk = os.path.join(self.root, "second")
+        old.arguments = ["--data", self.disk]
+        self.members = [old.start()]
+        self.load(old)
+        old.stop()
+        os.rename(self.disk, self.disk + ".away")
+        old.start()
+        new = self.add_node("node2")
+        self.change_ring(old, "replace", "node1", "node2", wait=False)
+        self.members = [new]
+        reason = rb"node2 waits to copy \d+ partitions?: node1 has lost data.*segment accept-loss"
+        self.wait_until(lambda: re.search(reason, new.cli("ring", "status").stdout), "it waits")
+        old.stop()
+        return old
+
+    def test_a_move_waits_until_an_absent_disk_returns(self):
+        old = self.replace_a_node_without_its_second_disk()
+        os.rename(self.disk, self.disk + ".stand-in")
+        os.rename(self.disk + ".away", self.disk)
+        old.arguments += ["--data", self.disk + ".stand-in"]
+        old.start()
+        new = self.members[0]
+        self.assert_done(new.cli("ring", "wait"))
+        old.stop()
+        self.assertEqual(len(self.assert_done(new.cli("read")).stdout.splitlines()), EVENTS)
+
+    def test_a_move_goes_on_when_the_loss_of_a_disk_is_accepted(self):
+        old = self.replace_a_node_without_its_second_disk()
+        self.assert_done(
+            support.run_cli("segment", "accept-loss", old.directory, self.disk, "--yes"))
+        old.start()
+        new = self.members[0]
+        self.assert_done(new.cli("ring", "wait"))
+        self.wait_until(lambda: b"lost data" not in new.cli("ring", "status").stdout, "no loss")
 
     def test_a_node_that_missed_a_deletion_has_caught_up_when_all_is_well(self):
         first, _, third = self.make_cluster(3)
