@@ -75,6 +75,8 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"removed_early", Severity::kWarning, HealthVerdict::kNodesWell},
     {"agent_stuck", Severity::kWarning, HealthVerdict::kNodesWell},
     {"writer_behind", Severity::kWarning, HealthVerdict::kNodesWell},
+    {"handshakes_fail", Severity::kWarning, HealthVerdict::kNodesWell},
+    {"restarting", Severity::kWarning, HealthVerdict::kImpaired},
     {"overloaded", Severity::kWarning, HealthVerdict::kImpaired, AdviceSince::kRelease7},
 };
 

@@ -4,7 +4,8 @@ from harness import problem_kinds, releases, support
 from integration.problem_kinds_test import NodeWithProblem
 
 FIRST_WITH_ADVICE = 5  # the minor version
-ADVICE_OF_0_9 = ("agent_stuck", "watermark_stands", "writer_behind")
+ADVICE_OF_0_9 = ("agent_stuck", "handshakes_fail", "restarting", "watermark_stands",
+                 "writer_behind")
 
 
 @releases.for_each(releases.ALL[FIRST_WITH_ADVICE - 1:])
