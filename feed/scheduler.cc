@@ -159,6 +159,8 @@ Scheduler::Scheduler(SchedulerEnvironment* environment) : environment_(environme
   // More than the queries that a node runs at once, for which some calls wait.
   add(TaskLane::kCalls, {.min = 40, .max = 40}, WorkKind::kUpkeep, "catalog");
   add(TaskLane::kFollowers, {.min = 2, .max = 64}, WorkKind::kFollowers, "follower");
+  // Room for the most calls of the most hooks, so that a slow program delays no other.
+  add(TaskLane::kHookCalls, {.min = 4096, .max = 4096}, WorkKind::kFollowers, "hook-call");
   add(TaskLane::kJobs, {.min = 64, .max = 64}, WorkKind::kJobs, "job");
   add(TaskLane::kJobSlices, {.min = 64, .max = 64}, WorkKind::kJobs, "job-slice");
   add(TaskLane::kCounts, {.min = 1, .max = 1}, WorkKind::kColumns, "counts");

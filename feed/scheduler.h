@@ -22,6 +22,7 @@ enum class TaskLane {
   kUpkeep,     // the node's permanent tasks; wide enough to run all of them at once
   kCalls,      // requests to the catalog
   kFollowers,  // turns of views, hooks, consumer groups, and alerts
+  kHookCalls,  // calls of the programs of hooks that run on all nodes
   kJobs,       // steps of deletions and bucket removals
   kJobSlices,  // the parallel parts of those steps
   kCounts,     // one thread that counts past hours

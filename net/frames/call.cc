@@ -26,6 +26,8 @@ std::string_view ToString(CallMethod method) {
       return "CancelCompute";
     case CallMethod::kFetchCounts:
       return "FetchCounts";
+    case CallMethod::kCallHook:
+      return "CallHook";
   }
   return "";
 }
@@ -40,7 +42,7 @@ StatusOr<Call> DecodeCall(const SharedBytes& body) {
   if (body.size() == 0)
     return InvalidArgument("malformed request between nodes: a call without a method");
   const auto method = static_cast<std::uint8_t>(body.view().front());
-  if (method == 0 || method > static_cast<std::uint8_t>(CallMethod::kFetchCounts)) {
+  if (method == 0 || method > static_cast<std::uint8_t>(kLastCallMethod)) {
     return Unimplemented("the request between nodes names an unknown method: no method {}", method);
   }
   return Call{.method = static_cast<CallMethod>(method), .message = body.Slice(1, body.size() - 1)};

@@ -35,7 +35,10 @@ enum class CallMethod : std::uint8_t {
   kCancelCompute = 9,
   // Of nodes, from level 4: the stored counts of a day (server/query/counts/count_keeper.h).
   kFetchCounts = 10,
+  // Of nodes, from level 9: chunks for the other one's hook program (feed/hooks/share_messages.h).
+  kCallHook = 11,
 };
+inline constexpr CallMethod kLastCallMethod = CallMethod::kCallHook;
 
 // "PutChunk", as the RPC of that name; those of nodes have names of their own.
 std::string_view ToString(CallMethod method);

@@ -34,6 +34,7 @@ constexpr AccessRule kCalls[] = {
     {"ComputeChunks", Need::kMember},
     {"CancelCompute", Need::kMember},
     {"FetchCounts", Need::kMember},
+    {"CallHook", Need::kMember},
     {"DescribeMember", Need::kMember},
     {"ShareBatches", Need::kMember},
     {"HoursChanged", Need::kMember},

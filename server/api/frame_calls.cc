@@ -111,6 +111,7 @@ void FrameCalls::HandleCall(SharedBytes call, const FrameCaller& caller, Done do
     case CallMethod::kHoursChanged:
     case CallMethod::kCancelCompute:
     case CallMethod::kFetchCounts:
+    case CallMethod::kCallHook:
       return AnswerNode(decoded->method, message, caller, shown, std::move(done));
     case CallMethod::kNone:
       break;  // DecodeCall refuses it

@@ -47,6 +47,7 @@ class ChunkOwners {
 
   bool IsSelf(std::size_t member) const { return state_->members[member].node == self_; }
   bool IsUp(std::size_t member) const { return up_[member]; }
+  std::size_t CountMembers() const { return up_.size(); }
   std::size_t CountDown() const;
   const Member& MemberOf(std::size_t member) const { return state_->members[member]; }
 

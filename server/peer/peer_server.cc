@@ -82,7 +82,7 @@ class PendingFrame {
 bool IsOnlyOfNodes(const Frame& frame) {
   if (frame.kind != FrameKind::kCall) return frame.kind == FrameKind::kRequest;
   const auto method = static_cast<CallMethod>(frame.body.size() == 0 ? 0 : frame.body.view()[0]);
-  return method >= CallMethod::kComputeChunks && method <= CallMethod::kFetchCounts;
+  return method >= CallMethod::kComputeChunks && method <= kLastCallMethod;
 }
 
 // One thread with its connections.
