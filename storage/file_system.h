@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -81,7 +82,8 @@ class FileLock {
 
 struct DiskSpace {
   std::uint64_t total_bytes = 0;
-  std::uint64_t free_bytes = 0;  // for us, without what is reserved for root
+  std::uint64_t free_bytes = 0;                   // for us, without what is reserved for root
+  std::optional<std::uint64_t> free_inodes = {};  // nullopt: the file system has no limit
 };
 
 // Threads: any, at once; but one writer a file.
@@ -109,6 +111,8 @@ class FileSystem {
   // False only when there is surely no such file: one that cannot be looked at now is there.
   virtual bool Exists(const std::string& path) = 0;
   virtual StatusOr<DiskSpace> Space(const std::string& path) = 0;
+  // False: a hole lowers a file's AllocatedBytes, but the file system keeps the space, as on btrfs.
+  virtual bool FreesHoles(const std::string& /*path*/) { return true; }
   // Makes the file if need be. FAILED_PRECONDITION: somebody else holds it.
   virtual StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
 };

@@ -1,7 +1,9 @@
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -386,7 +388,17 @@ class PosixFileSystem final : public FileSystem {
     struct statvfs status;
     if (::statvfs(path.c_str(), &status) != 0) return ErrnoStatus("statvfs", path, errno);
     return DiskSpace{.total_bytes = status.f_blocks * status.f_frsize,
-                     .free_bytes = status.f_bavail * status.f_frsize};
+                     .free_bytes = status.f_bavail * status.f_frsize,
+                     .free_inodes = status.f_files == 0
+                                        ? std::nullopt
+                                        : std::optional<std::uint64_t>(status.f_favail)};
+  }
+
+  // btrfs keeps a whole extent while any part of it is in use.
+  bool FreesHoles(const std::string& path) override {
+    const WatchedCall call("lookup", path);
+    struct statfs status = {};
+    return ::statfs(path.c_str(), &status) != 0 || status.f_type != BTRFS_SUPER_MAGIC;
   }
 
   StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {

@@ -15,6 +15,7 @@
 #include "base/model/chunk_info.h"
 #include "base/model/chunk_key.h"
 #include "base/model/claim.h"
+#include "base/model/disk_use.h"
 #include "base/model/store_write.h"
 #include "base/model/ttl_changes.h"
 #include "base/random.h"
@@ -102,6 +103,7 @@ struct ClaimsWrite {
   ClaimMode mode = ClaimMode::kVote;
   ClaimSet set;  // all of one disk (DiskAt)
   SyncMode sync = SyncMode::kAlways;
+  bool uses_reserve = false;  // as in ChunkWrite
 };
 struct WriteRequest {  // exactly one of the three
   std::optional<ChunkWrite> chunk;
@@ -115,7 +117,7 @@ struct WriteRequest {  // exactly one of the three
 std::uint16_t PositionOf(const WriteRequest& request);
 struct WriteOutcome {
   // ALREADY_EXISTS: the key holds other bytes, or its chunk was removed.
-  // RESOURCE_EXHAUSTED: the disk is full.
+  // RESOURCE_EXHAUSTED: the disk is full, or lacks inodes or quota; the message says which.
   // UNAVAILABLE: the disk failed, or takes no writes until Maintain has opened it again.
   // OUT_OF_RANGE: claims that have expired before they are voted for.
   Status status;
@@ -209,10 +211,11 @@ struct StoreStats {
   std::map<std::string, std::uint64_t> removed_chunks;
   // By directory: when the scrub's last round ended, in seconds since 1970. Absent: none has.
   std::map<std::string, std::uint64_t> scrubbed_at;
-  bool disk_full = false;  // new data is refused
-  bool failed = false;     // a disk takes no writes, and not for want of space
-  std::string trouble;     // why a disk takes no writes, or which file it cannot
-                           // open; empty: nothing
+  std::map<std::string, DiskUse> use;  // by directory
+  bool disk_full = false;              // new data is refused
+  bool failed = false;                 // a disk takes no writes, and not for want of space
+  std::string trouble;                 // why a disk takes no writes, or which file it cannot
+                                       // open; empty: nothing
 };
 
 // Partitions are numbered: chunks, writes, and seals are found and kept whatever numbers their

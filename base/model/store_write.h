@@ -32,6 +32,9 @@ struct ChunkWrite {
   // always replaces, and is never replaced. The same bytes are replaced if they would expire
   // sooner.
   bool replaces = false;
+  // A full disk takes it into half of the space that it keeps free, because a drop waits for it.
+  // Known on this node alone.
+  bool uses_reserve = false;
 };
 
 // A chunk that its manifest calls removed, and that may still be stored at its homes.
@@ -49,6 +52,7 @@ struct CommitWrite {
   // Lines that another home has: those of removed chunks are stored, too. Else a commit of a chunk
   // that was removed is refused with ALREADY_EXISTS. Known on this node alone.
   bool merges = false;
+  bool uses_reserve = false;  // as in ChunkWrite
 };
 
 }  // namespace carillon

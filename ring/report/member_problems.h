@@ -7,6 +7,7 @@
 
 #include "base/ids.h"
 #include "base/model/disk_stall.h"
+#include "base/model/disk_use.h"
 #include "base/model/lasting_failure.h"
 #include "ring/report/problem.h"
 #include "ring/state/cluster_state.h"
@@ -18,6 +19,7 @@ struct DirectorySpace {
   std::string path;
   std::uint64_t free_bytes = 0;
   std::uint64_t bytes = 0;  // of its file system
+  DiskUse use = {};
 };
 
 struct DiskFacts {
@@ -26,10 +28,13 @@ struct DiskFacts {
   bool is_full = false;      // a disk refuses new data
   bool has_failed = false;   // a disk refuses writes although it has space
   std::string trouble = {};  // why it has failed, or which file it cannot open
+  // The share of this node's data that a further node would take. 0: it would hold another replica.
+  double share_of_new_node = 0;
 };
 // Reports disks of `node` that have failed, are full, or are nearly full. A disk refuses data when
 // its free share is below `facts.min_free`. It is nearly full when that share is below twice
-// `min_free`, and also below `min_free` plus 5 % of the disk.
+// `min_free`, and also below `min_free` plus 5 % of the disk. The text says what takes the space,
+// and what each remedy would free.
 ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts);
 
 // Reports the disks that hang or are slow. `node` is empty for a collector. `has_withdrawn`: the

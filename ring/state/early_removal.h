@@ -27,7 +27,8 @@ StatusOr<ClusterState> WithRemovalEdges(const ClusterState& state, const NodeId&
                                         const std::map<std::string, Epoch>& edges,
                                         std::uint64_t now_seconds);
 
-// The version after `state`, in which repair copies events of any age to `node`.
+// The version after `state`, in which repair copies events of any age to `node`. Call it when the
+// node has copied back all that the other replicas have.
 // ALREADY_EXISTS: the node has no edge.
 StatusOr<ClusterState> WithoutRemovalEdges(const ClusterState& state, const NodeId& node);
 

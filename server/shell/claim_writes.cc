@@ -16,8 +16,11 @@ ClaimWrites SplitClaims(ReplicaClaims claims,
     for (const PlacedClaim& claim : placed) {
       ClaimWrites::One& one = of_disk[disk_at(claim.ring_position)];
       if (one.places.empty()) {
-        one.request.claims = ClaimsWrite{
-            .bucket = claims.bucket, .mode = claims.mode, .set = set, .sync = claims.sync};
+        one.request.claims = ClaimsWrite{.bucket = claims.bucket,
+                                         .mode = claims.mode,
+                                         .set = set,
+                                         .sync = claims.sync,
+                                         .uses_reserve = claims.uses_reserve};
         one.request.claims->set.claims.reserve(placed.size());
         one.places.reserve(placed.size());
       }

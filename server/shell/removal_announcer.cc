@@ -33,6 +33,14 @@ bool ChangeRemovalEdges(NodeLoop* node, const Clock& clock, const StateMaker& ch
 
 }  // namespace
 
+RemovalAnnouncer::RemovalAnnouncer(const NodeId& self, const StoreOptions& store)
+    : self_(self),
+      clock_(store.clock),
+      files_(store.files),
+      directories_(store.directories),
+      removes_early_(store.watermark_free > 0),
+      kept_free_(std::max(store.watermark_free, store.min_free)) {}
+
 void RemovalAnnouncer::HandleState(const ClusterState& state) {
   const std::scoped_lock lock(mutex_);
   std::erase_if(waiting_, [&](const auto& one) {

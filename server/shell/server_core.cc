@@ -250,8 +250,8 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
   core->ring_files_ = std::make_unique<RingFiles>(files, options.directories[open.directory]);
   StoreOptions store = options.store;
   store.files = files;
-  core->ConnectStore(&store);
   store.directories = options.directories;
+  core->ConnectStore(&store);
   store.identity = IdentityOf(open);
   store.random_seed = RandomSeed();
   store.partition_bits = open.state->partition_bits;
@@ -306,9 +306,9 @@ StatusOr<std::unique_ptr<ServerCore>> ServerCore::Open(ServerCoreOptions options
 ServerCore::ServerCore(Duration clock_settle) : clock_(&SystemClock(), clock_settle) {}
 
 void ServerCore::ConnectStore(StoreOptions* store) {
-  announcer_ = std::make_unique<RemovalAnnouncer>(self_, &clock_, store->watermark_free > 0);
   store->indexes = indexes_.get();
   store->clock = &clock_;
+  announcer_ = std::make_unique<RemovalAnnouncer>(self_, *store);
   store->knows_time = [this] { return clock_.SettledNow().has_value(); };
   store->merges_progress = [this] { return level_ >= kLevel6; };
   store->merges_dead_bytes = [this] { return level_ >= kLevel8; };

@@ -180,6 +180,8 @@ struct PlanInput {
 // -> RingAnswer
 struct RepairInput {
   RequestId request;
+  // From now on, pulls also take the events before this node's edges of early removal, or do not.
+  bool copies_back = false;
 };
 
 // --- How effects ended.

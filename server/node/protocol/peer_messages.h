@@ -107,6 +107,7 @@ struct ReplicaClaims {
   ClaimMode mode = ClaimMode::kVote;
   SyncMode sync = SyncMode::kAlways;
   std::vector<ClaimSet> sets;  // none is empty
+  bool uses_reserve = false;   // as in ChunkWrite
 };
 // The claims of a slot, as SyncEntries. -> ClaimEntriesReply
 struct SyncClaims {

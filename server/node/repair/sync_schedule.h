@@ -74,6 +74,12 @@ class SyncSchedule {
   OfferReply HandleOffer(PartitionId partition, const NodeId& source, const Scene& scene);
   // Compares with every other home of this node's partitions, now.
   void WantAntiEntropyNow(const Scene& scene);
+  // Says whether pulls disregard this node's edges of early removal from now on.
+  void SetCopiesBack(bool copies_back);
+  bool copies_back() const { return copied_back_.has_value(); }
+  // Whether they do, and `self` has since then compared each of its partitions with all other
+  // homes.
+  bool HasCopiedBack(const ClusterState& state, const NodeId& self) const;
   void Tick(const Scene& scene);
   // When Tick or Next must be called again.
   Instant Deadline() const { return wake_at_; }
@@ -112,12 +118,13 @@ class SyncSchedule {
   struct Running {
     SyncReason reason = SyncReason::kAntiEntropy;
     StateVersion began;  // the source is fenced from this version on
+    bool copies_back = false;
   };
   struct Wanted {
     SyncReason reason = SyncReason::kAntiEntropy;
     Instant not_before;
     bool thorough = false;
-    bool also_compares = false;  // anti-entropy follows, as a handoff leaves out the shared buckets
+    bool also_compares = false;  // anti-entropy follows, as handoffs and settling leave out buckets
   };
 
   struct Unreadable {  // the last pulls from a source have ended with DATA_LOSS
@@ -139,6 +146,8 @@ class SyncSchedule {
   void WantCatchUps(const Scene& scene);
   void HandleCatchUpEnded(const PullKey& key, SyncReason reason, const Status& status,
                           const Scene& scene);
+  void HandleCopyBackEnded(const PullKey& key, const Running& pull, const Status& status,
+                           const Scene& scene);
   void NoteOutcome(const PullKey& key, SyncReason reason, const Status& status);
   bool IsBlocked(const PullKey& key, SyncReason reason, const Scene& scene) const;
   void WantMoves(const Scene& scene);
@@ -159,6 +168,8 @@ class SyncSchedule {
   std::map<PullKey, Offered> offered_;
   std::map<PullKey, CatchUp> catch_ups_;
   std::map<PullKey, Unreadable> unreadable_;
+  // Set while this node copies back: the version at the beginning of each successful pull.
+  std::optional<std::map<PullKey, StateVersion>> copied_back_;
   bool begins_catch_up_ = options_.catches_up;  // with the next state
   ReplicaRules rules_;                          // of the state in force
   Instant anti_entropy_at_{};

@@ -43,6 +43,8 @@ SyncTarget::SyncTarget(PartitionId partition, const NodeId& source, std::uint64_
       thorough_(scope.thorough),
       only_removals_(scope.only_removals),
       only_surplus_(scope.only_surplus),
+      only_settling_(scope.only_settling),
+      has_surplus_(scope.has_surplus),
       uneven_(uneven) {}
 
 void SyncTarget::End(Status status) {
@@ -319,7 +321,7 @@ void SyncTarget::FindMissing(Outbox* out) {
     const bool expired = entry.expire_at != 0 && entry.expire_at <= now;
     if (expired) continue;
     // Damage is repaired at any age: the node reports it until then.
-    if (IsBeforeEdge(entry, hours_.front().bucket, out->scene()) &&
+    if (uneven_->IsBeforeEdge(entry, hours_.front().bucket, out->scene()) &&
         !damaged_.contains(hours_.front()))
       continue;
     const auto ours = our_entries_.find({entry.manifest, entry.info.key});

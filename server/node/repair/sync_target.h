@@ -57,6 +57,12 @@ struct SyncProgress {
 //
 // With `only_surplus`, it leaves out the buckets of which the source is a replica.
 //
+// With `only_settling`, it takes only the buckets whose rule settles, and of which this node is a
+// replica by the new rule.
+//
+// A full disk takes the copies for which its own drops wait (ChunkWrite::uses_reserve): those that
+// settle a lower n_val, and with `has_surplus` those that another listed node hands off.
+//
 // A pull with neither `settled_only` nor `only_removals` *confirms* a copy, which the source may
 // drop afterwards. It ends with a sync of this node's disk, whatever the buckets' `sync`. That also
 // covers the data that was here before the pull. It also heeds the source's marks (DigestsReply):
@@ -83,6 +89,8 @@ class SyncTarget {
     bool thorough = false;
     bool only_removals = false;
     bool only_surplus = false;
+    bool only_settling = false;
+    bool has_surplus = false;  // this node has copies to give away
   };
   SyncTarget(PartitionId partition, const NodeId& source, std::uint64_t bytes_per_second,
              Scope scope, UnevenHours* uneven);
@@ -128,6 +136,8 @@ class SyncTarget {
   void Compare(Outbox* out);
   bool IsExpiring(const DigestLine& line, const Scene& scene) const;
   bool Keeps(const std::string& bucket, const Scene& scene) const;
+  bool Skips(const std::string& bucket, const Scene& scene) const;
+  bool UsesReserve(const Scene& scene) const;
   void LeaveOnlyRemovals(const Scene& scene);
   bool Confirms() const { return !settled_only_ && !only_removals_; }
   void NextHour(Outbox* out);
@@ -155,6 +165,8 @@ class SyncTarget {
   const bool thorough_;
   const bool only_removals_;
   const bool only_surplus_;
+  const bool only_settling_;
+  const bool has_surplus_;
   UnevenHours* const uneven_;  // outlives the pull
   UnevenHours::Hashes uneven_met_;
 

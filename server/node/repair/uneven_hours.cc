@@ -15,7 +15,7 @@ Epoch OwnEdge(const std::string& bucket, const Scene& scene) {
 
 bool UnevenHours::IsPulled(const Source& source, const DigestLine& theirs, const DigestLine& ours,
                            const Scene& scene, Hashes* met) const {
-  if (IsClaimSlot(theirs.hour) ||
+  if (copies_back_ || IsClaimSlot(theirs.hour) ||
       Epoch(theirs.hour * kHourSeconds) >= RemovalEdgeOf(*scene.state, theirs.bucket)) {
     return false;
   }
@@ -35,9 +35,10 @@ void UnevenHours::Remember(const Source& source, Hashes met, const ClusterState&
   });
 }
 
-bool IsBeforeEdge(const EntryLine& entry, const std::string& bucket, const Scene& scene) {
+bool UnevenHours::IsBeforeEdge(const EntryLine& entry, const std::string& bucket,
+                               const Scene& scene) const {
   const bool is_removal = entry.manifest ? IsRemoval(entry.info.key) : entry.info.value_bytes == 0;
-  return !is_removal && entry.info.key.epoch < OwnEdge(bucket, scene);
+  return !copies_back_ && !is_removal && entry.info.key.epoch < OwnEdge(bucket, scene);
 }
 
 }  // namespace carillon

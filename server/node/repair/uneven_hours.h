@@ -26,12 +26,15 @@ class UnevenHours {
   // Call it when a pull has succeeded.
   void Remember(const Source& source, Hashes met, const ClusterState& state);
 
+  // Whether a pull leaves an entry out, because it is before this node's edge. Removals are pulled
+  // at any age, so that deletions reach the chunks that remain.
+  bool IsBeforeEdge(const EntryLine& entry, const std::string& bucket, const Scene& scene) const;
+  // While it is set, pulls disregard this node's edges.
+  void set_copies_back(bool copies_back) { copies_back_ = copies_back; }
+
  private:
   std::map<Source, Hashes> pulled_;
+  bool copies_back_ = false;
 };
-
-// Whether a pull leaves an entry out, because it is before this node's edge. Removals are pulled at
-// any age, so that deletions reach the chunks that remain.
-bool IsBeforeEdge(const EntryLine& entry, const std::string& bucket, const Scene& scene);
 
 }  // namespace carillon
