@@ -21,7 +21,7 @@ struct DiskUse {
     std::uint64_t hidden_bytes = 0;  // of those, the ones that a shorter ttl hides
   };
 
-  DiskShortage shortage = Shortage::kNone;
+  DiskShortage shortage = DiskShortage::kNone;
   std::string refusal = {};                      // the cause, for people; empty with kNone
   std::uint64_t stored_bytes = 0;                // of the segments, now
   std::uint64_t dead_bytes = 0;                  // of those
