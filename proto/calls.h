@@ -20,6 +20,7 @@
   ROW(CreateBucket,        "",                     kNewBucket, kAudited) \
   ROW(SetBucket,           "put_bucket",           kAdmin,     kAudited) \
   ROW(RemoveBucket,        "delete_bucket",        kAdmin,     kAudited) \
+  ROW(CloseLosses,         "",                     kAdminAll,  kOnce)    \
   ROW(ListTenants,         "",                     kWriteAll,  kPlain)   \
   ROW(SetTenant,           "",                     kAdminAll,  kOnce)    \
   ROW(RemoveTenant,        "",                     kAdminAll,  kOnce)    \

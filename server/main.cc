@@ -404,6 +404,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   checks.Add(AddressCheckOf(config, core.get(), network.peers()));
   checks.Add({.name = "list of collectors", .step = [&collectors] { return collectors.Step(); }});
   checks.Add(AnnouncementsOf(core.get()));
+  checks.Add(RecordingOfLosses(core.get(), config.data));
   checks.Add(ReleaseOfFreeMemory());
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();

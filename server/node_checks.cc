@@ -1,10 +1,12 @@
 #include "server/node_checks.h"
 
 #include <chrono>
+#include <memory>
 #include <utility>
 
 #include "base/process/log.h"
 #include "base/process/process_tuning.h"
+#include "server/shell/loss_recorder.h"
 
 namespace carillon {
 namespace {
@@ -43,6 +45,16 @@ TaskGroup::Task AnnouncementsOf(ServerCore* core) {
             if (!core->announcer()->Poll(core->node())) return kTaskDone;
             return std::chrono::seconds(1);
           }};
+}
+
+TaskGroup::Task RecordingOfLosses(ServerCore* core, const std::vector<std::string>& directories) {
+  static constexpr Duration kPollEvery = std::chrono::seconds(2);
+  const auto recorder = std::make_shared<LossRecorder>(core->node(), &core->clock(), directories);
+  const auto step = [recorder] {
+    recorder->Poll();
+    return kPollEvery;
+  };
+  return {.name = "losses", .step = step};
 }
 
 TaskGroup::Task ReleaseOfFreeMemory() {

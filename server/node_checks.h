@@ -17,6 +17,9 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
 // Keeps the node's edges of early removal in the cluster state.
 TaskGroup::Task AnnouncementsOf(ServerCore* core);
 
+// Keeps the losses in the cluster state up to date (LossRecorder). `directories`: the node's data.
+TaskGroup::Task RecordingOfLosses(ServerCore* core, const std::vector<std::string>& directories);
+
 // Returns free memory to the system. The allocator keeps it (TuneProcess), so a node would stay as
 // large as in its busiest moment.
 TaskGroup::Task ReleaseOfFreeMemory();

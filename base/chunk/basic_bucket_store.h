@@ -39,6 +39,7 @@ struct ListFilter {
   // Also lists the chunks that are still on disk, but hidden because the bucket's ttl was
   // shortened. Deletions and size reports need them. ClientBucketStore ignores this flag.
   bool with_hidden = false;
+  LostChunks lost = LostChunks::kSeparated;
 };
 
 // Lists, reads, and writes the cluster's buckets: in a node (feed/bucket_store.h), or over a client

@@ -25,6 +25,12 @@ bool WasRevoked(std::span<const TtlChange> changes, std::size_t i, std::uint64_t
          });
 }
 
+bool HasLossAt(std::span<const BucketLoss> losses, Epoch epoch, bool is_closed) {
+  return std::ranges::any_of(losses, [&](const BucketLoss& loss) {
+    return loss.is_closed == is_closed && loss.seconds.first <= epoch && epoch < loss.seconds.limit;
+  });
+}
+
 }  // namespace
 
 Epoch BucketEdges::ShownFor(std::uint64_t seconds) const {
@@ -33,6 +39,28 @@ Epoch BucketEdges::ShownFor(std::uint64_t seconds) const {
 
 std::uint64_t BucketEdges::HiddenAt(Epoch epoch) const {
   return ExpireAt(epoch, ttl_seconds);
+}
+
+std::vector<BucketLoss> BucketEdges::LossesIn(const EpochRange& range) const {
+  std::vector<BucketLoss> found;
+  if (WasRemovedEarly(range)) {
+    found.push_back({.seconds = {.first = Epoch(), .limit = removed_before},
+                     .cause = LossCause::kEarlyRemoval});
+  }
+  for (const BucketLoss& loss : losses) {
+    const Epoch first = std::max({range.first, shown, loss.seconds.first});
+    if (!loss.is_closed && first < std::min(range.limit, loss.seconds.limit)) found.push_back(loss);
+  }
+  return found;
+}
+
+bool BucketEdges::HasOpenLossAt(Epoch epoch) const {
+  return HasLossAt(losses, epoch, /*is_closed=*/false);
+}
+
+bool BucketEdges::ExcusesMissingChunkAt(Epoch epoch) const {
+  return epoch < disputed ||
+         (HasLossAt(losses, epoch, /*is_closed=*/true) && !HasOpenLossAt(epoch));
 }
 
 bool BucketEdges::WasRemovedEarly(const EpochRange& range) const {
@@ -46,7 +74,8 @@ BucketEdges EdgesOf(const TtlPast& past, std::uint64_t now_seconds) {
                     .stored = shown,
                     .whole = FirstUnexpiredAt(past.ttl_seconds, now_seconds),
                     .ttl_seconds = past.ttl_seconds,
-                    .removed_before = past.removed_before};
+                    .removed_before = past.removed_before,
+                    .losses = {past.losses.begin(), past.losses.end()}};
   for (std::size_t i = 0; i + 1 < changes.size(); ++i) {
     const std::uint64_t replaced_at = changes[i + 1].at;
     edges.whole = std::max(edges.whole, FirstUnexpiredAt(changes[i].ttl_seconds, replaced_at));
@@ -58,6 +87,9 @@ BucketEdges EdgesOf(const TtlPast& past, std::uint64_t now_seconds) {
   }
   edges.disputed = std::max(std::min(edges.disputed, edges.whole), past.removed_before);
   edges.whole = std::max(edges.whole, past.removed_before);
+  for (const BucketLoss& loss : past.losses) {
+    edges.whole = std::max(edges.whole, loss.IsDated() ? loss.seconds.limit : Epoch(now_seconds));
+  }
   // A history that does not begin with the bucket's first ttl says nothing of the time before it.
   const std::uint64_t known_since =
       std::max(past.known_since, changes.empty() ? 0 : changes.front().at);

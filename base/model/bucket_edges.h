@@ -2,14 +2,36 @@
 
 #include <cstdint>
 #include <span>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/model/ttl_changes.h"
 
-// Where a bucket's events begin. `now - ttl` is right only if the ttl never changed, so all other
-// code takes these seconds from EdgesOf. Times are seconds since 1970, and a ttl of 0 means
-// forever. Pure. Design: docs/design/0028-changing-a-ttl.md.
+// Where a bucket's events begin, and where it may lack some. `now - ttl` is right only if the ttl
+// never changed, so all other code takes these seconds from EdgesOf. Times are seconds since 1970,
+// and a ttl of 0 means forever. Pure. Design: docs/design/0028-changing-a-ttl.md.
 namespace carillon {
+
+// The cluster state and the protocol have these numbers.
+enum class LossCause : std::uint8_t {
+  kEarlyRemoval = 0,
+  kNodeGivenUp = 1,  // `--accept-loss` of a plan or a readmission
+  kForcedRecovery = 2,
+  kDiskGivenUp = 3,  // `segment accept-loss`
+  kLostChunk = 4,    // a reader has met one
+};
+
+// A *loss*: seconds in which a bucket may lack acknowledged events. A *lost chunk* is listed in its
+// manifest, and provably on no node. Design: docs/design/0031-losses.md.
+struct BucketLoss {
+  EpochRange seconds = {.first = Epoch(), .limit = Epoch(kMaxEpoch)};
+  LossCause cause = LossCause::kLostChunk;
+  // An admin has closed it: nobody is warned, and its lost chunks count as expired.
+  bool is_closed = false;
+
+  bool IsDated() const { return seconds.limit < Epoch(kMaxEpoch); }
+  friend bool operator==(const BucketLoss&, const BucketLoss&) = default;
+};
 
 // The first seconds of a bucket at one moment: stored <= shown <= whole.
 struct BucketEdges {
@@ -17,7 +39,7 @@ struct BucketEdges {
   Epoch shown = {};
   // Nothing older exists, hidden or not. For code that destroys what events may still need.
   Epoch stored = {};
-  // From here on nothing has expired or was removed early, and this second never goes back. For
+  // From here on nothing has expired or may be lost, and this second never goes back. For
   // code that compares a copy with its source. Older seconds can have events too, such as those
   // loaded after a raise.
   Epoch whole = {};
@@ -27,6 +49,7 @@ struct BucketEdges {
   std::uint64_t ttl_seconds = 0;  // the present one
   // Before this second, a node has removed events early to free disk space. 0: none has.
   Epoch removed_before = {};
+  std::vector<BucketLoss> losses = {};  // as recorded: also closed ones, but not early removal
 
   // The first second that is still shown `seconds` later, unless the ttl changes.
   Epoch ShownFor(std::uint64_t seconds) const;
@@ -34,8 +57,16 @@ struct BucketEdges {
   std::uint64_t HiddenAt(Epoch epoch) const;
   // Whether a raise of the ttl shows seconds that may have lost events to a shorter one.
   bool ShowsExpiredSeconds() const { return whole > ShownFor(1); }
-  // Whether early removal may have taken events of `range` that readers would still see.
+  // The open losses, of any cause, that may have taken events of `range` which readers would still
+  // see. Every reader asks this whether its answer may lack events.
+  std::vector<BucketLoss> LossesIn(const EpochRange& range) const;
+  // Whether early removal is among them.
   bool WasRemovedEarly(const EpochRange& range) const;
+  // Whether a lost chunk of this second is a known one, which a refill can put back.
+  bool HasOpenLossAt(Epoch epoch) const;
+  // Whether a listed chunk of this second that no node has counts as expired: before `disputed`,
+  // and in a closed loss.
+  bool ExcusesMissingChunkAt(Epoch epoch) const;
 };
 
 // What is known of a bucket's ttl. With only `ttl_seconds`, the ttl has never changed.
@@ -47,6 +78,7 @@ struct TtlPast {
   // Changes before this time may be missing. 0: none is. kNotKnown: any may be.
   std::uint64_t known_since = 0;
   Epoch removed_before = {};  // as in BucketEdges
+  std::span<const BucketLoss> losses = {};
 };
 
 // If changes may be missing, `stored` is 0, and `whole` is not before the last time of doubt.

@@ -19,6 +19,13 @@
 // Design: docs/design/0021-change-feed.md.
 namespace carillon {
 
+// What a list does about lost chunks (BucketLoss).
+enum class LostChunks : std::uint8_t {
+  kListed,     // they stay in their seconds, and a read of one fails with DATA_LOSS
+  kSeparated,  // inside the bucket's open losses, they move to SecondsAnswer::lost
+  kSought,     // the same for every second, which costs a lookup for each chunk
+};
+
 // One page of a bucket's manifests.
 struct SecondsAnswer {
   std::vector<Second> seconds;
@@ -36,7 +43,8 @@ struct SecondsAnswer {
   // time. Such a removal may not have been acknowledged, and the next list may show the chunk
   // again.
   std::vector<ChunkKey> unconfirmed = {};
-  RemovedCrcs removed_crcs = {};  // of `removed`
+  RemovedCrcs removed_crcs = {};     // of `removed`
+  std::vector<ChunkInfo> lost = {};  // see LostChunks; ordered by time
 };
 
 // The error for a caller that needs a complete list, and would get a partial one.

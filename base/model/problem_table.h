@@ -73,6 +73,7 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"collector_refused", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
     {"dead_letters", Severity::kWarning, HealthVerdict::kNodesWell, AdviceSince::kRelease7},
     {"removed_early", Severity::kWarning, HealthVerdict::kNodesWell},
+    {"loss", Severity::kWarning, HealthVerdict::kNodesWell},
     {"agent_stuck", Severity::kWarning, HealthVerdict::kNodesWell},
     {"writer_behind", Severity::kWarning, HealthVerdict::kNodesWell},
     {"handshakes_fail", Severity::kWarning, HealthVerdict::kNodesWell},

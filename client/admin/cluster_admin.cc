@@ -37,6 +37,15 @@ class GrpcClusterAdmin final : public ClusterAdmin {
     return calls_->Change(request);
   }
 
+  StatusOr<StateVersion> CloseLosses(const std::string& bucket, Epoch before,
+                                     Epoch first_lost) override {
+    v1::CloseLossesRequest request;
+    request.set_bucket(bucket);
+    request.set_before(before.value());
+    request.set_first_lost(first_lost.value());
+    return calls_->Change(request);
+  }
+
   StatusOr<std::uint32_t> Repair() override {
     ASSIGN_OR_RETURN(const auto response, calls_->Call(v1::RepairNodeRequest()));
     return response.pulls();
@@ -195,6 +204,11 @@ StatusOr<TtlsAndTime> ClusterAdmin::GetTtlsAndTime() {
 
 StatusOr<StateVersion> ClusterAdmin::Readmit(const std::string& /*node*/, bool /*accept_loss*/) {
   return Unimplemented("this implementation of ClusterAdmin does not support readmitting nodes");
+}
+
+StatusOr<StateVersion> ClusterAdmin::CloseLosses(const std::string& /*bucket*/, Epoch /*before*/,
+                                                 Epoch /*first_lost*/) {
+  return Unimplemented("this implementation of ClusterAdmin does not support closing losses");
 }
 
 StatusOr<std::unique_ptr<ClusterAdmin>> ClusterAdmin::Connect(ClientOptions options) {

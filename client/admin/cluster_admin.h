@@ -88,6 +88,9 @@ class ClusterAdmin {
   // ALREADY_EXISTS from the first, and NOT_FOUND from the second.
   virtual StatusOr<StateVersion> CloseBucket(const std::string& name) = 0;
   virtual StatusOr<StateVersion> RemoveClosedBucket(const std::string& name) = 0;
+  // As WithLossesClosed (ring/state/losses.h). UNIMPLEMENTED: the node is older than version 0.9.
+  virtual StatusOr<StateVersion> CloseLosses(const std::string& bucket, Epoch before,
+                                             Epoch first_lost);
   // The ring uses what the newest version brought. FAILED_PRECONDITION: who does not run it yet.
   // UNIMPLEMENTED: the node that was asked.
   virtual StatusOr<StateVersion> FinishUpgrade() = 0;

@@ -55,7 +55,8 @@ StatusOr<SecondsAnswer> ClientBucketStore::ListPage(const std::string& bucket,
                                    .type = filter.type,
                                    .subtype = filter.subtype},
                         .max_chunks = filter.max_chunks,
-                        .allow_partial = filter.allow_partial};
+                        .allow_partial = filter.allow_partial,
+                        .separate_lost = filter.lost != LostChunks::kListed};
   ASSIGN_OR_RETURN(SecondsPage page, client_->ListSeconds(query));
   // A faulty node must not keep its caller in a loop.
   if (page.next_from && *page.next_from <= range.first) page.next_from.reset();
@@ -65,7 +66,8 @@ StatusOr<SecondsAnswer> ClientBucketStore::ListPage(const std::string& bucket,
                        .partial = page.partial,
                        .removed = std::move(page.removed),
                        .idle_dcs = std::move(page.idle_dcs),
-                       .removed_crcs = std::move(page.removed_crcs)};
+                       .removed_crcs = std::move(page.removed_crcs),
+                       .lost = std::move(page.lost)};
 }
 
 }  // namespace carillon

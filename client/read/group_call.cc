@@ -38,7 +38,8 @@ GroupStatus FromMessage(const v1::GroupStatus& message) {
                      .oldest_open = Epoch(message.oldest_open()),
                      .members = {},
                      .trouble = message.trouble(),
-                     .waiting = message.waiting()};
+                     .waiting = message.waiting(),
+                     .loss = message.loss()};
   for (const v1::GroupMember& member : message.members()) {
     status.members.push_back(
         {.name = member.name(),
@@ -61,6 +62,7 @@ StatusOr<BatchAnswer> CallTakeBatches(UnaryCalls* calls, const BatchOrder& order
   }
   for (const std::string& id : order.held) request.add_held(id);
   for (const std::string& id : order.returned) request.add_returned(id);
+  for (const ChunkKey& key : order.lost_chunks) request.add_lost_chunks(ToString(key));
   request.set_max_batches(order.max_batches);
   request.set_wait_ms(static_cast<std::uint32_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(order.wait).count()));

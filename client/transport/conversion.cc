@@ -147,6 +147,7 @@ v1::ListSecondsRequest ToMessage(const ListQuery& query) {
   Fill(query.filter, message.mutable_filter());
   message.set_max_chunks(query.max_chunks);
   message.set_omit_chunks(query.omit_chunks);
+  message.set_separate_lost(query.separate_lost);
   message.set_allow_partial(query.allow_partial);
   return message;
 }
@@ -200,6 +201,10 @@ StatusOr<SecondsPage> FromMessage(const v1::ListSecondsResponse& message) {
     page.seconds.push_back(std::move(second));
     page.digests.push_back(listed.digest());
   }
+  for (const v1::ChunkInfo& chunk : message.lost()) {
+    ASSIGN_OR_RETURN(ChunkInfo info, FromMessage(chunk));
+    page.lost.push_back(std::move(info));
+  }
   if (message.next_from() != 0) page.next_from = Epoch(message.next_from());
   page.partial = message.partial();
   for (const v1::Watermark& mark : message.watermarks()) {
@@ -227,11 +232,17 @@ StatusOr<std::vector<ClaimVerdict>> FromMessage(const v1::ClaimResponse& message
 
 NamedBucket FromMessage(const v1::Bucket& message) {
   const v1::BucketProperties& from = message.properties();
-  const BucketEdges edges{.shown = Epoch(message.edges().first_shown()),
-                          .stored = Epoch(message.edges().first_stored()),
-                          .whole = Epoch(message.edges().first_whole()),
-                          .ttl_seconds = from.ttl_seconds(),
-                          .removed_before = Epoch(message.removed_before())};
+  BucketEdges edges{.shown = Epoch(message.edges().first_shown()),
+                    .stored = Epoch(message.edges().first_stored()),
+                    .whole = Epoch(message.edges().first_whole()),
+                    .ttl_seconds = from.ttl_seconds(),
+                    .removed_before = Epoch(message.removed_before())};
+  for (const v1::Loss& loss : message.losses()) {
+    const bool is_known = loss.cause() > 0 && v1::LossCause_IsValid(loss.cause());
+    edges.losses.push_back(
+        {.seconds = {.first = Epoch(loss.from()), .limit = Epoch(loss.to())},
+         .cause = is_known ? static_cast<LossCause>(loss.cause()) : LossCause::kLostChunk});
+  }
   return {.name = message.name(),
           .properties = {.n_val = from.n_val(),
                          .w = from.w(),

@@ -153,6 +153,7 @@ StatusOr<ClusterState> WithoutBucket(const ClusterState& state, const std::strin
   next.bucket_generations.erase(name);
   next.ttl_changes.erase(name);
   next.removal_edges.erase(name);
+  next.losses.erase(name);
   for (auto& [user_name, user] : next.users.users) {
     if (user.grants.erase(name) > 0) next.users.changed = next.version;
   }

@@ -168,6 +168,7 @@ StatusOr<ChangePlan> MakePlan(const ClusterState& state, const PlanFacts& facts)
     if (change.kind == StagedChange::Kind::kReplace && is_dead)
       plan.given_up.push_back(change.node);
   }
+  plan.lossy_buckets = LossyBuckets(state, facts, plan);
   plan.risks = RisksOf(state, facts, plan);
   return plan;
 }

@@ -65,6 +65,7 @@ struct ChangePlan {
   // Members that are replaced and not alive. They can hand nothing off, so they are forgotten as
   // soon as their partitions have moved.
   std::vector<NodeId> given_up;
+  std::vector<std::string> lossy_buckets = {};  // with too few sources; only with accept_loss
 };
 
 // What a commit would do to `state`. A member that is alive and not staged for kRemove is a source
@@ -85,10 +86,15 @@ StatusOr<ClusterState> WithPlanSaved(const ClusterState& state, const ChangePlan
 
 // The version after `state` in which members are as MembersWhenCommitted says, partitions are two
 // each if a split was staged, and partitions whose homes shall change have targets. Nothing is
-// staged or planned any more. Nothing has moved: NextStep (ownership.h) does that.
-// ABORTED: no plan is saved, or another (the message names both), or the buckets' n_val have
+// staged or planned any more, and the plan's lossy buckets have a loss. Nothing has moved: NextStep
+// (ownership.h) does that. ABORTED: no plan is saved, or another (the message names both), or the
+// buckets' n_val have
 //   changed since. FAILED_PRECONDITION: partitions still move.
 StatusOr<ClusterState> WithPlanCommitted(const ClusterState& state, const Uuid& id);
+
+// Whether a node that is alive is being removed without a handoff. It may still take writes that
+// will be lost, so a loss cannot be dated yet (ring/state/losses.h).
+bool RemovesRunningNode(const ClusterState& state, const PlanFacts& facts);
 
 // The version after `state` with moves paused or resumed: nothing new starts; what has begun goes
 // on. FAILED_PRECONDITION: it is so already.

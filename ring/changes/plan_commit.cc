@@ -4,6 +4,7 @@
 #include "ring/changes/change_plan.h"
 #include "ring/changes/plan_risks.h"
 #include "ring/changes/rack_spread.h"
+#include "ring/state/losses.h"
 
 namespace carillon {
 namespace {
@@ -70,6 +71,7 @@ StatusOr<ClusterState> WithPlanSaved(const ClusterState& state, const ChangePlan
     next.staged.push_back({.kind = StagedChange::Kind::kWeight, .node = node, .weight = 0});
   }
   next.plan = SavedPlan{.id = id, .targets = plan.targets};
+  if (state.level >= kLevel9) next.plan->lossy_buckets = plan.lossy_buckets;
   return next;
 }
 
@@ -94,6 +96,9 @@ StatusOr<ClusterState> WithPlanCommitted(const ClusterState& state, const Uuid& 
     PartitionHomes& partition = next.placement[p];
     if (partition.homes != state.plan->targets[p]) partition.target = state.plan->targets[p];
     if (has_new_racks) partition.changed = next.version;
+  }
+  for (const std::string& bucket : state.plan->lossy_buckets) {
+    AddLoss(&next, bucket, {.cause = LossCause::kNodeGivenUp});
   }
   next.staged.clear();
   next.plan.reset();

@@ -179,6 +179,19 @@ Status CheckSources(const ClusterState& state, const PlanFacts& facts, const Cha
                             TextOf(shortages.front()));
 }
 
+bool RemovesRunningNode(const ClusterState& state, const PlanFacts& facts) {
+  return std::ranges::any_of(state.members, [&](const Member& member) {
+    return member.role == MemberRole::kLeaving && member.weight == 0 && IsAlive(facts, member.node);
+  });
+}
+
+std::vector<std::string> LossyBuckets(const ClusterState& state, const PlanFacts& facts,
+                                      const ChangePlan& plan) {
+  std::vector<std::string> buckets;
+  for (const Shortage& shortage : Shortages(state, facts, plan)) buckets.push_back(shortage.bucket);
+  return buckets;
+}
+
 std::vector<std::string> RisksOf(const ClusterState& state, const PlanFacts& facts,
                                  const ChangePlan& plan) {
   std::vector<std::string> risks;

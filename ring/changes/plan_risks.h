@@ -17,6 +17,10 @@ std::vector<PlacementMember> PlacementMembers(const std::vector<Member>& members
 // sources. OK if facts.accept_loss.
 Status CheckSources(const ClusterState& state, const PlanFacts& facts, const ChangePlan& plan);
 
+// The buckets of which some new home could not copy from enough sources.
+std::vector<std::string> LossyBuckets(const ClusterState& state, const PlanFacts& facts,
+                                      const ChangePlan& plan);
+
 // Sentences for people, without a full stop: what is not refused, but should be known.
 std::vector<std::string> RisksOf(const ClusterState& state, const PlanFacts& facts,
                                  const ChangePlan& plan);

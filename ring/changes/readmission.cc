@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/model/chunk_key.h"
 #include "ring/changes/plan_risks.h"
+#include "ring/state/losses.h"
 
 namespace carillon {
 namespace {
@@ -20,8 +21,8 @@ bool IsSuccession(const ClusterState& state, const StagedChange& change) {
          IsVacant(state, *state.FindMember(change.node));
 }
 
-// Whether the other replicas have all that the member's successor must copy.
-Status CheckOtherReplicas(const ClusterState& state, std::uint16_t member, const PlanFacts& facts) {
+// The moves by which the member's successor gets its partitions.
+ChangePlan MovesToSuccessor(const ClusterState& state, std::uint16_t member) {
   ChangePlan plan;
   for (std::size_t p = 0; p < state.placement.size(); ++p) {
     const HomeList& homes = state.placement[p].homes;
@@ -31,6 +32,12 @@ Status CheckOtherReplicas(const ClusterState& state, std::uint16_t member, const
     move.from = homes;
     move.gains = {member};
   }
+  return plan;
+}
+
+// Whether the other replicas have all that the member's successor must copy.
+Status CheckOtherReplicas(const ClusterState& state, const ChangePlan& plan,
+                          const PlanFacts& facts) {
   const Status enough = CheckSources(state, facts, plan);
   if (enough.ok()) return enough;
   return FailedPrecondition(
@@ -76,9 +83,13 @@ StatusOr<ClusterState> WithVacated(const ClusterState& state, const NodeId& node
     return FailedPrecondition("{} is staged to leave: run `carillon ring clear` first",
                               member.name);
   }
-  RETURN_IF_ERROR(CheckOtherReplicas(state, *index, facts));
+  const ChangePlan plan = MovesToSuccessor(state, *index);
+  RETURN_IF_ERROR(CheckOtherReplicas(state, plan, facts));
   ClusterState next = NextVersionOf(state, fmt::format("{} may join anew", member.name));
   next.members[*index].address.clear();
+  for (const std::string& bucket : LossyBuckets(state, facts, plan)) {
+    AddLoss(&next, bucket, {.cause = LossCause::kNodeGivenUp});
+  }
   return next;
 }
 

@@ -33,6 +33,8 @@ std::string_view VersionOfLevel(RingLevel level) {
       return "0.7";
     case kLevel8:
       return "0.8";
+    case kLevel9:
+      return "0.9";
     default:
       return "newer";
   }

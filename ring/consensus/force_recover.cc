@@ -4,6 +4,8 @@
 #include <optional>
 
 #include "ring/changes/rack_spread.h"
+#include "ring/placement/preference_list.h"
+#include "ring/state/losses.h"
 
 namespace carillon {
 namespace {
@@ -50,6 +52,18 @@ Indexes InTurn(const ClusterState& state, std::size_t first, std::size_t count) 
   return chosen;
 }
 
+// Whether, in some partition, as many replicas are gone as acknowledge a write of the bucket.
+bool MayLoseWrites(const ClusterState& state, const std::string& bucket, const NewIndexes& now) {
+  const BucketRules rules = RulesOf(state, bucket);
+  const ReplicaRule rule = rules.before.value_or(rules.now);
+  return std::ranges::any_of(state.placement, [&](const PartitionHomes& partition) {
+    const std::size_t replicas = std::min<std::size_t>(rule.n_val, partition.homes.size());
+    std::size_t gone = 0;
+    for (std::size_t i = 0; i < replicas; ++i) gone += now[partition.homes[i]] ? 0 : 1;
+    return gone >= std::min<std::size_t>(rule.w, replicas);
+  });
+}
+
 }  // namespace
 
 StatusOr<RecoveredState> ForceRecover(const ClusterState& state,
@@ -84,6 +98,10 @@ StatusOr<RecoveredState> ForceRecover(const ClusterState& state,
   if (next.settling) {
     next.settling->since = next.version;
     next.settling->ready.clear();
+  }
+  for (const auto& [name, bucket] : state.buckets) {
+    if (MayLoseWrites(state, name, now))
+      AddLoss(&next, name, {.cause = LossCause::kForcedRecovery});
   }
   next.racks = {};
   FollowRacks(state, &next);

@@ -7,7 +7,7 @@
 #include "ring/state/cluster_state.h"
 #include "ring/state/early_removal.h"
 
-// What the cluster state knows of a bucket's ttl. A missing bucket has no ttl. Pure.
+// What the cluster state knows of a bucket's ttl and losses. A missing bucket has no ttl. Pure.
 namespace carillon {
 
 // The ttl and its recorded changes, as if no change were missing. For decisions that need evidence
@@ -18,6 +18,8 @@ inline TtlPast RecordedTtlPast(const ClusterState& state, const std::string& buc
   const auto changes = state.ttl_changes.find(bucket);
   if (changes != state.ttl_changes.end()) past.changes = changes->second;
   past.removed_before = RemovalEdgeOf(state, bucket);
+  const auto losses = state.losses.find(bucket);
+  if (losses != state.losses.end()) past.losses = losses->second;
   return past;
 }
 

@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "base/ids.h"
 #include "base/model/bucket.h"
+#include "base/model/bucket_edges.h"
 #include "base/model/ttl_changes.h"
 #include "base/status.h"
 #include "ring/state/boot_id.h"
@@ -110,6 +111,7 @@ struct SavedPlan {
   Uuid id;
   // By partition of the ring as it will be; the homes it shall have. Indexes of today's members.
   std::vector<std::vector<std::uint16_t>> targets;
+  std::vector<std::string> lossy_buckets = {};  // get a loss at the commit; none before kLevel9
   friend bool operator==(const SavedPlan&, const SavedPlan&) = default;
 };
 
@@ -166,6 +168,8 @@ struct ClusterState {
   std::uint64_t ttls_known_since = 0;
   // By bucket and node: the edge of early removal (early_removal.h). Empty before kLevel8.
   std::map<std::string, std::map<NodeId, Epoch>> removal_edges = {};
+  // By bucket, which has at least one (losses.h). Empty before kLevel9.
+  std::map<std::string, std::vector<BucketLoss>> losses = {};
   std::vector<StagedChange> staged;
   std::optional<SavedPlan> plan;
   bool paused = false;  // moves go on no further

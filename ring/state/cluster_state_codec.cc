@@ -5,6 +5,7 @@
 #include "ring/changes/bucket_change.h"
 #include "ring/changes/user_change.h"
 #include "ring/state/cluster_state.h"
+#include "ring/state/losses.h"
 
 namespace carillon {
 namespace {
@@ -242,6 +243,42 @@ void TakeRemovalEdges(Reader* reader, ClusterState* state) {
   }
 }
 
+void PutLosses(Bytes* out, const ClusterState& state) {
+  PutVarint(out, state.losses.size());
+  for (const auto& [bucket, losses] : state.losses) {
+    PutString(out, bucket);
+    PutVarint(out, losses.size());
+    for (const BucketLoss& loss : losses) {
+      PutVarint(out, loss.seconds.first.value());
+      PutVarint(out, loss.seconds.limit.value());
+      PutVarint(out, static_cast<std::uint64_t>(loss.cause));
+      PutVarint(out, loss.is_closed ? 1 : 0);
+    }
+  }
+  if (!state.plan) return;
+  PutVarint(out, state.plan->lossy_buckets.size());
+  for (const std::string& bucket : state.plan->lossy_buckets) PutString(out, bucket);
+}
+
+void TakeLosses(Reader* reader, ClusterState* state) {
+  const std::uint64_t buckets = reader->Number(kMaxBuckets);
+  for (std::uint64_t i = 0; i < buckets && !reader->failed(); ++i) {
+    std::vector<BucketLoss>& losses = state->losses[reader->Text()];
+    for (std::uint64_t left = reader->Number(kMaxLossesOfBucket + 1); left > 0; --left) {
+      BucketLoss& loss = losses.emplace_back();
+      loss.seconds.first = Epoch(reader->Number(kMaxEpoch));
+      loss.seconds.limit = Epoch(reader->Number(kMaxEpoch));
+      loss.cause =
+          static_cast<LossCause>(reader->Number(static_cast<std::uint64_t>(LossCause::kLostChunk)));
+      loss.is_closed = reader->Number(1) == 1;
+    }
+  }
+  if (!state->plan) return;
+  for (std::uint64_t left = reader->Number(kMaxBuckets); left > 0 && !reader->failed(); --left) {
+    state->plan->lossy_buckets.push_back(reader->Text());
+  }
+}
+
 std::optional<SavedPlan> TakePlan(Reader* reader) {
   if (reader->Number(1) == 0) return std::nullopt;
   SavedPlan plan;
@@ -272,6 +309,7 @@ void PutTail(Bytes* out, const ClusterState& state, std::uint16_t format) {
   if (state.level >= kLevel5) PutTtlChanges(out, state.ttl_changes, state.level);
   if (state.level >= kLevel6) PutVarint(out, state.ttls_known_since);
   if (state.level >= kLevel8) PutRemovalEdges(out, state);
+  if (state.level >= kLevel9) PutLosses(out, state);
   if (format == kWithUsers) PutString(out, EncodeUserSection(state.users));
   if (state.level < kLevel7) return;
   for (const auto& [name, user] : state.users.users) {
@@ -292,6 +330,7 @@ Status TakeTail(Reader* reader, std::uint16_t format, ClusterState* state) {
   if (state->level >= kLevel5) state->ttl_changes = TakeTtlChanges(reader, state->level);
   if (state->level >= kLevel6) state->ttls_known_since = reader->Number(kMaxEpoch);
   if (state->level >= kLevel8) TakeRemovalEdges(reader, state);
+  if (state->level >= kLevel9) TakeLosses(reader, state);
   if (format == kWithUsers) {
     ASSIGN_OR_RETURN(state->users, DecodeUserSection(reader->Text()));
     if (state->users.changed.value() == 0)

@@ -181,6 +181,19 @@ Status CheckSteps(const ClusterState& state, const ClusterState& next) {
   return OkStatus();
 }
 
+Status CheckLosses(const ClusterState& state) {
+  const auto is_range = [](const BucketLoss& loss) {
+    return loss.seconds.first <= loss.seconds.limit;
+  };
+  for (const auto& [name, losses] : state.losses) {
+    if (state.level < kLevel9 || state.FindBucket(name) == nullptr || losses.empty() ||
+        !std::ranges::all_of(losses, is_range)) {
+      return InvalidArgument("the losses of bucket '{}' are invalid", name);
+    }
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Status Validate(const ClusterState& state) {
@@ -223,6 +236,7 @@ Status Validate(const ClusterState& state) {
       return InvalidArgument("bucket '{}' cannot have an edge of early removal", name);
     }
   }
+  RETURN_IF_ERROR(CheckLosses(state));
   if (state.placement.size() != state.partitions()) {
     return InvalidArgument("the cluster state has replicas for {} partitions, want {}",
                            state.placement.size(), state.partitions());

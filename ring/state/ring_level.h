@@ -51,8 +51,11 @@ inline constexpr RingLevel kLevel7 = 7;
 // Version 0.8 switches on what docs/FORMATS.md marks "from level 8".
 inline constexpr RingLevel kLevel8 = 8;
 
+// Version 0.9 switches on what docs/FORMATS.md marks "from level 9".
+inline constexpr RingLevel kLevel9 = 9;
+
 // The highest level that this program supports. It also works in a ring of any lower level.
-inline constexpr RingLevel kNewestLevel = kLevel8;
+inline constexpr RingLevel kNewestLevel = kLevel9;
 
 // The first version that knows a level, for people: "0.2". A level that this program does not
 // know: "newer"; kLevelUnknown: "?".

@@ -80,6 +80,8 @@ void StageChange(const AdminCall& call, const v1::StageChangeRequest& request,
                  v1::StageChangeResponse* response);
 void ReadmitMember(const AdminCall& call, const v1::ReadmitMemberRequest& request,
                    v1::ReadmitMemberResponse* response);
+void CloseLosses(const AdminCall& call, const v1::CloseLossesRequest& request,
+                 v1::CloseLossesResponse* response);
 void PlanChanges(const AdminCall& call, const v1::PlanChangesRequest& request,
                  v1::PlanChangesResponse* response);
 void FinishUpgrade(const AdminCall& call, const v1::FinishUpgradeRequest& request,

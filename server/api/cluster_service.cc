@@ -55,7 +55,7 @@ void ListBuckets(const AdminCall& call, const v1::ListBucketsRequest& /*request*
     bucket->mutable_edges()->set_first_shown(edges.shown.value());
     bucket->mutable_edges()->set_first_stored(edges.stored.value());
     bucket->mutable_edges()->set_first_whole(edges.whole.value());
-    bucket->set_removed_before(edges.removed_before.value());
+    LossesToProto(*state, name, bucket);
   }
   bool is_skewed = false;
   call.core->node()->Look([&](const Node& node) { is_skewed = node.clocks().is_skewed(); });

@@ -136,6 +136,7 @@ void ToProto(const SecondsAnswer& answer, bool omit_chunks, v1::ListSecondsRespo
       (*one->mutable_removed_crc32c())[ToString(key)] = crc->second;
     }
   }
+  for (const ChunkInfo& chunk : answer.lost) ToProto(chunk, message->add_lost());
   if (answer.next_from) message->set_next_from(answer.next_from->value());
   message->set_partial(answer.partial);
   for (const auto& [dc, epoch] : answer.watermarks) {

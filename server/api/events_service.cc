@@ -140,12 +140,14 @@ grpc::ServerUnaryReactor* EventsService::ListSeconds(grpc::CallbackServerContext
     if (!may.ok()) return call.Finish(may);
   }
   const RequestId id = node_->NewRequest();
-  ListSecondsInput input{.request = id,
-                         .bucket = request->bucket(),
-                         .range = RangeOf(request->from(), request->to()),
-                         .filter = FromProto(request->filter()),
-                         .max_chunks = request->max_chunks(),
-                         .allow_partial = request->allow_partial()};
+  ListSecondsInput input{
+      .request = id,
+      .bucket = request->bucket(),
+      .range = RangeOf(request->from(), request->to()),
+      .filter = FromProto(request->filter()),
+      .max_chunks = request->max_chunks(),
+      .allow_partial = request->allow_partial(),
+      .lost = request->separate_lost() ? LostChunks::kSeparated : LostChunks::kListed};
   node_->Ask(
       id, std::move(input),
       [call, request, response, is_choice](Answer answer) {

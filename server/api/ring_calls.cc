@@ -7,6 +7,7 @@
 #include "ring/changes/ring_upgrade.h"
 #include "ring/changes/staged_order.h"
 #include "ring/changes/staging.h"
+#include "ring/state/losses.h"
 #include "server/api/admin_call.h"
 #include "server/api/ring_codec.h"
 #include "server/node/node.h"
@@ -36,6 +37,15 @@ void ReadmitMember(const AdminCall& call, const v1::ReadmitMemberRequest& reques
   if (!member.ok()) return call.Finish(member.status());
   call.admin.Change([=](const ClusterState& state) { return WithVacated(state, *member, facts); },
                     call.FinishWithVersion(response));
+}
+
+void CloseLosses(const AdminCall& call, const v1::CloseLossesRequest& request,
+                 v1::CloseLossesResponse* response) {
+  const auto close = [bucket = request.bucket(), before = Epoch(request.before()),
+                      first_lost = Epoch(request.first_lost())](const ClusterState& state) {
+    return WithLossesClosed(state, bucket, before, first_lost);
+  };
+  call.admin.Change(close, call.FinishWithVersion(response));
 }
 
 void StageChange(const AdminCall& call, const v1::StageChangeRequest& request,

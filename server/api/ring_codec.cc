@@ -2,7 +2,7 @@
 
 #include "base/time/clock.h"
 #include "ring/changes/staged_order.h"
-#include "ring/state/early_removal.h"
+#include "ring/state/bucket_ttl.h"
 #include "server/api/codec.h"
 
 namespace carillon {
@@ -128,6 +128,18 @@ v1::ClusterProblem* AddEntryFor(const ProblemKind& kind, v1::ProblemList* list) 
 
 }  // namespace
 
+void LossesToProto(const ClusterState& state, const std::string& bucket, v1::Bucket* message) {
+  const TtlPast past = RecordedTtlPast(state, bucket);
+  message->set_removed_before(past.removed_before.value());
+  for (const BucketLoss& loss : past.losses) {
+    if (loss.is_closed) continue;
+    v1::Loss* const one = message->add_losses();
+    one->set_from(loss.seconds.first.value());
+    one->set_to(loss.seconds.limit.value());
+    one->set_cause(static_cast<v1::LossCause>(loss.cause));
+  }
+}
+
 void ToProto(const ClusterState& state, v1::GetClusterStateResponse* message) {
   message->set_cluster_uuid(ToString(state.cluster));
   message->set_version(state.version.value());
@@ -137,7 +149,7 @@ void ToProto(const ClusterState& state, v1::GetClusterStateResponse* message) {
   for (const auto& [name, properties] : state.buckets) {
     v1::Bucket* const bucket = message->add_buckets();
     ToProto(name, properties, bucket);
-    bucket->set_removed_before(RemovalEdgeOf(state, name).value());
+    LossesToProto(state, name, bucket);
   }
   for (const PartitionHomes& partition : state.placement) {
     ToProto(partition, message->add_placement());

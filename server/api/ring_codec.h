@@ -8,6 +8,7 @@
 // Between messages of carillon/v1 and the ring's plain data.
 namespace carillon {
 
+void LossesToProto(const ClusterState& state, const std::string& bucket, v1::Bucket* message);
 void ToProto(const ClusterState& state, v1::GetClusterStateResponse* message);
 void ToProto(const ClusterView& view, v1::GetClusterViewResponse* message);
 void ToProto(const ClusterProblems& problems, v1::ProblemList* message);

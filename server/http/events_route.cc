@@ -2,7 +2,9 @@
 
 #include <limits>
 
-#include "base/model/early_removal_warning.h"
+#include <fmt/ranges.h>
+
+#include "base/model/loss_warning.h"
 #include "query/events/expired_range.h"
 #include "query/functions/work_budget.h"
 #include "query/parser/log_definitions.h"
@@ -146,8 +148,8 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
       [node, clock = context.clock, bucket = order->range.bucket, range = order->range.range] {
         const SharedState current = node->state();
         if (!current) return std::string();
-        return EarlyRemovalWarning(bucket, EdgesOf(*current, bucket, WallSeconds(clock->WallNow())),
-                                   range);
+        const BucketEdges edges = EdgesOf(*current, bucket, WallSeconds(clock->WallNow()));
+        return fmt::format("{}", fmt::join(LossWarnings(bucket, edges, range), "; "));
       };
   if (const std::string warning = find_loss(); !warning.empty()) {
     response.headers.push_back(WarningHeader(warning));

@@ -19,7 +19,8 @@ ListSecondsInput ListInputOf(const std::string& bucket, const EpochRange& range,
                      .subtype = filter.subtype},
           .max_chunks = filter.max_chunks,
           .allow_partial = filter.allow_partial,
-          .with_hidden = filter.with_hidden};
+          .with_hidden = filter.with_hidden,
+          .lost = filter.lost};
 }
 
 GetChunksInput GetInputOf(const std::string& bucket, const std::vector<ChunkInfo>& chunks) {

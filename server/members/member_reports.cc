@@ -303,7 +303,7 @@ ClusterProblems MemberReports::WithOwnProblems(ClusterProblems of_others) {
     of_others.push_back(std::move(advice));
   }
   const std::uint64_t now = WallSeconds(core_->clock().WallNow());
-  for (ClusterProblem& advice : ProblemsOfEarlyRemoval(*core_->node()->state(), now)) {
+  for (ClusterProblem& advice : ProblemsOfBucketLosses(*core_->node()->state(), now)) {
     of_others.push_back(std::move(advice));
   }
   for (ClusterProblem& own : core_->OwnProblems()) {

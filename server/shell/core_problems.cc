@@ -4,9 +4,11 @@
 #include <map>
 #include <tuple>
 
+#include <fmt/ranges.h>
+
 #include "base/contains.h"
-#include "base/model/early_removal_warning.h"
 #include "base/model/epoch_set.h"
+#include "base/model/loss_warning.h"
 #include "base/model/problem_table.h"
 #include "base/text/units.h"
 #include "ring/report/cluster_problems.h"
@@ -79,16 +81,32 @@ ClusterProblems ProblemsOfBlockedPulls(const std::string& node,
 
 }  // namespace
 
-ClusterProblems ProblemsOfEarlyRemoval(const ClusterState& state, std::uint64_t now_seconds) {
+ClusterProblems ProblemsOfBucketLosses(const ClusterState& state, std::uint64_t now_seconds) {
   ClusterProblems problems;
-  for (const auto& [bucket, edges] : state.removal_edges) {
-    std::string text =
-        EarlyRemovalWarning(bucket, EdgesOf(state, bucket, now_seconds), kEveryEpoch);
-    if (text.empty()) continue;
-    problems.push_back({.kind = KnownKind("removed_early"),
-                        .buckets = {bucket},
-                        .text = std::move(text),
-                        .next = "add disk space, or shorten the ttl"});
+  std::vector<std::pair<BucketLoss, std::vector<std::string>>> recorded;  // with their buckets
+  for (const auto& [bucket, properties] : state.buckets) {
+    for (const BucketLoss& loss : EdgesOf(state, bucket, now_seconds).LossesIn(kEveryEpoch)) {
+      if (loss.cause == LossCause::kEarlyRemoval) {
+        problems.push_back({.kind = KnownKind("removed_early"),
+                            .buckets = {bucket},
+                            .text = DescribeLoss(bucket, loss),
+                            .next = "add disk space, or shorten the ttl"});
+        continue;
+      }
+      auto same =
+          std::ranges::find_if(recorded, [&](const auto& one) { return one.first == loss; });
+      if (same == recorded.end()) same = recorded.insert(same, {loss, {}});
+      same->second.push_back(bucket);
+    }
+  }
+  for (const auto& [loss, buckets] : recorded) {
+    problems.push_back(
+        {.kind = KnownKind("loss"),
+         .buckets = buckets,
+         .text = DescribeLoss(fmt::format("{}", fmt::join(buckets, ", ")), loss),
+         .next = fmt::format("put them back with `carillon restore`, `replicate`, or `load`, and "
+                             "then run `{}`",
+                             CommandToCloseLoss(fmt::format("{}", fmt::join(buckets, " "))))});
   }
   return problems;
 }

@@ -19,8 +19,8 @@ std::vector<DirectorySpace> SpaceOfDirectories(const std::vector<std::string>& d
 ClusterProblems ProblemsOfCore(const NodeLoop& loop, const Store& store,
                                const StoreOptions& options, const std::string& name);
 
-// One problem for each bucket whose ttl has not passed its edge of early removal. Every node knows
-// these problems, so they are not in the nodes' reports.
-ClusterProblems ProblemsOfEarlyRemoval(const ClusterState& state, std::uint64_t now_seconds);
+// One problem for each open loss that the ttl has not passed. Every node knows these problems, so
+// they are not in the nodes' reports.
+ClusterProblems ProblemsOfBucketLosses(const ClusterState& state, std::uint64_t now_seconds);
 
 }  // namespace carillon

@@ -506,6 +506,19 @@ void NodeLoop::Perform(Alarm effect) {
   LogError("{}", effect.text);
 }
 
+void NodeLoop::Perform(SuspectLoss effect) {
+  constexpr std::size_t kMost = 64;
+  const std::scoped_lock lock(suspected_mutex_);
+  if (suspected_losses_.size() < kMost) {
+    suspected_losses_.emplace(std::move(effect.bucket), effect.second);
+  }
+}
+
+std::set<std::pair<std::string, Epoch>> NodeLoop::TakeSuspectedLosses() {
+  const std::scoped_lock lock(suspected_mutex_);
+  return std::exchange(suspected_losses_, {});
+}
+
 void NodeLoop::Perform(Answer effect) {
   const auto asker = askers_.find(effect.request.value());
   if (asker == askers_.end()) return;

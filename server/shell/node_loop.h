@@ -124,6 +124,8 @@ class NodeLoop final : public PeerSink {
   SharedState state() const;
   NodeCounters counters() const;
   std::vector<Transfer> transfers() const;
+  // The buckets and seconds of the SuspectLoss effects since the last call; at most 64.
+  std::set<std::pair<std::string, Epoch>> TakeSuspectedLosses();
   // Runs `look` on the node, which does not change meanwhile. It must be quick.
   void Look(const std::function<void(const Node&)>& look) const;
   std::vector<std::pair<std::string, Epoch>> WatermarksOf(const std::string& bucket) const;
@@ -186,6 +188,7 @@ class NodeLoop final : public PeerSink {
   void Perform(SendGossip effect);
   void Perform(SetClock effect);
   void Perform(Alarm effect);
+  void Perform(SuspectLoss effect);
   void Perform(Answer effect);
   void Perform(StreamItem effect);
   void Perform(StreamEnd effect);
@@ -251,6 +254,9 @@ class NodeLoop final : public PeerSink {
   std::optional<Instant> tick_at_;
   bool timer_stop_ = false;
   std::thread timer_;
+
+  std::mutex suspected_mutex_;
+  std::set<std::pair<std::string, Epoch>> suspected_losses_;
 };
 
 }  // namespace carillon

@@ -1,37 +1,12 @@
 #include "server/shell/removal_announcer.h"
 
 #include <algorithm>
-#include <future>
-#include <memory>
 
 #include "base/model/system_buckets.h"
-#include "ring/consensus/ring_register.h"
 #include "ring/state/early_removal.h"
-#include "server/shell/node_loop.h"
+#include "server/shell/state_change.h"
 
 namespace carillon {
-namespace {
-
-constexpr Duration kAnnounceTimeout = std::chrono::seconds(2);
-
-// True: the change is made or needless, or the cluster's level has no edges.
-bool ChangeRemovalEdges(NodeLoop* node, const Clock& clock, const StateMaker& change) {
-  if (!change(*node->state()).ok()) return true;
-  const auto answer = std::make_shared<std::promise<StatusCode>>();
-  std::future<StatusCode> future = answer->get_future();
-  const RequestId request = node->NewRequest();
-  node->Ask(request,
-            RingChangeInput{.request = request,
-                            .expected = {},
-                            .change = change,
-                            .deadline = clock.Now() + kAnnounceTimeout},
-            [answer](const Answer& done) { answer->set_value(done.status.code()); });
-  if (future.wait_for(kAnnounceTimeout) != std::future_status::ready) return false;
-  const StatusCode code = future.get();
-  return code == StatusCode::kOk || code == StatusCode::kAlreadyExists;
-}
-
-}  // namespace
 
 RemovalAnnouncer::RemovalAnnouncer(const NodeId& self, const StoreOptions& store)
     : self_(self),
@@ -71,7 +46,7 @@ bool RemovalAnnouncer::Poll(NodeLoop* node) {
     AnnounceWaiting(node);
     return true;
   }
-  return !ChangeRemovalEdges(node, *clock_, [self = self_](const ClusterState& state) {
+  return !AwaitStateChange(node, *clock_, [self = self_](const ClusterState& state) {
     return WithoutRemovalEdges(state, self);
   });
 }
@@ -83,7 +58,7 @@ bool RemovalAnnouncer::AnnounceWaiting(NodeLoop* node) {
   lock.unlock();
   const bool is_done =
       edges.empty() ||
-      ChangeRemovalEdges(node, *clock_, [self = self_, edges, now](const ClusterState& state) {
+      AwaitStateChange(node, *clock_, [self = self_, edges, now](const ClusterState& state) {
         return WithRemovalEdges(state, self, edges, now);
       });
   lock.lock();

@@ -131,6 +131,12 @@ struct SetClock {
   bool holds = false;
   bool knows_time = true;  // false: nothing is removed as expired
 };
+// No node has returned a listed chunk of this second, and the bucket has no loss there. The shell
+// checks that, and records the loss (loss_recorder.h).
+struct SuspectLoss {
+  std::string bucket;
+  Epoch second;
+};
 // Something that people must know: logged, counted.
 struct Alarm {
   std::string text;
@@ -194,7 +200,7 @@ using Effect =
     std::variant<StoreChunk, StoreCommit, StoreClaims, StatChunks, ReadChunk, ScanSeconds,
                  ListDigests, ListEntries, ListClaims, ListHeld, MeasureHeld, ListRemovals,
                  DropPartition, RenumberStore, SaveRing, AskPeer, AnswerPeer, SendGossip, SetClock,
-                 Alarm, Answer, StreamItem, StreamEnd, ListHourDigests>;
+                 Alarm, Answer, StreamItem, StreamEnd, ListHourDigests, SuspectLoss>;
 using Effects = std::vector<Effect>;
 
 }  // namespace carillon

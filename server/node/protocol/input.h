@@ -100,6 +100,7 @@ struct ListSecondsInput {
   std::uint32_t max_chunks = 0;  // 0: kMaxListedChunks
   bool allow_partial = false;    // too few homes: what there is, not UNAVAILABLE
   bool with_hidden = false;      // also the seconds that a shortened ttl hides
+  LostChunks lost = LostChunks::kListed;
 };
 struct ListHoursInput {  // -> HoursAnswer
   RequestId request;

@@ -5,6 +5,7 @@
 #include "base/invariant.h"
 #include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
+#include "base/model/system_buckets.h"
 #include "ring/state/bucket_ttl.h"
 #include "server/node/protocol/candidates.h"
 #include "server/node/protocol/request_checks.h"
@@ -110,15 +111,25 @@ void OrderedReads::HandleMissing(Slot* slot, Outbox* out) {
   const Scene& scene = out->scene();
   const BucketProperties* const bucket = scene.state->FindBucket(slot->bucket);
   if (bucket == nullptr) return GiveUp(slot, false);
-  if (!slot->doubt.ok() || !slot->damage.ok() || !slot->mismatch.ok()) {
+  const ChunkKey& key = slot->place.key;
+  const BucketEdges edges =
+      EdgesOf(RecordedTtlPast(*scene.state, slot->bucket), scene.now_seconds());
+  const bool is_stored_badly = !slot->damage.ok() || !slot->mismatch.ok();
+  const bool may_be_lost =
+      slot->doubt.ok() && slot->expired == 0 && (slot->kind != Kind::kNamed || is_stored_badly);
+  if (may_be_lost && edges.ExcusesMissingChunkAt(key.epoch)) {
+    // Early removal and expiry leave no bad bytes behind.
+    if (!is_stored_badly || key.epoch >= edges.disputed) return GiveUp(slot, true);
+  } else if (may_be_lost && !edges.HasOpenLossAt(key.epoch) && key.epoch >= edges.ShownFor(1) &&
+             !IsSystemBucket(slot->bucket, *bucket)) {
+    out->Do(SuspectLoss{.bucket = slot->bucket, .second = key.epoch});
+  }
+  if (!slot->doubt.ok() || is_stored_badly) {
     // One of so many replicas has every acknowledged write.
     return GiveUp(slot, slot->expired > 0 && slot->expired + bucket->AcksWanted() > bucket->n_val);
   }
   if (slot->expired > 0 || slot->kind == Kind::kNamed) return GiveUp(slot, slot->expired > 0);
-  const ChunkKey& key = slot->place.key;
-  const BucketEdges edges =
-      EdgesOf(RecordedTtlPast(*scene.state, slot->bucket), scene.now_seconds());
-  if (key.epoch < std::max(edges.ShownFor(1), edges.disputed)) return GiveUp(slot, true);
+  if (key.epoch < edges.ShownFor(1)) return GiveUp(slot, true);
   if (key.epoch >= edges.whole) return GiveUp(slot, false);
   slot->listing = std::make_unique<ManifestReads>();
   slot->listing->Start(slot->bucket, {.first = key.epoch, .limit = Epoch(key.epoch.value() + 1)},

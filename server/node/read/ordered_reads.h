@@ -23,7 +23,8 @@ namespace carillon {
 // damaged or with other bytes, is sent it (read repair). A chunk that has expired since it was
 // listed is no loss: it is treated like one that was removed, and reported by ChunkHasExpired. This
 // class makes that decision for every reader. If a raise of the ttl leaves it open, the chunk's
-// second is listed again, and the chunk is lost only if it is still listed.
+// second is listed again, and the chunk is lost only if it is still listed. A lost chunk outside
+// the bucket's losses is reported (SuspectLoss), and one in a closed loss counts as expired.
 //
 // Pure. One owner at a time.
 class OrderedReads {

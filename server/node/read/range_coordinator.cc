@@ -127,12 +127,20 @@ void ListCoordinator::Conclude(Outbox* out) {
                 out);
 }
 
+// A chunk that is about to expire may be gone for that reason.
+bool ListCoordinator::SeparatesLostAt(Epoch epoch) const {
+  constexpr std::uint64_t kExpiresSoon = 60;  // seconds
+  if (input_.lost == LostChunks::kSought && epoch >= edges_.ShownFor(kExpiresSoon)) {
+    return true;
+  }
+  return input_.lost != LostChunks::kListed && edges_.HasOpenLossAt(epoch);
+}
+
 void ListCoordinator::CheckDisputed(SecondsAnswer answer, Outbox* out) {
-  const Epoch limit =
-      EdgesOf(*out->scene().state, input_.bucket, out->scene().now_seconds()).disputed;
+  edges_ = EdgesOf(*out->scene().state, input_.bucket, out->scene().now_seconds());
   std::vector<ChunkInfo> disputed;
   for (const Second& second : answer.seconds) {
-    if (second.epoch >= limit) break;
+    if (!edges_.ExcusesMissingChunkAt(second.epoch) && !SeparatesLostAt(second.epoch)) continue;
     disputed.insert(disputed.end(), second.chunks.begin(), second.chunks.end());
   }
   if (disputed.empty()) {
@@ -151,12 +159,19 @@ void ListCoordinator::HandleChecked(Outbox* out) {
   if (stats_.stale_ring()) {
     return out->scene().state->version <= page_.version() ? wait_.Begin(out) : Start(out);
   }
-  std::set<ChunkKey> expired;
+  std::set<ChunkKey> missing;
   for (std::size_t i = 0; i < stats_.chunks().size() && stats_.doubt().ok(); ++i) {
-    if (!stats_.IsFound(i) && !stats_.IsContested(i)) expired.insert(stats_.chunks()[i].key);
+    const ChunkInfo& chunk = stats_.chunks()[i];
+    const Epoch epoch = chunk.key.epoch;
+    const bool was_removed = std::ranges::any_of(  // since the list
+        stats_.Others(i), [](const StatRounds::Other& one) { return one.second.value_bytes == 0; });
+    if (stats_.IsFound(i) || was_removed) continue;
+    if (stats_.IsContested(i) && epoch < edges_.disputed) continue;  // nothing expires that way
+    missing.insert(chunk.key);
+    if (!edges_.ExcusesMissingChunkAt(epoch)) answer.lost.push_back(chunk);
   }
   for (Second& second : answer.seconds) {
-    std::erase_if(second.chunks, [&](const ChunkInfo& one) { return expired.contains(one.key); });
+    std::erase_if(second.chunks, [&](const ChunkInfo& one) { return missing.contains(one.key); });
   }
   std::erase_if(answer.seconds, [&](const Second& second) {
     return second.chunks.empty() && std::ranges::none_of(answer.removed, [&](const ChunkKey& key) {

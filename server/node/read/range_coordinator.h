@@ -3,6 +3,7 @@
 #include <deque>
 #include <optional>
 
+#include "base/model/bucket_edges.h"
 #include "server/node/protocol/input.h"
 #include "server/node/protocol/outbox.h"
 #include "server/node/protocol/state_wait.h"
@@ -12,8 +13,9 @@
 
 namespace carillon {
 
-// Answers one page of manifests: scan, filter, mark what is complete. In the seconds before
-// BucketEdges::disputed, it leaves out the entries whose chunks no node stores. Pure.
+// Answers one page of manifests: scan, filter, mark what is complete. Where chunks may be missing
+// (BucketEdges::ExcusesMissingChunkAt, LostChunks), it looks for each, and takes those that no node
+// stores out of their seconds. Pure.
 class ListCoordinator {
  public:
   explicit ListCoordinator(ListSecondsInput input);
@@ -27,12 +29,14 @@ class ListCoordinator {
  private:
   void Fail(Status status, Outbox* out);
   void Conclude(Outbox* out);
+  bool SeparatesLostAt(Epoch epoch) const;
   void CheckDisputed(SecondsAnswer answer, Outbox* out);
   void HandleChecked(Outbox* out);
 
   ListSecondsInput input_;
   PageReads page_;
   std::optional<SecondsAnswer> unchecked_;  // while `stats_` looks for its disputed chunks
+  BucketEdges edges_;                       // when that began
   StatRounds stats_;
   StateWait wait_;
   bool done_ = false;

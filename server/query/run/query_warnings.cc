@@ -7,8 +7,8 @@
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
-#include "base/model/early_removal_warning.h"
 #include "base/model/event_name.h"
+#include "base/model/loss_warning.h"
 #include "query/events/division_check.h"
 #include "query/events/expired_range.h"
 #include "query/events/field_check.h"
@@ -154,11 +154,10 @@ void WarnOfExpiredRange(QueryState* state) {
                                    "a backup (carillon sql --backup)");
 }
 
-void WarnOfEarlyRemoval(QueryState* state) {
+void WarnOfLosses(QueryState* state) {
   for (const std::string* name : {&state->source->bucket, &state->source->view}) {
-    const std::string warning =
-        EarlyRemovalWarning(*name, state->store->Edges(*name), state->SecondsToRead());
-    if (!warning.empty()) state->answer.warnings.push_back(warning);
+    std::ranges::move(LossWarnings(*name, state->store->Edges(*name), state->SecondsToRead()),
+                      std::back_inserter(state->answer.warnings));
   }
 }
 
@@ -169,7 +168,7 @@ void AddQueryWarnings(const sql::Query& query, QueryState* state) {
   WithdrawNeedlessWarnings(state);
   if (state->request->warns_of_expiry) {
     WarnOfExpiredRange(state);
-    WarnOfEarlyRemoval(state);
+    WarnOfLosses(state);
   }
   if (state->undecodable > 0) {
     state->answer.warnings.push_back(fmt::format(

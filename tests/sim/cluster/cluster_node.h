@@ -106,6 +106,7 @@ class ClusterNode {
   void Do(SendGossip effect);
   void Do(SetClock effect);
   void Do(Alarm effect);
+  void Do(const SuspectLoss& /*effect*/) {}  // the checkers judge the read itself
   void Do(Answer effect);
   void Do(StreamItem effect);
   void Do(StreamEnd effect);

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "base/model/early_removal_warning.h"
 #include "base/model/epoch_set.h"
+#include "base/model/loss_warning.h"
 #include "ring/changes/bucket_change.h"
 #include "ring/changes/ring_upgrade.h"
 #include "ring/state/bucket_ttl.h"

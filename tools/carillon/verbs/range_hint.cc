@@ -1,6 +1,6 @@
 #include "tools/carillon/verbs/range_hint.h"
 
-#include "base/model/early_removal_warning.h"
+#include "base/model/loss_warning.h"
 #include "base/text/units.h"
 #include "query/events/expired_range.h"
 #include "tools/load/time_text.h"
@@ -29,8 +29,9 @@ void WarnOfExpiredStart(Session* session, EpochRange range) {
   if (!bucket.ok() || range.limit < bucket->EdgesOrUnknown(now).ShownFor(1)) return;
   const std::string warning = ExpiredRangeWarning(bucket->name, bucket->properties, range, now);
   if (!warning.empty()) PrintWarning(warning);
-  const std::string removed = EarlyRemovalWarning(bucket->name, bucket->EdgesOrUnknown(now), range);
-  if (!removed.empty()) PrintWarning(removed);
+  for (const std::string& loss : LossWarnings(bucket->name, bucket->EdgesOrUnknown(now), range)) {
+    PrintWarning(loss);
+  }
 }
 
 }  // namespace carillon

@@ -2,6 +2,7 @@
 
 #include "base/model/chunk_info.h"
 #include "base/text/json_writer.h"
+#include "storage/accepted_loss.h"
 #include "storage/offline_store.h"
 #include "storage/rocksdb_key_value.h"
 #include "storage/segment_reader.h"
@@ -131,6 +132,7 @@ Outcome RunLosses(Session* session, const std::vector<std::string>& directories,
   if (losses.empty()) {
     if (!session->json()) RETURN_IF_ERROR(session->out().Write("nothing is lost\n"));
   } else if (accept && yes) {
+    RETURN_IF_ERROR(NoteAcceptedLoss(MachineFileSystem(), directories.front(), losses));
     RETURN_IF_ERROR(store->AcceptLosses());
   } else if (accept) {
     PrintError("nothing was changed: add --yes to accept the losses permanently");
