@@ -47,6 +47,7 @@ StatusOr<BatchAnswer> GroupMember::Ask(BatchOrder order) {
   if (answer.ok() && answer->lease > Duration(0)) {
     const std::lock_guard lock(mutex_);
     lease_ = answer->lease;
+    loss_ = answer->status.loss;
   }
   return answer;
 }
@@ -62,7 +63,18 @@ StatusOr<std::optional<TakenBatch>> GroupMember::Next(Duration wait) {
 }
 
 Status GroupMember::Finish(const TakenBatch& batch, std::string result) {
-  const StatusOr<BatchAnswer> answer = Ask({.done = {{batch.id, std::move(result)}}});
+  return Finish(batch, std::move(result), {});
+}
+
+std::string GroupMember::TakeLossWarning() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(told_loss_, loss_) == loss_ ? "" : loss_;
+}
+
+Status GroupMember::Finish(const TakenBatch& batch, std::string result,
+                           std::vector<ChunkKey> lost_chunks) {
+  const StatusOr<BatchAnswer> answer =
+      Ask({.done = {{batch.id, std::move(result)}}, .lost_chunks = std::move(lost_chunks)});
   if (!answer.ok()) return answer.status();
   const std::lock_guard lock(mutex_);
   held_.erase(batch.id);

@@ -83,11 +83,23 @@ void Follower::AddPending(EpochSet changed) {
 }
 
 // Before new changes are added: a comparison of tokens adds whole hours, with or without events.
-void Follower::NoteMissedSeconds() {
-  const std::optional<std::uint64_t> oldest = sink_->BacklogOf(state_->pending).undelivered;
-  const std::optional<BucketProperties> bucket =
-      oldest ? store_->FindBucket(spec_.bucket) : std::nullopt;
-  if (oldest && bucket) missed_.Observe(Epoch(*oldest), bucket->ttl_seconds, store_->NowSeconds());
+// Returns Sink::Turn::loss.
+std::string Follower::NoteMissedSeconds() {
+  const Sink::Backlog backlog = sink_->BacklogOf(state_->pending);
+  if (spec_.bucket.empty() || (!backlog.undelivered && !backlog.position)) return "";
+  const BucketEdges edges = store_->Edges(spec_.bucket);
+  const std::uint64_t now = store_->NowSeconds();
+  if (backlog.undelivered) missed_.Observe(Epoch(*backlog.undelivered), edges.ttl_seconds, now);
+  // A loss can take whole seconds, which then are not pending.
+  const EpochRange ahead = EpochsFrom(
+      std::min({backlog.undelivered.value_or(now), backlog.position.value_or(now), now}), now + 1);
+  for (const BucketLoss& loss : edges.LossesIn(ahead)) {
+    lost_.Add({.first = std::max(loss.seconds.first, ahead.first),
+               .limit = std::min(loss.seconds.limit, ahead.limit)},
+              now);
+  }
+  const std::optional<EpochRange> lost = lost_.Recent(now);
+  return lost ? DescribePassedLoss(spec_.name, spec_.bucket, edges, *lost) : "";
 }
 
 Status Follower::CompareTokens() {
@@ -114,7 +126,7 @@ StatusOr<Duration> Follower::RunTurn(const Subscription::Inbox& inbox, std::uint
     Unload(loaded);
     return loaded;
   }
-  NoteMissedSeconds();
+  std::string loss = NoteMissedSeconds();
   EpochSet changed = inbox.changed;
   if (mutations_.ignores_late) changed.Erase(EpochsFrom(0, known_until - kHourSeconds));
   AddPending(std::move(changed));
@@ -122,7 +134,8 @@ StatusOr<Duration> Follower::RunTurn(const Subscription::Inbox& inbox, std::uint
   const Status trouble = state_->has_gap && !spec_.bucket.empty() ? CompareTokens() : OkStatus();
   StatusOr<Duration> next = sink_->Follow({.pending = &state_->pending,
                                            .known_until = trouble.ok() ? known_until : 0,
-                                           .trouble = trouble});
+                                           .trouble = trouble,
+                                           .loss = std::move(loss)});
   if (next.ok() && !trouble.ok()) return trouble;
   if (next.ok()) {
     const StatusOr<Duration> look_after = UpdateCheckpoint(peek);

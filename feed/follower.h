@@ -72,6 +72,8 @@ class Follower {
   }
   // The seconds that expired before the sink delivered them, while this node ran the follower.
   MissedSeconds& missed() { return missed_; }
+  // The seconds of the bucket's losses that the sink had yet to deliver when it learned of them.
+  MissedSeconds& lost() { return lost_; }
   // Stops the follower on this node; no other call may follow. `why` is passed to its Sink. With
   // `is_kept`, the follower continues on another node, so its progress is stored first.
   void Close(const Status& why, bool is_kept);
@@ -82,7 +84,7 @@ class Follower {
   Status Load();
   Status Prepare();
   void Unload(const Status& why);
-  void NoteMissedSeconds();
+  std::string NoteMissedSeconds();
   Status CompareTokens();
   void AddPending(EpochSet changed);
   StatusOr<Duration> UpdateCheckpoint(const PeekInbox& peek);
@@ -107,6 +109,7 @@ class Follower {
   };
   std::optional<Loaded> state_;
   MissedSeconds missed_;
+  MissedSeconds lost_;
 };
 
 }  // namespace carillon

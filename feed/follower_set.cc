@@ -118,6 +118,9 @@ std::vector<FollowerStatus> FollowerSet::Statuses() {
                         .firing = entry->backlog.firing,
                         .missed = entry->missed.Recent(now_seconds),
                         .waiting_for = now - entry->turn_since.value_or(now)});
+    if (const auto lost = entry->lost.Recent(now_seconds)) {
+      statuses.back().loss = DescribePassedLoss(name, bucket, store_->Edges(bucket), *lost);
+    }
     if (const auto& lease = entry->backlog.oldest_lease; lease && lease->until > now) {
       statuses.back().waiting_for = now - lease->since;
       statuses.back().consumer = lease->member;
@@ -153,8 +156,15 @@ void FollowerSet::RunTurn(const SharedEntry& entry) {
     const FollowerSpec& spec = entry->follower->spec();
     LogWarning("{}", DescribeMissed(spec.name, spec.bucket, *missed));
   }
+  if (const auto lost = entry->follower->lost().TakeReport(store_->NowSeconds())) {
+    const FollowerSpec& spec = entry->follower->spec();
+    const std::string text =
+        DescribePassedLoss(spec.name, spec.bucket, store_->Edges(spec.bucket), *lost);
+    if (!text.empty()) LogWarning("{}", text);
+  }
   lock.lock();
   entry->turn_since.reset();
+  entry->lost = entry->follower->lost();
   entry->missed = entry->follower->missed();
   // A follower that cannot load has at least the work that it had.
   if (backlog || next.ok()) entry->backlog = std::move(backlog).value_or(Sink::Backlog());

@@ -24,6 +24,7 @@ struct FollowerStatus {
   std::optional<EpochRange> missed = {};     // as of MissedSeconds::Recent
   Duration waiting_for{0};                   // the end of its running turn, or of its oldest batch
   std::string consumer = {};                 // that has this batch
+  std::string loss = {};                     // as of Sink::Turn
 };
 inline constexpr std::uint64_t kFollowerLagSeconds = 15 * 60;
 
@@ -73,6 +74,7 @@ class FollowerSet {
     bool is_failing = false;
     Sink::Backlog backlog;
     MissedSeconds missed;  // a copy of the follower's, as of its last turn
+    MissedSeconds lost = {};
     std::optional<Instant> turn_since;
     std::optional<Instant> trouble_since;
     std::optional<Instant> lagging_since;

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/model/bucket_edges.h"
+#include "base/model/loss_warning.h"
 #include "base/time/clock.h"
 #include "base/time/event_time.h"
 
@@ -50,6 +50,18 @@ std::string DescribeMissed(std::string_view who, std::string_view bucket, const 
   };
   return fmt::format("{} fell behind the ttl of bucket {}, and missed the events between {} and {}",
                      who, bucket, text(range.first), text(range.limit));
+}
+
+std::string DescribePassedLoss(std::string_view who, std::string_view bucket,
+                               const BucketEdges& edges, const EpochRange& range) {
+  std::string text;
+  for (BucketLoss loss : edges.LossesIn(range)) {
+    loss.seconds = {.first = std::max(loss.seconds.first, range.first),
+                    .limit = std::min(loss.seconds.limit, range.limit)};
+    text += (text.empty() ? fmt::format("{} has passed a loss: ", who) : "; ") +
+            DescribeLoss(bucket, loss);
+  }
+  return text;
 }
 
 }  // namespace carillon

@@ -6,10 +6,11 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "base/model/bucket_edges.h"
 
 namespace carillon {
 
-// Collects the seconds that left a bucket's ttl before a follower handled them, and decides when
+// Collects the seconds that expired or were lost before a follower handled them, and decides when
 // to report them. The first miss is reported at once. While the follower keeps missing seconds, the
 // pause between two reports doubles, up to an hour. `now` is a second of the wall clock.
 // Pure. One caller at a time.
@@ -39,5 +40,9 @@ class MissedSeconds {
 
 // "WHO fell behind the ttl of bucket B, and missed the events between FIRST and LIMIT".
 std::string DescribeMissed(std::string_view who, std::string_view bucket, const EpochRange& range);
+
+// "WHO has passed a loss: " and the bucket's open losses, cut to `range`. Empty: it has none.
+std::string DescribePassedLoss(std::string_view who, std::string_view bucket,
+                               const BucketEdges& edges, const EpochRange& range);
 
 }  // namespace carillon

@@ -43,6 +43,7 @@ class Sink {
     // in `pending`. 0: not known, because of the error in `trouble`.
     std::uint64_t known_until = 0;
     Status trouble;
+    std::string loss = {};  // a warning, if a loss may have taken events before the sink had them
   };
 
   // Describes the work that the sink has left unfinished after a call of Follow.
@@ -53,6 +54,7 @@ class Sink {
     // Of a hook or a group: the oldest second with events that it has not delivered yet.
     std::optional<std::uint64_t> undelivered = {};
     std::optional<BatchLeases::Lease> oldest_lease = {};  // of a group
+    std::optional<std::uint64_t> position = {};  // of a hook or a group: the next new second
   };
 
   virtual ~Sink() = default;

@@ -13,6 +13,8 @@ std::string TextOfLossEdge(Epoch epoch) {
   return TextOfTime(static_cast<std::int64_t>(epoch.value()) * 1'000'000);
 }
 
+}  // namespace
+
 std::string_view TextOfLossCause(LossCause cause) {
   switch (cause) {
     case LossCause::kEarlyRemoval:
@@ -28,8 +30,6 @@ std::string_view TextOfLossCause(LossCause cause) {
   }
   return "the cluster has recorded a loss";
 }
-
-}  // namespace
 
 std::string DescribeLoss(std::string_view bucket, const BucketLoss& loss) {
   std::string seconds;

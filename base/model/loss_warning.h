@@ -9,6 +9,9 @@
 // How every interface words a bucket's losses. Pure.
 namespace carillon {
 
+// "a node was given up with --accept-loss", and so on.
+std::string_view TextOfLossCause(LossCause cause);
+
 // "events of BUCKET before TIME may be missing: CAUSE".
 std::string DescribeLoss(std::string_view bucket, const BucketLoss& loss);
 

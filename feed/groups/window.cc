@@ -258,6 +258,15 @@ void GroupWindow::RepeatRemainders(const BatchId& id) {
   if (!remainders.empty()) NewBatch(true)->chunks = std::move(remainders);
 }
 
+void GroupWindow::ForgetLost(const BatchId& id, const std::set<std::string>& keys) {
+  if (id.number == 0) return;
+  // A later batch may have the remainder that the consumer was given in place of a chunk.
+  for (std::size_t i = id.number - 1; i < batches_.size(); ++i) {
+    if (i + 1 != id.number && batches_[i].removed.empty()) continue;
+    std::erase_if(batches_[i].chunks, [&](const std::string& key) { return keys.contains(key); });
+  }
+}
+
 std::optional<EpochRange> GroupWindow::SecondsOf(const BatchId& id) const {
   if (id.number == 0) return std::nullopt;
   const GroupBatch& batch = batches_[id.number - 1];

@@ -89,6 +89,10 @@ class GroupWindow {
   // of earlier ones.
   std::optional<EpochRange> SecondsOf(const BatchId& id) const;
 
+  // Takes `keys` out of the open batch `id`: its consumer has skipped them, because they are lost.
+  // A refill makes them new chunks again.
+  void ForgetLost(const BatchId& id, const std::set<std::string>& keys);
+
   // The oldest second in the batches whose events no consumer has finished yet.
   std::optional<Epoch> OldestUndelivered() const;
 

@@ -54,7 +54,9 @@ StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionReques
                      {.dc = filter.dc.value_or(""),
                       .type = filter.type.value_or(""),
                       .subtype = filter.subtype,
-                      .with_hidden = ReachesHiddenEvents(*store, request)}));
+                      .with_hidden = ReachesHiddenEvents(*store, request),
+                      // A lost chunk can be removed whole, so that no refill brings it back.
+                      .lost = request.where ? LostChunks::kSeparated : LostChunks::kListed}));
   for (Second& second : page.seconds) {
     std::erase_if(second.chunks, [&](const ChunkInfo& chunk) {
       return filter.cell && chunk.key.cell != *filter.cell;

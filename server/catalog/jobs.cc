@@ -6,6 +6,7 @@
 
 #include "base/chunk/dictionary.h"
 #include "base/model/event_name.h"
+#include "base/model/loss_warning.h"
 #include "base/model/system_buckets.h"
 #include "feed/dictionaries.h"
 #include "feed/groups/group.h"
@@ -105,6 +106,11 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(CatalogHost* host,
     warnings.emplace_back(
         "chunks whose manifests were removed early (watermark_free_percent) stay on the disks "
         "until their segments are removed");
+  }
+  for (const BucketLoss& loss : edges.LossesIn(request.range)) {
+    if (loss.cause == LossCause::kEarlyRemoval) continue;
+    warnings.push_back(DescribeLoss(request.bucket, loss) +
+                       "; the deletion passes what is missing, so repeat it after a refill");
   }
   const Epoch whole = edges.whole;
   const bool has_expired =

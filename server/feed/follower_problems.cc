@@ -37,6 +37,13 @@ ClusterProblems ProblemsOfFollowers(const std::string& node,
                           .text = DescribeMissed(who, follower.bucket, *follower.missed),
                           .next = next});
     }
+    if (!follower.loss.empty()) {
+      problems.push_back({.kind = KnownKind("follower_missed"),
+                          .node = node,
+                          .buckets = {follower.bucket},
+                          .text = follower.loss,
+                          .next = next});
+    }
     const bool fails = KeepsFailing(follower);
     if (!fails && follower.lagging_for < kFollowerLagsFor) continue;
     const std::string what =

@@ -118,6 +118,18 @@ Status GroupSink::Finish(const v1::TakeBatchesRequest& request, const v1::DoneBa
     RETURN_IF_ERROR(Compare(*range).status());
     if (!mutations_.skips_remainders) held->window.RepeatRemainders(*id);
   }
+  if (!request.lost_chunks().empty() && held->window.IsOpen(group_, *id)) {
+    // A refill may have put them back since the member looked. Outside a recorded loss, a new
+    // comparison would hand them out again in any case.
+    const BucketEdges edges = store_->Edges(group_.bucket);
+    for (const std::string& text : request.lost_chunks()) {
+      const StatusOr<ChunkKey> key = ParseChunkKey(text);
+      if (!key.ok() || !edges.HasOpenLossAt(key->epoch)) continue;
+      if (group_.WindowOf(key->epoch.value()) != id->window) continue;
+      postponed_.Add(EpochsFrom(key->epoch.value(), key->epoch.value() + 1));
+    }
+    held->window.ForgetLost(*id, {request.lost_chunks().begin(), request.lost_chunks().end()});
+  }
   if (held->window.Finish(*id, done.result())) {
     held->is_changed = true;
     retries_.HandleDone(*id);
@@ -278,6 +290,7 @@ void GroupSink::FillBatch(const BatchId& id, v1::Reading reading, v1::Batch* bat
 
 void GroupSink::FillStatus(v1::GroupStatus* status) const {
   status->set_bucket(group_.bucket);
+  status->set_loss(loss_);
   status->set_position(end_ == Group::kNever ? 0 : end_);
   const Instant now = store_->clock().Now();
   std::uint64_t bytes = 0;

@@ -189,6 +189,7 @@ Sink::Backlog GroupSink::BacklogOf(const EpochSet& pending) const {
   }
   if (backlog.since && group_.files)
     backlog.since = group_.WindowOf(*backlog.since) + group_.window;
+  backlog.position = end_;
   const auto unbatched = pending.FirstIn(EpochsFrom(std::min(end_, kMaxEpoch), kMaxEpoch));
   if (unbatched) backlog.undelivered = unbatched->first.value();
   for (auto held = open; held != windows_.end(); ++held) {
@@ -207,6 +208,7 @@ StatusOr<Duration> GroupSink::Follow(const Turn& turn) {
   if (!more.ok() && turn.trouble.ok() && trouble_.empty()) {
     LogWarning("group {}: {}", group_.name, ToString(more.status()));
   }
+  loss_ = turn.loss;
   trouble_ = more.ok() ? "" : Message(more.status());
   const std::size_t open = OpenBatches();
   const bool was_full = IsFull();
@@ -371,6 +373,10 @@ StatusOr<GroupSink::ListedWindows> GroupSink::ListWindows(const EpochRange& rang
         windows[group_.WindowOf(second.epoch.value())].chunks.push_back(chunk);
       }
     }
+    for (const ChunkInfo& chunk : page->lost) {
+      if (!group_.types.empty() && !IsInNameList(chunk.key.type, group_.types)) continue;
+      windows[group_.WindowOf(chunk.key.epoch.value())].lost.push_back(chunk);
+    }
     for (const ChunkKey& key : page->removed) {
       windows[group_.WindowOf(key.epoch.value())].removed.push_back(key);
     }
@@ -407,7 +413,16 @@ Status GroupSink::CompareWindow(Held* held, Epoch limit, const Listed& listed) {
   const bool may_wait = group_.files && ranges_done_.empty();
   std::optional<GroupWindow> before;
   if (may_wait) before = held->window;
-  if (!held->window.Compare(group_, limit, listed.chunks, listed.removed, on_time)) return Save();
+  // A consumer gets the key of a lost chunk once, in its turn, so that it can name what it lacks.
+  std::vector<ChunkInfo> with_lost;
+  const auto by_time = [](const ChunkInfo& one) { return one.key.epoch; };
+  const auto first_lost = std::ranges::lower_bound(listed.lost, on_time, {}, by_time);
+  if (first_lost != listed.lost.end()) {
+    std::ranges::merge(listed.chunks.begin(), listed.chunks.end(), first_lost, listed.lost.end(),
+                       std::back_inserter(with_lost), {}, by_time, by_time);
+  }
+  const std::vector<ChunkInfo>& chunks = with_lost.empty() ? listed.chunks : with_lost;
+  if (!held->window.Compare(group_, limit, chunks, listed.removed, on_time)) return Save();
   if (before) {
     const std::uint64_t start = group_.WindowOf(limit.value() - 1);
     const LateFiles::Change change{

@@ -62,6 +62,7 @@ class GroupSink final : public Sink {
   struct Listed {  // of a window
     std::vector<ChunkInfo> chunks;
     std::vector<ChunkKey> removed;
+    std::vector<ChunkInfo> lost;
   };
   struct ListedWindows {
     std::map<std::uint64_t, Listed> windows;  // by their first second
@@ -134,6 +135,7 @@ class GroupSink final : public Sink {
   std::string last_failure_;  // the error of the last consumer that gave a batch back
   std::vector<Waiting> waiting_;
   std::string trouble_;
+  std::string loss_;  // of the last Turn
 
   std::mutex mutex_;  // guards what follows
   std::vector<GroupCall> calls_;

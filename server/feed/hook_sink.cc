@@ -151,6 +151,7 @@ Sink::Backlog HookSink::BacklogOf(const EpochSet& pending) const {
   Backlog backlog = Sink::BacklogOf(pending);
   const std::optional<EpochRange> next = pending.FirstIn(EpochsFrom(state_.end, kMaxEpoch));
   if (next) backlog.undelivered = next->first.value();
+  backlog.position = state_.end;
   if (state_.was_failing) backlog.undelivered = state_.end;
   // A second that has failed can expire, and then no delivery clears its error.
   if (state_.failed) backlog.trouble = state_.trouble;
@@ -258,6 +259,9 @@ StatusOr<Epoch> HookSink::Deliver(const Work& work, Instant until) {
       if (hook_.Wants(chunk.key)) seconds[second.epoch.value()].chunks.push_back(chunk);
     }
   }
+  for (const ChunkInfo& chunk : page->lost) {
+    if (hook_.Wants(chunk.key)) seconds[chunk.key.epoch.value()].lost.push_back(chunk);
+  }
   for (const auto& [epoch, listed] : seconds) {
     ASSIGN_OR_RETURN(const bool is_over, DeliverIfNeeded(epoch, listed, work.reason));
     if (!is_over) {
@@ -283,7 +287,9 @@ StatusOr<bool> HookSink::DeliverIfNeeded(std::uint64_t epoch, const Listed& list
   // With the removals: a deletion may undo a change whose delivery was never recorded.
   const std::uint64_t revision = RevisionOf(chunks) + RevisionOf(listed.removals);
   ASSIGN_OR_RETURN(Hour* const hour, HourOf(epoch));
-  const bool is_delivered = hour->delivered.Has(epoch, revision);
+  // A loss is no deletion: the program's result of the whole second stands.
+  const bool is_delivered = hour->delivered.Has(epoch, revision) ||
+                            hour->delivered.Has(epoch, revision + RevisionOf(listed.lost));
   const auto refused = hour->refused.find(epoch);
   const bool waits = refused != hour->refused.end() && refused->second == revision;
   if (reason == Reason::kChange && (is_delivered || waits)) return true;
@@ -292,9 +298,9 @@ StatusOr<bool> HookSink::DeliverIfNeeded(std::uint64_t epoch, const Listed& list
   if (chunks.empty() && !is_delivered) RETURN_IF_ERROR(RemoveHookResult(store_, hook_, epoch));
   const bool may_have_had =
       hour->delivered.Knows(epoch) || (reason == Reason::kChange && !state_.is_first_owner);
-  if (chunks.empty() && !may_have_had) return true;
+  if (chunks.empty() && listed.lost.empty() && !may_have_had) return true;
   if (reason == Reason::kPostponed && !hour->delivered.put_off().contains(epoch)) return true;
-  ASSIGN_OR_RETURN(const HookAnswer answer, PostSecond(epoch, chunks, reason));
+  ASSIGN_OR_RETURN(const HookAnswer answer, PostSecond(epoch, listed, reason));
   hour->is_changed = true;
   state_.trouble = answer.trouble;
   if (answer.kind == HookAnswer::Kind::kDone) {
@@ -325,8 +331,9 @@ StatusOr<bool> HookSink::DeliverIfNeeded(std::uint64_t epoch, const Listed& list
 }
 
 // Stores the answer, too.
-StatusOr<HookAnswer> HookSink::PostSecond(std::uint64_t epoch, const std::vector<ChunkInfo>& chunks,
+StatusOr<HookAnswer> HookSink::PostSecond(std::uint64_t epoch, const Listed& listed,
                                           Reason reason) {
+  const std::vector<ChunkInfo>& chunks = listed.chunks;
   ASSIGN_OR_RETURN(const Bytes body, BodyOf(chunks));
   std::string query = fmt::format("epoch={}", epoch);
   if (reason == Reason::kReplay) {
@@ -334,6 +341,7 @@ StatusOr<HookAnswer> HookSink::PostSecond(std::uint64_t epoch, const std::vector
   } else if (epoch < state_.end) {
     query += "&late=1";
   }
+  if (!listed.lost.empty()) query += fmt::format("&lost={}", listed.lost.size());
   HookAnswer answer = post_(hook_, query, body);
   if (answer.body.empty()) return answer;
   const Status stored = StoreHookResult(store_, hook_, epoch, RevisionOf(chunks), answer.body);

@@ -57,6 +57,7 @@ class HookSink final : public Sink {
   struct Listed {  // the hook's chunks of one second, from all dcs
     std::vector<ChunkInfo> chunks;
     std::vector<ChunkInfo> removals;
+    std::vector<ChunkInfo> lost;
   };
   // The state that a node drops when it stops running this hook.
   struct State {
@@ -89,8 +90,7 @@ class HookSink final : public Sink {
   StatusOr<Epoch> Deliver(const Work& work, Instant until);
   // Sends a second to the hook unless it was delivered already. False: it must be retried.
   StatusOr<bool> DeliverIfNeeded(std::uint64_t epoch, const Listed& listed, Reason reason);
-  StatusOr<HookAnswer> PostSecond(std::uint64_t epoch, const std::vector<ChunkInfo>& chunks,
-                                  Reason reason);
+  StatusOr<HookAnswer> PostSecond(std::uint64_t epoch, const Listed& listed, Reason reason);
   StatusOr<Bytes> BodyOf(const std::vector<ChunkInfo>& chunks);
 
   BucketStore* const store_;

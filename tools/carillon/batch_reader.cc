@@ -12,7 +12,7 @@
 
 namespace carillon {
 
-Status BatchReader::Read(const TakenBatch& batch, const Visitor& each, std::uint64_t* damaged) {
+Status BatchReader::Read(const TakenBatch& batch, const Visitor& each, SkippedChunks* unread) {
   constexpr std::size_t kAtOnce = 64;  // values of one call
   Skipped skipped;
   for (std::size_t at = 0; at < batch.chunks.size(); at += kAtOnce) {
@@ -21,7 +21,7 @@ Status BatchReader::Read(const TakenBatch& batch, const Visitor& each, std::uint
     RETURN_IF_ERROR(
         ReadChunks({first, first + static_cast<std::ptrdiff_t>(count)}, each, &skipped));
   }
-  *damaged = skipped.damaged;
+  *unread = skipped.unread;
   RETURN_IF_ERROR(NoteMissed(batch, skipped));
   ReportMissed();
   return OkStatus();
@@ -68,33 +68,45 @@ Status BatchReader::ReadChunks(const std::vector<ChunkKey>& keys, const Visitor&
           failure = ReadRemainders(key, each, skipped);
           return;
         }
-        if (value.ok()) value = decoder_.Decode(key, *value);
-        const StatusCode code = value.status().code();
-        if (value.ok()) {
-          failure = each(key, *std::move(value));
-        } else if (code == StatusCode::kDataLoss || code == StatusCode::kNotFound) {
-          ++skipped->damaged;
-          PrintError(fmt::format("skipped chunk {}: {}", ToString(key), Explain(value.status())));
-        } else {
-          failure = value.status();
-        }
+        failure = Take(key, std::move(value), each, skipped);
       }));
   return failure;
 }
 
-// Of a chunk that is not found. One that is listed will be found later.
+Status BatchReader::Take(const ChunkKey& key, StatusOr<Bytes> value, const Visitor& each,
+                         Skipped* skipped) {
+  if (value.status().code() == StatusCode::kDataLoss) skipped->unread.lost.push_back(key);
+  if (value.ok()) value = decoder_.Decode(key, *value);
+  if (value.ok()) return each(key, *std::move(value));
+  const StatusCode code = value.status().code();
+  if (code != StatusCode::kDataLoss && code != StatusCode::kNotFound) return value.status();
+  ++skipped->unread.damaged;
+  PrintError(fmt::format("skipped chunk {}: {}", ToString(key), Explain(value.status())));
+  return OkStatus();
+}
+
+// Only a get with the manifest's checksum tells a lost chunk from one that was never stored.
+Status BatchReader::ReadListed(const ChunkInfo& chunk, const Visitor& each, Skipped* skipped) {
+  const StatusOr<SharedBytes> value =
+      ClientBucketStore(client_).GetChunks(bucket_, {chunk})->Next();
+  if (value.status().code() == StatusCode::kNotFound) {
+    return Unavailable(
+        "chunk {}: not found on its replicas, although its second's manifest lists it",
+        ToString(chunk.key));
+  }
+  return Take(chunk.key, value.ok() ? StatusOr<Bytes>(Bytes(value->view())) : value.status(), each,
+              skipped);
+}
+
+// Of a chunk that is not found.
 Status BatchReader::ReadRemainders(const ChunkKey& key, const Visitor& each, Skipped* skipped) {
   const EpochRange range{.first = key.epoch, .limit = Epoch(key.epoch.value() + 1)};
-  ASSIGN_OR_RETURN(const SecondsAnswer page,
-                   ClientBucketStore(client_).ListSeconds(bucket_, range, {}));
+  ASSIGN_OR_RETURN(const SecondsAnswer page, ClientBucketStore(client_).ListSeconds(
+                                                 bucket_, range, {.lost = LostChunks::kListed}));
   std::vector<ChunkKey> remainders;
   for (const Second& second : page.seconds) {
     for (const ChunkInfo& chunk : second.chunks) {
-      if (chunk.key == key) {
-        return Unavailable(
-            "chunk {}: not found on its replicas, although its second's manifest lists it",
-            ToString(key));
-      }
+      if (chunk.key == key) return ReadListed(chunk, each, skipped);
       if (IsRemainderOf(chunk.key, key)) remainders.push_back(chunk.key);
     }
   }

@@ -9,6 +9,7 @@
 
 #include "client/chunk_decoder.h"
 #include "client/client.h"
+#include "feed/groups/skipped_chunks.h"
 #include "feed/missed_seconds.h"
 
 namespace carillon {
@@ -29,23 +30,25 @@ class BatchReader {
 
   // Calls `each` with the events of every chunk in time order, until it fails. A chunk that a
   // deletion has removed is skipped; with BatchReading::kEvents, the chunks that replaced it (with
-  // the events that were not deleted) are read instead. Damaged chunks are skipped, named on
-  // standard error, and counted in `*damaged`. An error that is not from `each` means that a chunk
-  // cannot be read at the moment.
-  Status Read(const TakenBatch& batch, const Visitor& each, std::uint64_t* damaged);
+  // the events that were not deleted) are read instead. Damaged and lost chunks are skipped, named
+  // on standard error, and reported in `*unread`. An error that is not from `each` means that a
+  // chunk cannot be read at the moment.
+  Status Read(const TakenBatch& batch, const Visitor& each, SkippedChunks* unread);
   // Prints a warning about the events that had expired when Read came to them, if one is due.
   // Read calls it too.
   void ReportMissed();
 
  private:
   struct Skipped {
-    std::uint64_t damaged = 0;
+    SkippedChunks unread;
     std::optional<Epoch> oldest_gone;     // of the chunks that are gone without a deletion
     std::optional<Epoch> newest_expired;  // of those, by the word of a node
   };
 
   Status ReadChunks(const std::vector<ChunkKey>& keys, const Visitor& each, Skipped* skipped);
   Status ReadRemainders(const ChunkKey& key, const Visitor& each, Skipped* skipped);
+  Status ReadListed(const ChunkInfo& chunk, const Visitor& each, Skipped* skipped);
+  Status Take(const ChunkKey& key, StatusOr<Bytes> value, const Visitor& each, Skipped* skipped);
   Status NoteMissed(const TakenBatch& batch, const Skipped& skipped);
 
   Client* const client_;

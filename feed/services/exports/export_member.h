@@ -6,6 +6,7 @@
 #include "base/model/epoch_set.h"
 #include "client/group_member.h"
 #include "feed/groups/group.h"
+#include "feed/groups/skipped_chunks.h"
 
 namespace carillon {
 
@@ -18,11 +19,11 @@ class Catalog;
 class ExportMember {
  public:
   // A Reader reads the chunks of a batch, which make one exported file. It calls `each` with the
-  // events of every chunk, in time order, until `each` fails. It counts the chunks that it skips as
-  // damaged in `*damaged`.
+  // events of every chunk, in time order, until `each` fails. It reports the chunks that it skips
+  // in `*skipped`.
   using Visitor = std::function<Status(const ChunkKey&, Bytes)>;
   using Reader =
-      std::function<Status(const TakenBatch&, const Visitor& each, std::uint64_t* damaged)>;
+      std::function<Status(const TakenBatch&, const Visitor& each, SkippedChunks* skipped)>;
 
   // `client` and `catalog` outlive it. `name`: as for GroupMember.
   ExportMember(Client* client, Catalog* catalog, Group group, std::string name, Reader reader);

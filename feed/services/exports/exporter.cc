@@ -113,16 +113,21 @@ Status Exporter::CheckOwner() {
 StatusOr<bool> Exporter::ExportOne(const std::optional<EpochRange>& requested, const Clock& clock) {
   ASSIGN_OR_RETURN(const std::optional<TakenBatch> batch,
                    source_->batches().Next(std::chrono::milliseconds(500)));
+  if (const std::string loss = source_->batches().TakeLossWarning(); !loss.empty()) {
+    const std::lock_guard lock(mutex_);
+    warn_("warning: " + loss);
+  }
   if (!batch) return false;
+  std::vector<ChunkKey> lost;
   StatusOr<std::string> result =
-      batch->digest.empty() ? MakeFile(*batch) : MakeManifest(*batch, requested, clock);
+      batch->digest.empty() ? MakeFile(*batch, &lost) : MakeManifest(*batch, requested, clock);
   if (!result.ok()) {
     // What the destination has by now may be the other member's work.
     const bool is_lost = source_->batches().IsLost(*batch);
     source_->batches().GiveBack(*batch);
     return is_lost ? Lost(*batch) : result.status();
   }
-  const Status finished = source_->batches().Finish(*batch, *std::move(result));
+  const Status finished = source_->batches().Finish(*batch, *std::move(result), std::move(lost));
   // The batch has changed meanwhile, or another member has it and makes the same file.
   if (finished.ok() || finished.code() == StatusCode::kAborted) return true;
   source_->batches().GiveBack(*batch);
@@ -183,15 +188,22 @@ StatusOr<ExpiredChunks> Exporter::FindExpiredChunks(TakenBatch batch, Examine ex
     unread.erase(key);
     return OkStatus();
   };
-  std::uint64_t damaged = 0;
-  RETURN_IF_ERROR(source_->reader()(batch, note, &damaged));
+  SkippedChunks skipped;
+  RETURN_IF_ERROR(source_->reader()(batch, note, &skipped));
   return ExpiredChunks(unread, /*has_numbers=*/!settings_.parquet && settings_.with_key);
 }
 
 Status Exporter::ReadEvents(const TakenBatch& batch, Examine examine,
                             const ExportMember::Visitor& each, ExportedFile* file) {
   ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
-  if (id.revision == 0) return source_->reader()(batch, each, &file->damaged);
+  const auto read = [&](const TakenBatch& part, const ExportMember::Visitor& visit) {
+    SkippedChunks skipped;
+    const Status status = source_->reader()(part, visit, &skipped);
+    file->damaged = skipped.damaged;
+    file->lost = std::move(skipped.lost);
+    return status;
+  };
+  if (id.revision == 0) return read(batch, each);
   const WindowFiles names = NamesOf(batch.window.first.value());
   const std::string path = names.FileName(id.number);
   ASSIGN_OR_RETURN(file->erased_from, files_.ErasedFrom(names, id.number));
@@ -214,7 +226,7 @@ Status Exporter::ReadEvents(const TakenBatch& batch, Examine examine,
     const std::lock_guard lock(mutex_);
     warn_(fmt::format(
         "warning: {} is rewritten for a deletion, and loses its events before {}, which have "
-        "expired. Only readable files in Parquet or --with-key keep them",
+        "expired or are lost. Only readable files in Parquet or --with-key keep them",
         path, TimeText(expired.last_second().value() + 1)));
   }
   TakenBatch rest = batch;
@@ -226,7 +238,7 @@ Status Exporter::ReadEvents(const TakenBatch& batch, Examine examine,
     unread.erase(key);
     return each(key, is_erased ? kept.Take(key, lines) : std::move(lines));
   };
-  RETURN_IF_ERROR(source_->reader()(rest, take_rest, &file->damaged));
+  RETURN_IF_ERROR(read(rest, take_rest));
   if (unread.size() > file->damaged && HasKeys(settings_)) {
     return Unavailable("chunks of the file {} have gone while it was rewritten", path);
   }
@@ -332,7 +344,7 @@ std::vector<std::string> Exporter::ColumnWarnings() const {
   return warnings;
 }
 
-StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch) {
+StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch, std::vector<ChunkKey>* lost) {
   ASSIGN_OR_RETURN(const BatchId id, ParseBatchId(batch.id));
   ExportedFile counted;
   CountsByColumn columns;
@@ -348,6 +360,7 @@ StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch) {
     bytes = read(Examine::kAllChunks);
   }
   RETURN_IF_ERROR(bytes.status());
+  *lost = counted.lost;
   const auto is_wanted = [&] { return !source_->batches().IsLost(batch); };
   if (!is_wanted()) return Lost(batch);
   const WindowFiles names = NamesOf(batch.window.first.value());

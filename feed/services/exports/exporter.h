@@ -100,7 +100,7 @@ class Exporter {
   // seconds before `since`.
   StatusOr<std::optional<EpochRange>> FindLastWindow();
   WindowFiles NamesOf(std::uint64_t window) const;
-  StatusOr<std::string> MakeFile(const TakenBatch& batch);
+  StatusOr<std::string> MakeFile(const TakenBatch& batch, std::vector<ChunkKey>* lost);
   // Calls `each` with the batch's events, and counts them in `file`. When a file is rewritten, its
   // expired events come from the stored file. If `carillon erase` has changed the stored file,
   // events that it lacks are left out. UNAVAILABLE: also if a further chunk is gone.

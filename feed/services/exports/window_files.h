@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/model/chunk_key.h"
 #include "base/model/epoch_set.h"
 #include "base/status.h"
 
@@ -69,9 +70,10 @@ struct ExportedFile {
   std::uint64_t damaged = 0;    // chunks that could not be read, and are left out
   std::uint64_t unfit = 0;      // values that are null in a Parquet column because of their type
   std::string sha256;
-  std::string erased_from;  // the export's own sha256, if an erasure has rewritten the file
-  bool late = false;        // it has events that arrived after the other files were written
-  bool is_missing = false;  // it was not in the destination when the manifest was written
+  std::string erased_from;          // the export's own sha256, if an erasure has rewritten the file
+  bool late = false;                // it has events that arrived after the other files were written
+  bool is_missing = false;          // it was not in the destination when the manifest was written
+  std::vector<ChunkKey> lost = {};  // those of `damaged` that no node has; not stored
 };
 std::string EncodeExportedFile(const ExportedFile& file);
 // DATA_LOSS: not what EncodeExportedFile wrote.

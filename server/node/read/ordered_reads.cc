@@ -128,7 +128,11 @@ void OrderedReads::HandleMissing(Slot* slot, Outbox* out) {
     // One of so many replicas has every acknowledged write.
     return GiveUp(slot, slot->expired > 0 && slot->expired + bucket->AcksWanted() > bucket->n_val);
   }
-  if (slot->expired > 0 || slot->kind == Kind::kNamed) return GiveUp(slot, slot->expired > 0);
+  if (slot->expired > 0) return GiveUp(slot, true);
+  if (slot->kind == Kind::kNamed && !edges.HasOpenLossAt(key.epoch)) return GiveUp(slot, false);
+  if (slot->kind != Kind::kNamed && edges.HasOpenLossAt(key.epoch)) {
+    return GiveUp(slot, key.epoch < edges.ShownFor(1));
+  }
   if (key.epoch < edges.ShownFor(1)) return GiveUp(slot, true);
   if (key.epoch >= edges.whole) return GiveUp(slot, false);
   slot->listing = std::make_unique<ManifestReads>();
@@ -137,7 +141,8 @@ void OrderedReads::HandleMissing(Slot* slot, Outbox* out) {
   HandleListing(slot);
 }
 
-// A manifest entry never outlives its chunk.
+// Without a loss, a manifest entry never outlives its chunk. In a loss, a named chunk is lost if it
+// is listed.
 void OrderedReads::HandleListing(Slot* slot) {
   if (!slot->listing->done()) return;
   const std::unique_ptr<ManifestReads> listing = std::move(slot->listing);
@@ -146,9 +151,15 @@ void OrderedReads::HandleListing(Slot* slot) {
     return GiveUp(slot, false);
   }
   const std::vector<Second> seconds = listing->TakeSeconds();
-  GiveUp(slot, std::ranges::all_of(seconds, [slot](const Second& second) {
-           return std::ranges::count(second.chunks, slot->place.key, &ChunkInfo::key) == 0;
-         }));
+  const auto has = [&](const ChunkKey& key) {
+    return std::ranges::any_of(seconds, [&](const Second& second) {
+      return std::ranges::count(second.chunks, key, &ChunkInfo::key) > 0;
+    });
+  };
+  const bool is_listed = has(slot->place.key);
+  if (slot->kind != Kind::kNamed) return GiveUp(slot, !is_listed);
+  if (is_listed && !has(RemovalLine(slot->place.key).key)) slot->kind = Kind::kListed;
+  GiveUp(slot, false);
 }
 
 bool OrderedReads::Handle(const ScanDone& done, Outbox* out) {

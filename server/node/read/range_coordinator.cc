@@ -1,6 +1,7 @@
 #include "server/node/read/range_coordinator.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -171,7 +172,11 @@ void ListCoordinator::HandleChecked(Outbox* out) {
     if (!edges_.ExcusesMissingChunkAt(epoch)) answer.lost.push_back(chunk);
   }
   for (Second& second : answer.seconds) {
-    std::erase_if(second.chunks, [&](const ChunkInfo& one) { return missing.contains(one.key); });
+    const auto is_missing = [&](const ChunkInfo& one) { return missing.contains(one.key); };
+    std::vector<ChunkInfo> taken;
+    std::ranges::copy_if(second.chunks, std::back_inserter(taken), is_missing);
+    std::erase_if(second.chunks, is_missing);
+    second.revision -= RevisionOf(taken);  // so that a refill outdates what was computed of it
   }
   std::erase_if(answer.seconds, [&](const Second& second) {
     return second.chunks.empty() && std::ranges::none_of(answer.removed, [&](const ChunkKey& key) {

@@ -25,6 +25,7 @@ struct CountIndex::Call {
   EpochSet occupied = {};  // as of CountCache::Occupied
   // A stored block may count expired chunks before this second (BucketEdges::disputed).
   std::uint64_t disputed = 0;
+  std::vector<BucketLoss> losses;  // and lost chunks in these seconds
 
   // The seconds that blocks of this step may be made of.
   EpochRange Over(std::uint64_t step) const {
@@ -82,11 +83,13 @@ std::optional<CountIndex::Call> CountIndex::Begin(const std::string& bucket, Dur
     if (!hours.ok() || hours->partial || !cache_.Compare(bucket, hours->tokens, *watch, now))
       return std::nullopt;
   }
+  const BucketEdges edges = store_->Edges(bucket);
   return Call{.bucket = bucket,
               .check = check,
               .now = now,
               .occupied = cache_.Occupied(bucket),
-              .disputed = store_->Edges(bucket).disputed.value()};
+              .disputed = edges.disputed.value(),
+              .losses = edges.losses};
 }
 
 StatusOr<EpochSet> CountIndex::Read(const std::string& bucket, const EpochRange& range,
@@ -139,6 +142,7 @@ Status CountIndex::ReadLevel(const Call& call, std::uint64_t step, const EpochSe
       }
       usable.Erase(
           EpochsFrom(0, std::max(FirstUnexpired(entry.ttl, call.now.epoch), call.disputed)));
+      for (const BucketLoss& loss : call.losses) usable.Erase(loss.seconds);
       for (const EpochRange& one : entry.outdated.ranges()) usable.Erase(one);
       for (const EpochRange& one : usable.ranges()) RETURN_IF_ERROR(reader->Read(block, one, left));
     }

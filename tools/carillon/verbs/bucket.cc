@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/model/expiry.h"
+#include "base/model/loss_warning.h"
 #include "base/model/system_buckets.h"
 #include "base/text/json_writer.h"
 #include "base/text/split.h"
@@ -106,6 +107,17 @@ v1::BucketSize SizeOf(const Sizes& sizes, const std::string& bucket) {
   return sizes.contains(bucket) ? sizes.at(bucket) : v1::BucketSize();
 }
 
+void WriteLossesJson(const std::vector<BucketLoss>& losses, JsonWriter* json) {
+  if (losses.empty()) return;
+  json->Key("losses").BeginArray();
+  for (const BucketLoss& loss : losses) {
+    json->BeginObject().Field("from", loss.seconds.first.value());
+    if (loss.IsDated()) json->Field("to", loss.seconds.limit.value());
+    json->Field("cause", TextOfLossCause(loss.cause)).EndObject();
+  }
+  json->EndArray();
+}
+
 void WriteJson(const NamedBucket& bucket, JsonWriter* json,
                const std::optional<Sizes>& sizes = {}) {
   const BucketProperties& of = bucket.properties;
@@ -127,6 +139,7 @@ void WriteJson(const NamedBucket& bucket, JsonWriter* json,
     if (size.has_disk_bytes()) json->Field("disk_bytes", size.disk_bytes());
     if (size.has_cluster_bytes()) json->Field("cluster_bytes", size.cluster_bytes());
   }
+  if (bucket.edges) WriteLossesJson(bucket.edges->losses, json);
   json->Key("system").Bool(IsSystemBucket(bucket.name, of)).EndObject();
 }
 
@@ -175,6 +188,9 @@ Outcome PrintOne(Session* session, const NamedBucket& bucket) {
     if (!of.pinned_fields.empty()) more += fmt::format("pinned fields: {}\n", of.pinned_fields);
     for (const auto& [name, definition] : of.log_columns) {
       more += fmt::format("{} = {}\n", name, definition);
+    }
+    for (const BucketLoss& loss : bucket.EdgesOrUnknown(Now().value()).losses) {
+      more += DescribeLoss(bucket.name, loss) + "\n";
     }
     // A pipe gets what earlier releases printed.
     if (IsTerminal(1)) more += fmt::format("rack quorum: {}\n", of.rack_quorum ? "on" : "off");
@@ -431,6 +447,7 @@ void AddBucket(CommandParser* parser, Session* session) {
   AddOne(&bucket, session,
          {"set", "", "Change a bucket's properties", "  carillon bucket set events --ttl 30d"},
          true, RunSet);
+  AddBucketCloseLoss(&bucket, session);
   AddBucketRemove(&bucket, session);
 }
 

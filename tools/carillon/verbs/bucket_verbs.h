@@ -7,6 +7,7 @@
 namespace carillon {
 
 // Adds `carillon bucket remove`.
+void AddBucketCloseLoss(Command* bucket, Session* session);
 void AddBucketRemove(Command* bucket, Session* session);
 
 }  // namespace carillon

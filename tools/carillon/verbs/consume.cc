@@ -76,6 +76,7 @@ class Consumer {
       const Instant began = SystemClock().Now();
       const Status status = TakeOne();
       reader_.ReportMissed();
+      if (const std::string loss = member_.TakeLossWarning(); !loss.empty()) PrintWarning(loss);
       if (session_->out().closed()) return OkStatus();
       const bool is_final = status.code() == StatusCode::kNotFound ||
                             status.code() == StatusCode::kInvalidArgument ||
@@ -147,7 +148,7 @@ class Consumer {
     }
     // What is left of a chunk is new only to those who take it by its key.
     const bool is_known = !batch_->removed.empty() && !options_.with_key;
-    std::uint64_t damaged = 0;
+    skipped_ = {};
     if (!is_known) {
       RETURN_IF_ERROR(reader_.Read(
           *batch_,
@@ -156,7 +157,7 @@ class Consumer {
             events_ += lines;
             return OkStatus();
           },
-          &damaged));
+          &skipped_));
     }
     is_read_ = true;
     return OkStatus();
@@ -167,7 +168,7 @@ class Consumer {
   Status Finish() {
     // A stop must not cut this call off: the node may have stored that the batch is done.
     if (options_.command.empty()) stop_.SetExit(StopSignal::Exit::kWhenDone);
-    const Status status = member_.Finish(*batch_, delivery_);
+    const Status status = member_.Finish(*batch_, delivery_, skipped_.lost);
     if (!status.ok()) stop_.SetExit(StopSignal::Exit::kSoon);
     // Another member has it: it is done there.
     is_finishing_ = !status.ok() && status.code() != StatusCode::kAborted;
@@ -181,9 +182,9 @@ class Consumer {
   }
 
   Status Execute() {
-    const std::string command =
-        fmt::format("export CARILLON_GROUP={} CARILLON_BATCH={} CARILLON_LATE={}\n{}",
-                    options_.group, batch_->id, batch_->late ? 1 : 0, options_.command);
+    const std::string command = fmt::format(
+        "export CARILLON_GROUP={} CARILLON_BATCH={} CARILLON_LATE={} CARILLON_LOST={}\n{}",
+        options_.group, batch_->id, batch_->late ? 1 : 0, skipped_.lost.size(), options_.command);
     return Annotate(RunPipedCommand(command, events_), fmt::format("batch {}", batch_->id));
   }
 
@@ -195,6 +196,7 @@ class Consumer {
   GroupMember member_;
   StopSignal stop_;
   std::optional<TakenBatch> batch_;  // the one that is not done
+  SkippedChunks skipped_;            // of it
   bool is_read_ = false;             // events_ are its
   bool has_failed_ = false;          // the command, for it
   bool is_finishing_ = false;        // it awaits only a node's answer

@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "base/model/epoch_set.h"
+#include "base/model/loss_warning.h"
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
@@ -333,6 +334,11 @@ Outcome RunExport(Session* session, const ExportOptions& options) {
     // What the first run has written, such as late events, is written again with the rest.
     again.overwrite = result.has_written;
     ASSIGN_OR_RETURN(result, OpenAndExport(session, again, place, &time, destination.get()));
+  }
+  if (const auto bucket = plan.once ? session->FindBucket() : NotFound(""); bucket.ok()) {
+    const BucketEdges edges = bucket->EdgesOrUnknown(Now().value());
+    for (const std::string& loss : LossWarnings(bucket->name, edges, plan.range))
+      PrintWarning(loss);
   }
   if (result.status.ok() || result.has_written) {
     RETURN_IF_ERROR(session->out().Write(result.summary + "\n"));

@@ -45,6 +45,7 @@ std::string GroupJson(const v1::Group& group) {
     }
   }
   if (group.follows_from() != 0) json.Field("follows_from", group.follows_from());
+  if (!status.loss().empty()) json.Field("loss", status.loss());
   if (!status.postponed().empty()) {
     json.Key("postponed").BeginArray();
     for (const std::string& id : status.postponed()) json.Text(id);
@@ -132,6 +133,7 @@ Outcome RunGroupShow(Session* session, const std::string& name) {
     text += fmt::format("to see the events: carillon group show {} --batch {}\n", name,
                         status.postponed(0));
   }
+  if (!status.loss().empty()) text += fmt::format("warning: {}\n", status.loss());
   if (group.follows_from() != 0) {
     text += fmt::format("warning: version 0.2 created the group, and it misses changes before {}\n",
                         FormatTime(Epoch(group.follows_from())));
@@ -166,8 +168,9 @@ Outcome RunBatchShow(Session* session, BatchOrder request) {
   const auto print = [&](const ChunkKey&, const Bytes& events) {
     return session->out().Write(events);
   };
-  std::uint64_t damaged = 0;
-  RETURN_IF_ERROR(reader.Read(answer.batches.front(), print, &damaged));
+  SkippedChunks skipped;
+  RETURN_IF_ERROR(reader.Read(answer.batches.front(), print, &skipped));
+  const std::uint64_t damaged = skipped.damaged;
   return damaged == 0 ? OkStatus() : DataLoss("skipped {}", Counted(damaged, "damaged chunk"));
 }
 
