@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "base/model/epoch_set.h"
 #include "base/model/event_origin.h"
 #include "base/model/expiry.h"
@@ -21,9 +22,24 @@ Status BatchReader::Read(const TakenBatch& batch, const Visitor& each, SkippedCh
     RETURN_IF_ERROR(
         ReadChunks({first, first + static_cast<std::ptrdiff_t>(count)}, each, &skipped));
   }
+  RETURN_IF_ERROR(FindLostAmongVanished(&skipped));
   *unread = skipped.unread;
   RETURN_IF_ERROR(NoteMissed(batch, skipped));
   ReportMissed();
+  return OkStatus();
+}
+
+// Inside a loss, such a chunk was lost together with its manifest.
+Status BatchReader::FindLostAmongVanished(Skipped* skipped) {
+  if (skipped->vanished.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client_->ListBuckets());
+  const auto bucket = std::ranges::find(buckets, bucket_, &NamedBucket::name);
+  if (bucket == buckets.end()) return OkStatus();
+  const BucketEdges edges = bucket->EdgesOrUnknown(Now().value());
+  for (const ChunkKey& key : skipped->vanished) {
+    if (!edges.HasOpenLossAt(key.epoch)) continue;
+    RETURN_IF_ERROR(Take(key, DataLoss("the chunk and its manifest are lost"), {}, skipped));
+  }
   return OkStatus();
 }
 
@@ -65,6 +81,7 @@ Status BatchReader::ReadChunks(const std::vector<ChunkKey>& keys, const Visitor&
           if (!skipped->oldest_gone && (has_expired || !SaysRemoved(value.status()))) {
             skipped->oldest_gone = key.epoch;
           }
+          if (!has_expired && !SaysRemoved(value.status())) skipped->vanished.insert(key);
           failure = ReadRemainders(key, each, skipped);
           return;
         }
@@ -106,10 +123,14 @@ Status BatchReader::ReadRemainders(const ChunkKey& key, const Visitor& each, Ski
   std::vector<ChunkKey> remainders;
   for (const Second& second : page.seconds) {
     for (const ChunkInfo& chunk : second.chunks) {
-      if (chunk.key == key) return ReadListed(chunk, each, skipped);
+      if (chunk.key == key) {
+        skipped->vanished.erase(key);
+        return ReadListed(chunk, each, skipped);
+      }
       if (IsRemainderOf(chunk.key, key)) remainders.push_back(chunk.key);
     }
   }
+  if (Contains(page.removed, key)) skipped->vanished.erase(key);
   if (reading_ != BatchReading::kEvents || remainders.empty()) return OkStatus();
   return ReadChunks(remainders, each, skipped);
 }

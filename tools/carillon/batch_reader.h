@@ -4,6 +4,7 @@
 #include <functional>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,7 @@ class BatchReader {
  private:
   struct Skipped {
     SkippedChunks unread;
+    std::set<ChunkKey> vanished;          // neither stored nor listed, and not known to be deleted
     std::optional<Epoch> oldest_gone;     // of the chunks that are gone without a deletion
     std::optional<Epoch> newest_expired;  // of those, by the word of a node
   };
@@ -49,6 +51,7 @@ class BatchReader {
   Status ReadRemainders(const ChunkKey& key, const Visitor& each, Skipped* skipped);
   Status ReadListed(const ChunkInfo& chunk, const Visitor& each, Skipped* skipped);
   Status Take(const ChunkKey& key, StatusOr<Bytes> value, const Visitor& each, Skipped* skipped);
+  Status FindLostAmongVanished(Skipped* skipped);
   Status NoteMissed(const TakenBatch& batch, const Skipped& skipped);
 
   Client* const client_;
