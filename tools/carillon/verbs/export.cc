@@ -9,7 +9,6 @@
 
 #include "base/hash.h"
 #include "base/model/epoch_set.h"
-#include "base/model/loss_warning.h"
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
@@ -20,6 +19,7 @@
 #include "tools/carillon/cluster_environment.h"
 #include "tools/carillon/stop_signal.h"
 #include "tools/carillon/verbs/export_table.h"
+#include "tools/carillon/verbs/range_hint.h"
 #include "tools/carillon/verbs/type_hint.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_argument.h"
@@ -336,9 +336,7 @@ Outcome RunExport(Session* session, const ExportOptions& options) {
     ASSIGN_OR_RETURN(result, OpenAndExport(session, again, place, &time, destination.get()));
   }
   if (const auto bucket = plan.once ? session->FindBucket() : NotFound(""); bucket.ok()) {
-    const BucketEdges edges = bucket->EdgesOrUnknown(Now().value());
-    for (const std::string& loss : LossWarnings(bucket->name, edges, plan.range))
-      PrintWarning(loss);
+    WarnOfLosses(*bucket, plan.range);
   }
   if (result.status.ok() || result.has_written) {
     RETURN_IF_ERROR(session->out().Write(result.summary + "\n"));

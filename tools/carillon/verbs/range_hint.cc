@@ -29,9 +29,12 @@ void WarnOfExpiredStart(Session* session, EpochRange range) {
   if (!bucket.ok() || range.limit < bucket->EdgesOrUnknown(now).ShownFor(1)) return;
   const std::string warning = ExpiredRangeWarning(bucket->name, bucket->properties, range, now);
   if (!warning.empty()) PrintWarning(warning);
-  for (const std::string& loss : LossWarnings(bucket->name, bucket->EdgesOrUnknown(now), range)) {
-    PrintWarning(loss);
-  }
+  WarnOfLosses(*bucket, range);
+}
+
+void WarnOfLosses(const NamedBucket& bucket, EpochRange range) {
+  const BucketEdges edges = bucket.EdgesOrUnknown(Now().value());
+  for (const std::string& loss : LossWarnings(bucket.name, edges, range)) PrintWarning(loss);
 }
 
 }  // namespace carillon

@@ -13,4 +13,7 @@ void GiveRangeHint(Session* session, EpochRange range);
 // GiveRangeHint prints the hint instead.
 void WarnOfExpiredStart(Session* session, EpochRange range);
 
+// Prints a warning for each loss of the bucket that may have taken events of `range`.
+void WarnOfLosses(const NamedBucket& bucket, EpochRange range);
+
 }  // namespace carillon

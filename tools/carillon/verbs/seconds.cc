@@ -3,6 +3,7 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "tools/carillon/output/table.h"
+#include "tools/carillon/verbs/range_hint.h"
 #include "tools/carillon/verbs/range_options.h"
 #include "tools/carillon/verbs/seconds_writers.h"
 #include "tools/carillon/verbs/type_hint.h"
@@ -156,6 +157,7 @@ Outcome RunSeconds(Session* session, const RangeOptions& options) {
   }
   RETURN_IF_ERROR(session->out().Write(printer->End(all)));
   hint.Give(client, session->options.bucket, range);
+  if (const auto bucket = session->FindBucket(); bucket.ok()) WarnOfLosses(*bucket, range);
   if (is_held && !partial && !session->json()) NameSlowestWriter(session, filter.dc);
   if (!partial) return ExitCode::kDone;
   PrintError(
