@@ -48,8 +48,8 @@ TEST_F(RemovalEdgeTest, EachNodeHasItsEdgeAndReadersGetTheLatest) {
 TEST_F(RemovalEdgeTest, ARangeIsWarnedOfUntilTheTtlPassesTheEdge) {
   Raise(0, Ago(100));
   const auto warns = [this](Epoch first, std::uint64_t now) {
-    return !EarlyRemovalWarning("events", EdgesOf(state_, "events", now),
-                                {.first = first, .limit = Epoch(now)})
+    return !LossWarnings("events", EdgesOf(state_, "events", now),
+                         {.first = first, .limit = Epoch(now)})
                 .empty();
   };
   EXPECT_TRUE(warns(Epoch(), kTime));

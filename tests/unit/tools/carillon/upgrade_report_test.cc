@@ -35,7 +35,7 @@ TEST(UpgradeReportTest, SaysWhatIsNext) {
   ClusterState done = *view.state;
   done.level = kNewestLevel;
   view.state = std::make_shared<const ClusterState>(done);
-  EXPECT_THAT(UpgradeText(view), HasSubstr("works as version 0.8: the upgrade is finished"));
+  EXPECT_THAT(UpgradeText(view), HasSubstr("works as version 0.9: the upgrade is finished"));
   EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("finished":true)"));
   EXPECT_THAT(UpgradeHint(view), IsEmpty());
 }
