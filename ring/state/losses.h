@@ -9,7 +9,7 @@
 #include "ring/state/cluster_state.h"
 
 // How the cluster state records the losses of its buckets (BucketLoss). Readers ask
-// BucketEdges::LossesIn instead. Pure. Design: docs/design/0031-losses.md.
+// BucketEdges::LossesIn instead. Pure. Design: docs/design/0032-losses.md.
 //
 // A change of the ring knows no time, so its loss is *undated*: it reaches to the end of time until
 // WithLossesUpdated gives it an end.
