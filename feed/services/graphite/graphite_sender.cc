@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/model/loss_warning.h"
 #include "base/reason.h"
 #include "base/time/event_time.h"
 
@@ -220,6 +221,7 @@ StatusOr<std::size_t> GraphiteSender::SendRange(const EpochRange& range) {
       const SqlAnswer answer,
       client_->Query({series_.query, {ParameterOf(times.first), ParameterOf(times.limit)}}));
   if (answer.partial) return ListIsPartial();
+  if (!answer.warnings.empty()) WarnOfLosses(times);
   if (answer.columns != series_.names) return Aborted("the view has changed");
   Bins fresh = BinsOf(answer);
   RETURN_IF_ERROR(HandleVanished(range, &fresh));
@@ -289,6 +291,16 @@ void GraphiteSender::Forget(Epoch recent) {
                                      Epoch(sent_.begin()->first + series_.bin_seconds));
     sent_count_ -= sent_.begin()->second.size();
     sent_.erase(sent_.begin());
+  }
+}
+
+// Graphite's protocol cannot mark a value.
+void GraphiteSender::WarnOfLosses(const EpochRange& range) {
+  for (const NamedBucket& bucket : client_->ListBuckets().value_or(std::vector<NamedBucket>())) {
+    if (bucket.name != series_.bucket || !bucket.edges) continue;
+    for (const std::string& loss : LossWarnings(bucket.name, *bucket.edges, range)) {
+      WarnOnce("warning: " + loss);
+    }
   }
 }
 

@@ -98,6 +98,7 @@ class GraphiteSender {
   StatusOr<bool> HasDeletions(const EpochRange& range);
   Status HandleVanished(const EpochRange& range, Bins* fresh);
   void Forget(Epoch recent);
+  void WarnOfLosses(const EpochRange& range);
   void WarnOnce(const std::string& text);
 
   const Options options_;

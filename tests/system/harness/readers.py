@@ -23,6 +23,7 @@ from harness.hook_program import Program
 
 import carillon
 
+LOSS = b" may be missing: a node "  # in the warning of a recorded loss
 WAYS = {}  # by name
 COVERED = set()  # the commands, routes, RPCs, and Python methods that the ways use
 
@@ -150,7 +151,8 @@ def of_preview(reading, *arguments):
     if b"nothing was deleted: add --yes" in done.stderr:
         done.returncode = 0
     outcome = of_command(done, count=events_in_table)
-    outcome.warning = "partial" if b"the preview is partial" in done.stderr else ""
+    is_marked = b"the preview is partial" in done.stderr or LOSS in done.stderr
+    outcome.warning = "partial" if is_marked else ""
     return outcome
 
 
@@ -332,6 +334,8 @@ def of_route(reading, method, path, body=None, numbers=None, count=None, **query
     if "X-Carillon-Partial" in answer.headers or re.search(rb'"partial":true|is partial',
                                                            answer.body):
         return Outcome(count=0, warning="partial")
+    if LOSS in answer.body or LOSS.decode() in answer.headers.get("X-Carillon-Warning", ""):
+        return Outcome(count=0, warning="loss")
     return Outcome(numbers=numbers and numbers(answer), count=count and count(answer))
 
 
@@ -342,15 +346,19 @@ def http_events(reading):
     done = subprocess.run(["curl", "-sSf", "--noproxy", "*", "-D", "/dev/stderr", url],
                           capture_output=True, check=False)
     outcome = of_command(done, numbers_in)
-    outcome.warning = "partial" if b"X-Carillon-Partial: true" in done.stderr else ""
+    is_marked = b"X-Carillon-Partial: true" in done.stderr or LOSS in done.stderr
+    outcome.warning = "partial" if is_marked else ""
     return outcome
 
 
 @way("GET /v1/events")
 def http_events_without_trailers(reading):
     url = f"http://{reading.node.http}/v1/events?from={reading.first}&to={reading.limit}&strict=1"
-    return of_command(subprocess.run(["curl", "-sSf", "--noproxy", "*", "--http1.0", url],
-                                     capture_output=True, check=False), numbers_in)
+    done = subprocess.run(["curl", "-sSf", "--noproxy", "*", "--http1.0", "-D", "/dev/stderr", url],
+                          capture_output=True, check=False)
+    outcome = of_command(done, numbers_in)
+    outcome.warning = "loss" if LOSS in done.stderr else ""
+    return outcome
 
 
 @way("POST /v1/query")

@@ -5,6 +5,7 @@ until it has a way there, or a place in OTHERS or OTHER_ROUTES.
 """
 
 import concurrent.futures
+import glob
 import json
 import os
 import re
@@ -50,13 +51,14 @@ class ReadersTest(support.NodeTest):
         done = one.cli("load", "-", stdin="\n".join(lines).encode(), cwd=self.root)
         self.assertIn(done.returncode, codes, done.stderr)
 
-    def check_all_ways(self, one, needed, allowed=None, may_refuse=False):
+    def check_all_ways(self, one, needed, allowed=None, may_refuse=False, but=()):
         needed, allowed = set(needed), set(allowed or needed)
         reading = readers.Reading(self, one, self.first, self.first + 1200, needed)
         if may_refuse:
             reading.patience = 5
         with concurrent.futures.ThreadPoolExecutor(len(readers.WAYS)) as pool:
-            outcomes = {name: pool.submit(way, reading) for name, way in readers.WAYS.items()}
+            outcomes = {name: pool.submit(way, reading) for name, way in readers.WAYS.items()
+                        if name not in but}
         for name, outcome in outcomes.items():
             with self.subTest(name):
                 self.check(outcome.result(), needed, allowed, may_refuse)
@@ -131,6 +133,21 @@ class ReadersTest(support.NodeTest):
         ring[0].output("delete", "--from", self.first, "--to", self.first + 20, "--yes")
         returned = self.start(ring[2].directory, arguments=["--name", "node3"])
         self.check_all_ways(returned, range(20, 30))
+
+    def test_a_loss(self):
+        """The manifests are lost too, so only the cluster's record tells that events are gone."""
+        one = self.start()
+        self.load(one, range(20))
+        self.stop(one)
+        for path in glob.glob(one.directory + "/segments/*.seg"):
+            os.remove(path)
+        self.assert_done(support.run_cli("segment", "accept-loss", one.directory, "--yes"))
+        one = self.start(one.directory)
+        self.wait_until(lambda: b"may be missing" in one.output("bucket", "show", "events"),
+                        "the loss is recorded")
+        self.load(one, range(20, 30))
+        # Riak's protocol has no warnings, and a refusal would stop its readers for days.
+        self.check_all_ways(one, range(30), may_refuse=True, but=("riak_keys", "riak_seconds"))
 
     def test_no_way_is_missing(self):
         def text_of(*path):

@@ -148,6 +148,7 @@ def examples():
         ("bucket create", "new", ""),
         ("bucket set", "new --ttl 30d", ""),
         ("bucket remove", "new --yes", "removed"),
+        ("bucket close-loss", "shop", "no loss"),
         ("bucket show", "shop", "shop"),
         ("bucket list", "", ""),
         ("bucket list --sizes", "", "size"),

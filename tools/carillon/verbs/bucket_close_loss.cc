@@ -73,10 +73,8 @@ Status CloseLossOf(Session* session, const std::string& name, bool yes) {
     }
     if (!Confirm(text + ". Give them up?")) return Cancelled("nothing was changed");
   }
-  if (has_loss) {
-    const Status closed = admin->CloseLosses(name, lost.before, lost.first).status();
-    if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
-  }
+  const Status closed = admin->CloseLosses(name, lost.before, lost.first).status();
+  if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
   if (session->json()) {
     JsonWriter json;
     json.BeginObject().Field("bucket", name).Key("closed").Bool(has_loss);

@@ -7,6 +7,7 @@
 #include "query/events/field_survey.h"
 #include "query/parser/field_names.h"
 #include "tools/carillon/output/table.h"
+#include "tools/carillon/verbs/range_hint.h"
 #include "tools/carillon/verbs/range_options.h"
 #include "tools/carillon/verbs/verbs.h"
 
@@ -35,16 +36,20 @@ SqlQuestion Question(const Session& session, const std::string& select, const Ep
                              select, session.options.bucket, range.first, range.limit, more)};
 }
 
-StatusOr<SqlAnswer> QueryAndWarn(Client* client, const SqlQuestion& question) {
+StatusOr<SqlAnswer> QueryAndWarn(Session* session, Client* client, const EpochRange& range,
+                                 const SqlQuestion& question) {
   StatusOr<SqlAnswer> answer = client->Query(question);
   if (answer.ok() && answer->partial) PrintWarning(kPartialWarning);
+  if (!answer.ok() || answer->warnings.empty()) return answer;
+  if (const auto bucket = session->FindBucket(); bucket.ok()) WarnOfLosses(*bucket, range);
   return answer;
 }
 
 Outcome ListTypes(Session* session, Client* client, const EpochRange& range) {
   ASSIGN_OR_RETURN(const SqlAnswer answer,
-                   QueryAndWarn(client, Question(*session, "type, subtype, count(*)", range,
-                                                 "GROUP BY 1, 2 ORDER BY 3 DESC")));
+                   QueryAndWarn(session, client, range,
+                                Question(*session, "type, subtype, count(*)", range,
+                                         "GROUP BY 1, 2 ORDER BY 3 DESC")));
   Table table({{"type"}, {"subtype"}, {"events", Table::Align::kRight}});
   for (const std::vector<SqlValue>& row : answer.rows) {
     table.Add({row[0].text, row[1].text, FormatCount(static_cast<std::uint64_t>(row[2].integer))});
@@ -59,7 +64,7 @@ Outcome ListFields(Session* session, Client* client, const EpochRange& range,
       Question(*session, "event", range,
                fmt::format("AND type = $1 ORDER BY time DESC LIMIT {}", options.events));
   question.parameters.push_back({.kind = SqlValue::Kind::kText, .text = options.type});
-  ASSIGN_OR_RETURN(const SqlAnswer answer, QueryAndWarn(client, question));
+  ASSIGN_OR_RETURN(const SqlAnswer answer, QueryAndWarn(session, client, range, question));
   if (answer.rows.empty()) {
     return NotFound("no events of type '{}' in this range: carillon types lists the types",
                     options.type);
