@@ -15,6 +15,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 include(CarillonLibraries)
+include(CarillonPgQuery)
 include(CarillonTargets)
 
 add_subdirectory(base)

@@ -5,7 +5,7 @@ find_package(Threads REQUIRED)
 find_package(absl CONFIG REQUIRED)
 find_package(fmt CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
-find_package(zstd CONFIG REQUIRED)
+include(CarillonZstd)
 find_package(simdjson CONFIG REQUIRED)
 find_package(Boost 1.81 REQUIRED CONFIG COMPONENTS headers)
 # gRPC finds Protobuf, by its own package or by CMake's module. The two cannot be mixed.
@@ -15,6 +15,7 @@ if(NOT TARGET protobuf::libprotobuf)
 endif()
 find_package(OpenSSL REQUIRED)
 pkg_check_modules(carillon_hashes REQUIRED IMPORTED_TARGET libxxhash libisal)
+include(CarillonWorkarounds)
 
 set(folders base base/chunk ring net/tls net/login net/frames proto client)
 foreach(parent base ring client)
@@ -33,6 +34,7 @@ set_target_properties(carillon_client PROPERTIES POSITION_INDEPENDENT_CODE ON CX
 target_include_directories(carillon_client PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/proto)
 target_include_directories(carillon_client SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/include)
 target_compile_options(carillon_client PRIVATE ${CARILLON_PROCESSOR_FLAGS} -w)
+target_compile_definitions(carillon_client PRIVATE ${CARILLON_WORKAROUNDS})
 target_link_libraries(carillon_client
   PUBLIC absl::status absl::statusor fmt::fmt
   PRIVATE absl::strings absl::synchronization spdlog::spdlog zstd::libzstd_shared simdjson::simdjson

@@ -87,6 +87,7 @@ install(DIRECTORY proto/carillon DESTINATION ${CMAKE_INSTALL_DATADIR}/carillon/p
   FILES_MATCHING PATTERN "*.proto")
 include(CMakePackageConfigHelpers)
 set(config_dir ${CMAKE_INSTALL_LIBDIR}/cmake/Carillon)
+file(READ ${CMAKE_CURRENT_LIST_DIR}/CarillonZstd.cmake find_zstd)
 configure_package_config_file(${package_dir}/CarillonConfig.cmake.in ${made}/CarillonConfig.cmake
   INSTALL_DESTINATION ${config_dir} PATH_VARS CMAKE_INSTALL_INCLUDEDIR CMAKE_INSTALL_LIBDIR)
 write_basic_package_version_file(${made}/CarillonConfigVersion.cmake COMPATIBILITY SameMajorVersion)

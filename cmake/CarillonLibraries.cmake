@@ -1,10 +1,15 @@
-# The libraries we stand on, all Debian packages that tools/setup installs.
+# The libraries we stand on, which tools/setup installs. libpg_query has a file of its own.
+set(compiler "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
+if(compiler MATCHES "^(GNU ([0-9]|1[01])|Clang ([0-9]|1[0-3]))\\.")
+  message(FATAL_ERROR "The compiler ${compiler} is older than GCC 12 and Clang 14: run "
+    "`tools/setup --conda`, which installs a current one without root.")
+endif()
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 find_package(absl CONFIG REQUIRED)
 find_package(fmt CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
-find_package(zstd CONFIG REQUIRED)
+include(CarillonZstd)
 find_package(RocksDB CONFIG REQUIRED)
 find_package(simdjson CONFIG REQUIRED)
 find_package(tomlplusplus CONFIG REQUIRED)
@@ -40,5 +45,4 @@ pkg_check_modules(sodium REQUIRED IMPORTED_TARGET libsodium)
 pkg_check_modules(brotli REQUIRED IMPORTED_TARGET libbrotlidec)
 pkg_check_modules(curl REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
-find_library(PG_QUERY pg_query REQUIRED)
 find_program(ESBUILD esbuild REQUIRED)

@@ -7,6 +7,12 @@ set(CARILLON_COMMON_HEADERS <algorithm> <array> <atomic> <chrono> <condition_var
 set(CARILLON_RPC_HEADERS <google/protobuf/generated_message_reflection.h>
   <google/protobuf/map_entry.h> <google/protobuf/map_field_inl.h> <google/protobuf/message.h>
   <google/protobuf/wire_format.h> <grpcpp/grpcpp.h> <grpcpp/generic/generic_stub.h>)
+get_target_property(protobuf_headers protobuf::libprotobuf INTERFACE_INCLUDE_DIRECTORIES)
+find_file(map_field_inl google/protobuf/map_field_inl.h PATHS ${protobuf_headers}
+  NO_DEFAULT_PATH NO_CACHE)
+if(NOT map_field_inl)  # a current Protobuf has merged it into map_field.h
+  list(TRANSFORM CARILLON_RPC_HEADERS REPLACE map_field_inl map_field)
+endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Quick")
   list(APPEND CARILLON_COMMON_HEADERS <filesystem> <fstream> <future> <list> <unordered_set>
     <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <fmt/chrono.h> <fmt/ranges.h>

@@ -1,9 +1,6 @@
 # tests: unit/ mirrors the sources, with one program for each folder; sim/ runs simulated disks and
 # clusters; system/ starts real processes and has its own runners; fuzz/ and bench/ are built by name.
-find_package(GTest CONFIG REQUIRED)
-find_package(rapidcheck CONFIG REQUIRED)
-find_package(benchmark CONFIG REQUIRED)
-pkg_check_modules(brotlienc REQUIRED IMPORTED_TARGET libbrotlienc)
+include(CarillonTestLibraries)
 
 carillon_precompiled(test_headers $<$<CONFIG:Release>:-Og> <gmock/gmock.h> <gtest/gtest.h>)
 target_link_libraries(test_headers PRIVATE GTest::gmock)
