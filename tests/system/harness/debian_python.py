@@ -1,4 +1,4 @@
-"""Importing this restarts the program in Debian's Python, which has the packages of tools/setup.
+"""Importing this restarts the program in the Python that has the packages of tools/setup.
 
 The Python client is then imported from the checkout.
 """
@@ -6,9 +6,8 @@ The Python client is then imported from the checkout.
 import os
 import sys
 
-from harness.programs import REPOSITORY
+from harness.programs import PYTHON, REPOSITORY
 
-PYTHON = "/usr/bin/python3"
 CLIENT = os.path.join(REPOSITORY, "client", "python")
 
 if sys.executable != PYTHON:

@@ -5,9 +5,12 @@ import os
 import subprocess
 import time
 
+from harness import programs
+
 DEADLINE_SOURCE = "deadline_shim.c"
 SYSROOT = os.environ.get("CARILLON_SYSROOT", "")  # set if the programs run under qemu
 COMPILER = "aarch64-linux-gnu-gcc" if SYSROOT else "gcc"
+LIBRARY_DIRECTORIES = (programs.PREFIX + "/lib", SYSROOT + "/usr/lib/*", SYSROOT + "/usr/lib64")
 
 
 def build(folder, *sources):
@@ -22,7 +25,8 @@ def build(folder, *sources):
 
 def moved_clock(folder, moment):
     """The variables with which a program takes `moment` for now. `folder` gets a library."""
-    found = glob.glob(SYSROOT + "/usr/lib/*/faketime/libfaketimeMT.so.1")
+    found = [path for directory in LIBRARY_DIRECTORIES
+             for path in glob.glob(directory + "/faketime/libfaketimeMT.so.1")]
     if not found:
         raise AssertionError("faketime is missing: run tools/setup test")
     return {"LD_PRELOAD": f"{found[0]}:{build(folder, DEADLINE_SOURCE)}",

@@ -12,6 +12,8 @@ DAEMON = os.path.join(BINARIES, "carillond")
 COLLECTOR = os.path.join(BINARIES, "carillon-collector")
 CLI = os.path.join(BINARIES, "carillon")
 PEERS = os.path.join(REPOSITORY, "build", "peers", "bin")  # tests/system/install_peers
+PREFIX = os.environ.get("CARILLON_PREFIX", "/usr")  # where tools/setup has installed its packages
+PYTHON = os.path.join(PREFIX, "bin", "python3")
 
 CLI_SECONDS = 120
 

@@ -185,7 +185,7 @@ class Python(Piped):
     environment = {"PYTHONPATH": os.path.join(programs.REPOSITORY, "client/python")}
 
     def command(self):
-        return ["/usr/bin/python3", "-c", PYTHON_WRITER, self.endpoints, self.dc]
+        return [programs.PYTHON, "-c", PYTHON_WRITER, self.endpoints, self.dc]
 
 
 class Logger(Piped):

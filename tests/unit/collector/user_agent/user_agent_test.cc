@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -14,10 +15,12 @@ constexpr char kChrome[] =
     "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) "
     "Chrome/120.0.0.0 Safari/537.36";
 
+constexpr char kRulesPath[] = "/usr/share/uap-core/regexes.yaml";
+
 // uap-core's own rules, made once: that takes a second.
 std::shared_ptr<const UserAgentParser> Rules() {
   static const auto parser = [] {
-    std::ifstream file("/usr/share/uap-core/regexes.yaml");
+    std::ifstream file(kRulesPath);
     std::ostringstream text;
     text << file.rdbuf();
     return UserAgentParser::Make(text.str());
@@ -46,6 +49,7 @@ device_parsers:
 }
 
 TEST(UserAgentParserTest, KnowsBrowsersSystemsAndDevices) {
+  if (!std::filesystem::exists(kRulesPath)) GTEST_SKIP() << "there is no uap-core";
   EXPECT_EQ(
       Rules()->Parse(kChrome),
       (UserAgent{
@@ -87,6 +91,7 @@ TEST(UserAgentParserTest, SaysWhatIsWrongWithRules) {
 }
 
 TEST(UserAgentCacheTest, SaysWhatIsKnownAsJson) {
+  if (!std::filesystem::exists(kRulesPath)) GTEST_SKIP() << "there is no uap-core";
   UserAgentCache cache;
   EXPECT_EQ(cache.Find(*Rules(), kChrome),
             R"({"browser":"Chrome","browser_version":"120.0.0","os":"Windows","os_version":"10"})");
