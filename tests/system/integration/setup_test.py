@@ -111,7 +111,7 @@ class SetupTest(support.NodeTest):
         archive = self.home / "other.tar.gz"
         archive.write_text("other")
         done = subprocess.run(
-            ["cmake", "-S", self.top, "-B", self.top / "build", "-G", "Ninja", "-D", "PG_QUERY=OFF"],
+            ["cmake", "-S", self.top, "-B", self.top / "build", "-GNinja", "-DPG_QUERY=OFF"],
             env={**os.environ, "CARILLON_PG_QUERY_ARCHIVE": archive}, capture_output=True,
             text=True, check=False)
         self.assertIn("SHA-256", self.assert_done(done, 1).stderr)

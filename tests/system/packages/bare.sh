@@ -36,3 +36,12 @@ inside() {
     env -i --chdir="$home" HOME="$home" PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 \
     http_proxy="${http_proxy:-}" no_proxy=localhost,127.0.0.1 bash -ec "$2; exit"
 }
+
+# Copies the working tree to ~newcomer/carillon in `root`. An earlier build directory stays.
+copy_working_tree() {
+  git -c safe.directory="$PWD" ls-files -z --cached --others --exclude-standard |
+    tar --create --null --ignore-failed-read --files-from - |
+    inside newcomer 'mkdir -p carillon; cd carillon
+      find . -mindepth 1 -maxdepth 1 ! -name build -exec rm -r {} +
+      tar --extract'
+}
