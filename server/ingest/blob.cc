@@ -50,6 +50,10 @@ StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBy
       return OutOfRange("line {} has more than {} bytes", number, kMaxEventBytes);
     }
     const Status parsed = document.Parse(line);
+    if (absl::IsInvalidArgument(parsed)) {  // often a pretty-printed body, or joined lines
+      return InvalidArgument("line {}: {}; a blob has one event on each line", number,
+                             Message(parsed));
+    }
     if (!parsed.ok()) return Annotate(parsed, fmt::format("line {}", number));
     if (!document.root().IsObject()) {
       return InvalidArgument("line {} is no JSON object: a blob has one event on each line",

@@ -151,6 +151,12 @@ class BlobTest(support.NodeTest):
             events.await_progress()
         events.check(ring[1])
 
+    def test_a_pretty_printed_or_joined_blob_is_told_the_format(self):
+        node = self.start()
+        for body in (b'{\n  "a": 1\n}\n', b'[\n  {"a": 1}\n]\n', b'{"a":1}{"a":2}'):
+            self.assertRegex(self.put(node, self.key(), body, 400)["detail"],
+                             "line 1: JSON.* at byte .*one event on each line")
+
     def test_a_bad_blob_stores_nothing(self):
         node = self.start()
         large = json.dumps({"a": self.random.randbytes(600_000).hex()})

@@ -191,6 +191,13 @@ exec setpriv --pdeathsig KILL {program} "$@"
             self.assert_shown(shown, self.type(commands), commands)
         self.assertEqual(self.type("jobs -r"), [], "the tutorial stops all that it starts")
 
+    def test_the_logger_of_readme_prints_the_reason_of_a_refusal_once(self):
+        self.start_as_in_the_tutorial("carillond")
+        logger = blocks("README.md", "sh", "signup::chunk")[0].replace('"NL"', "NL")
+        printed = "".join(self.type(f'{logger.rstrip()} || echo " exit $?"'))
+        self.assertEqual(printed.count("line 1: JSON"), 1, printed)
+        self.assertIn("exit 22", printed)
+
     def test_the_drill_of_a_restore_prints_what_it_shows(self):
         self.start_as_in_the_tutorial("carillond", "carillon load")
         found = all_blocks("docs/operating/BACKUP.md")
