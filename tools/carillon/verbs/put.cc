@@ -23,8 +23,9 @@ const VerbText kPutText = {
     .description = "Store one chunk from a file",
     .examples =
         "Stores the bytes as they are; a chunk is found by range reads once it is committed.\n\n"
-        "  carillon put $(date +%s):1:cell0:WEB:app:chunk0 chunk.zst\n"
-        "  carillon put $(date +%s):1:cell0:WEB:app:chunk0 - --encode --commit < events.ndjson",
+        "  n=$(shuf -n 1 -i 4294967296-9007199254740991)   # a number that no other writer has\n"
+        "  carillon put $(date +%s):1:cell0:WEB:app:chunk$n chunk.zst\n"
+        "  carillon put $(date +%s):1:cell0:WEB:app:chunk$n - --encode --commit < events.ndjson",
 };
 
 StatusOr<Bytes> ReadWhole(const std::string& file, std::size_t max_bytes) {
