@@ -190,6 +190,13 @@ StatusOr<ExpiredChunks> Exporter::FindExpiredChunks(TakenBatch batch, Examine ex
   };
   SkippedChunks skipped;
   RETURN_IF_ERROR(source_->reader()(batch, note, &skipped));
+  if (settings_.parquet && !skipped.lost.empty()) {
+    const std::lock_guard lock(mutex_);
+    warn_(fmt::format(
+        "warning: a deletion does not reach the rows of {} and other seconds with a lost chunk, "
+        "because Parquet files do not tell the chunks of a second apart: run carillon erase on {}",
+        TimeText(skipped.lost.front().epoch.value()), destination_->place()));
+  }
   return ExpiredChunks(unread, /*has_numbers=*/!settings_.parquet && settings_.with_key);
 }
 
