@@ -5,7 +5,7 @@
 
 The feeder prints each second as one line when all writers have finished it, and late events in
 lines of their own. It gets each event once, also when it has to change to another node. Copy this
-file, and change `deliver`."""
+file, and change `deliver`. If the module zstandard is installed, the events travel compressed."""
 
 from __future__ import annotations
 
@@ -18,7 +18,14 @@ import sys
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Iterable, Iterator
 from typing import Any
+
+try:
+    import zstandard
+    HEADERS = {"Accept-Encoding": "zstd"}
+except ImportError:
+    HEADERS = {}
 
 BUCKET = "events"
 HISTORY_S = 60
@@ -34,6 +41,29 @@ def deliver(second: int, events: list[Any], **flags: bool) -> None:
     print(json.dumps(line, separators=(",", ":")), flush=True)
 
 
+def decompressed(pieces: Iterable[bytes]) -> Iterator[bytes]:
+    """The stream has many zstd frames, and each frame needs its own decompressobj."""
+    decompressor = zstandard.ZstdDecompressor()
+    frame = decompressor.decompressobj()
+    for piece in pieces:
+        while piece:
+            yield frame.decompress(piece)
+            piece = frame.unused_data
+            if frame.eof:
+                frame = decompressor.decompressobj()
+
+
+def lines_of(response: http.client.HTTPResponse) -> Iterator[bytes]:
+    """Yields each complete line as soon as it has arrived."""
+    pieces: Iterable[bytes] = iter(lambda: response.read1(1 << 16), b"")
+    if response.getheader("Content-Encoding") == "zstd":
+        pieces = decompressed(pieces)
+    rest = b""
+    for piece in pieces:
+        *lines, rest = (rest + piece).split(b"\n")
+        yield from lines
+
+
 class Feeder:
     def __init__(self, first: int) -> None:
         self.first = first
@@ -46,8 +76,10 @@ class Feeder:
         """Reads one stream until it breaks."""
         self.held.clear()  # the new stream repeats these events
         query = f"bucket={BUCKET}&follow=1&with=key&marks=1&from={self.first}&cursor={self.cursor}"
-        with urllib.request.urlopen(f"http://{node}/v1/events?{query}", timeout=TIMEOUT_S) as lines:
-            for line in lines:
+        request = urllib.request.Request(f"http://{node}/v1/events?{query}&compress=1",
+                                         headers=HEADERS)
+        with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
+            for line in lines_of(response):
                 self.handle(json.loads(line))
 
     def handle(self, line: dict[str, Any]) -> None:

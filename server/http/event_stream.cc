@@ -113,6 +113,10 @@ std::string BucketIn(const Input& input) {
   return std::get<GetChunksInput>(input).bucket;
 }
 
+BodyStream::Piece PieceOfBytes(SharedBytes bytes) {
+  return {.kind = BodyStream::Piece::Kind::kBytes, .bytes = std::move(bytes), .status = {}};
+}
+
 BodyStream::Piece FailedPiece(const StreamItem& item, const Status& status) {
   return {.kind = BodyStream::Piece::Kind::kFailed,
           .bytes = {},
@@ -126,6 +130,7 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
     : node_(context.core->node()),
       metrics_(context.core->metrics()),
       dictionaries_(context.dictionaries),
+      checked_frames_(context.checked_frames.get()),
       bucket_(BucketIn(input)),
       request_(request),
       permit_(std::move(permit)),
@@ -137,6 +142,7 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       lines_(std::move(wishes.lines)),
       passes_over_(wishes.passes_over_unreadable),
       is_strict_(wishes.is_strict),
+      compresses_(wishes.compresses),
       on_removed_(std::move(wishes.on_removed)),
       warnings_(std::move(wishes.warnings)),
       find_loss_(std::move(wishes.find_loss)) {
@@ -265,22 +271,33 @@ BodyStream::Piece EventStream::Resume(StatusOr<Bytes> fetched) {
 }
 
 BodyStream::Piece EventStream::Decode(const StreamItem& item, const Dictionary* dictionary) {
-  auto decoded = DecodeChunkValue(item.value.view(), dictionary);
+  const ByteSpan value = item.value.view();
+  const bool may_send_stored = compresses_ && lines_.changes_nothing();
+  const std::uint64_t id = may_send_stored ? CheckedFrames::IdOf(item.key, value, item.value_crc) : 0;
+  if (may_send_stored && !limited_ && checked_frames_->Contains(id)) {
+    metrics_->CountValueBytesOut(value.size());
+    return PieceOfBytes(item.value);
+  }
+  auto decoded = DecodeChunkValue(value, dictionary);
   // The checksum has held, so these are the bytes that a client has put.
   if (!decoded.ok())
     return PassOver(item, WithReason(decoded.status(), ErrorReason::kClientsFault));
-  metrics_->CountValueBytesOut(item.value.size());
+  metrics_->CountValueBytesOut(value.size());
   decoded_bytes_ += decoded->size();
+  const bool is_checked = may_send_stored && checked_frames_->Check(id, value, *decoded);
+  if (is_checked && !limited_) return PieceOfBytes(item.value);
   // Whatever put it there, one event is one line.
   if (!decoded->empty() && decoded->back() != '\n') decoded->push_back('\n');
   auto lines = lines_.Of(item.key, *std::move(decoded));
   if (!lines.ok()) return FailedPiece(item, lines.status());
   if (const Status room = decoded_.Cover(lines->size()); !room.ok()) return FailedPiece(item, room);
   const SharedBytes all(*std::move(lines));
-  if (!limited_) return {.kind = Piece::Kind::kBytes, .bytes = all, .status = {}};
-  const FirstEvents first = TakeEvents(all.view(), events_left_);
+  const FirstEvents first =
+      limited_ ? TakeEvents(all.view(), events_left_) : FirstEvents{.lines = all.view()};
   events_left_ -= first.events;
-  return {.kind = Piece::Kind::kBytes, .bytes = all.Slice(0, first.lines.size()), .status = {}};
+  if (is_checked && first.lines.size() == all.size()) return PieceOfBytes(item.value);
+  return PieceOfBytes(compresses_ ? SharedBytes(ZstdFramesOf(first.lines))
+                                  : all.Slice(0, first.lines.size()));
 }
 
 }  // namespace carillon

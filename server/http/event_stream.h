@@ -48,6 +48,7 @@ class EventStream final : public BodyStream {
     EventLines lines = {};
     bool passes_over_unreadable = false;
     bool is_strict = false;  // the body fails instead of passing over a chunk, or being partial
+    bool compresses = false;  // the pieces are zstd frames (zstd_body.h)
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
     // If set, it hears of each chunk that was deleted since it was listed, within Next.
     std::function<void(const ChunkKey&)> on_removed = {};
@@ -84,6 +85,7 @@ class EventStream final : public BodyStream {
   NodeLoop* node_;
   Metrics* metrics_;
   DictionaryCache* dictionaries_;
+  CheckedFrames* checked_frames_;
   const std::string bucket_;
   const RequestId request_;
   const Lease permit_;
@@ -94,6 +96,7 @@ class EventStream final : public BodyStream {
   const EventLines lines_;
   const bool passes_over_;  // what cannot be read
   const bool is_strict_;
+  const bool compresses_;
   bool allows_partial_ = false;  // a chunk on unreachable nodes is passed over too
   bool is_filtered_ = false;     // chunks are left out for their keys
   const std::function<void(const ChunkKey&)> on_removed_;

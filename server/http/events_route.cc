@@ -9,6 +9,7 @@
 #include "query/functions/work_budget.h"
 #include "query/parser/log_definitions.h"
 #include "ring/state/bucket_ttl.h"
+#include "server/http/accept_header.h"
 #include "server/http/event_stream.h"
 #include "server/http/follow_stream.h"
 #include "server/http/problem_json.h"
@@ -66,7 +67,7 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   ASSIGN_OR_RETURN(const QueryString parameters,
                    QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type",
                                               "subtype", "limit", "partial", "where", "with",
-                                              "follow", "notices", "strict", "cursor", "marks"}));
+                                              "follow", "notices", "strict", "cursor", "marks", "compress"}));
   ASSIGN_OR_RETURN(RangeParameters range, ParseRange(parameters, now_seconds));
   EventsOrder order;
   const auto warnings = std::make_shared<std::vector<std::string>>();
@@ -90,6 +91,7 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
     }
   }
   ASSIGN_OR_RETURN(order.is_strict, parameters.Flag("strict"));
+  ASSIGN_OR_RETURN(order.may_compress, parameters.Flag("compress"));
   if (order.is_strict && range.allow_partial) return InvalidArgument("strict=1 excludes partial=1");
   order.range.bucket = std::move(range.bucket);
   order.range.range = range.range;
@@ -123,6 +125,11 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
   if (const Status room = permit.Resize(1); !room.ok()) return reply(Problem(room));
   HttpResponse response;
   response.content_type = kNdjsonType;
+  // The header alone is not enough: some libraries offer zstd by default, and silently stop after
+  // the first frame.
+  const bool compresses =
+      order->may_compress && AcceptWeight(request.accept_encoding, "zstd").value_or(0) > 0;
+  if (compresses) response.headers.emplace_back("Content-Encoding", "zstd");
   if (order->follows) {
     response.is_endless = true;
     response.headers.emplace_back("X-Accel-Buffering", "no");  // nginx would hold events back
@@ -135,6 +142,7 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                                              .with_cursors = order->with_cursors,
                                                              .resumes = std::move(order->resumes),
                                                              .marks = std::move(order->marks),
+.compresses = compresses,
                                                              .trace = request.visit.trace},
                                        std::move(permit));
     return reply(std::move(response));
@@ -163,6 +171,7 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                                         .lines = std::move(order->lines),
                                                         .passes_over_unreadable = true,
                                                         .is_strict = order->is_strict,
+.compresses = compresses,
                                                         .trace = request.visit.trace,
                                                         .warnings = std::move(order->warnings),
                                                         .find_loss = std::move(find_loss)},

@@ -21,10 +21,6 @@ BodyStream::Piece Plain(Kind kind, Status status = OkStatus()) {
   return {.kind = kind, .bytes = {}, .status = std::move(status)};
 }
 
-BodyStream::Piece PieceOfText(Bytes text) {
-  return {.kind = Kind::kBytes, .bytes = SharedBytes(std::move(text)), .status = {}};
-}
-
 Bytes MemberLine(std::string_view name, const std::string& value) {
   return JsonWriter().BeginObject().Field(name, value).EndObject().Take() + "\n";
 }
@@ -100,6 +96,11 @@ FollowStream::~FollowStream() {
   inbox_->Close();
 }
 
+BodyStream::Piece FollowStream::PieceOfText(Bytes text) const {
+  if (request_.compresses) text = ZstdFramesOf(text);
+  return {.kind = Kind::kBytes, .bytes = SharedBytes(std::move(text)), .status = {}};
+}
+
 void FollowStream::BeginStep() {
   is_waiting_ = true;
   const Instant now = context_.clock->Now();
@@ -168,6 +169,7 @@ void FollowStream::ReadChunks() {
                                           EventStream::Wishes{.max_events = events_left_,
                                                               .lines = request_.lines,
                                                               .passes_over_unreadable = true,
+.compresses = request_.compresses,
                                                               .trace = request_.trace,
                                                               .on_removed = on_removed},
                                           Lease());

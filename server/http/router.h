@@ -11,6 +11,7 @@
 #include "base/time/clock.h"
 #include "server/http/http_message.h"
 #include "server/http/running_queries.h"
+#include "server/http/zstd_body.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {
@@ -34,6 +35,7 @@ struct RouteContext {
   MemberReports* members = nullptr;   // null: nobody is asked
   CatalogService* catalog = nullptr;  // null: there are no definitions
   std::shared_ptr<RunningQueries> running = std::make_shared<RunningQueries>();
+  std::shared_ptr<CheckedFrames> checked_frames = std::make_shared<CheckedFrames>();
 };
 
 // Answers one request; must not block, and calls `reply` exactly once, now or later.

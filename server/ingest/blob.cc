@@ -20,16 +20,18 @@ ContentCoding CodingOfBlob(ByteSpan body) {
   return body.starts_with("\x1f\x8b") ? ContentCoding::kGzip : ContentCoding::kIdentity;
 }
 
+// RFC 8878, 3.1.1.1: the window is the content of a single segment, or else in the sixth byte.
+bool HasSmallWindow(ByteSpan frame) {
+  const bool is_single_segment = (static_cast<std::uint8_t>(frame[4]) & 0x20) != 0;
+  return is_single_segment ? DecodedBytesOf(frame) <= std::size_t{1} << kMaxZstdWindowLog
+                           : static_cast<std::uint8_t>(frame[5]) <= (kMaxZstdWindowLog - 10) << 3;
+}
+
 std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limits) {
   const std::size_t size = DecodedBytesOf(body);
   const std::size_t by_ratio = std::max(kFreeUnpackedBytes, body.size() * limits.max_ratio);
   if (size == 0 || size > std::min(limits.max_bytes, by_ratio)) return std::nullopt;
-  // RFC 8878, 3.1.1.1: the window is the content of a single segment, or else in the sixth byte.
-  const bool is_single_segment = (static_cast<std::uint8_t>(body[4]) & 0x20) != 0;
-  const bool is_wide = is_single_segment
-                           ? size > std::size_t{1} << kMaxZstdWindowLog
-                           : static_cast<std::uint8_t>(body[5]) > (kMaxZstdWindowLog - 10) << 3;
-  if (is_wide) return std::nullopt;
+  if (!HasSmallWindow(body)) return std::nullopt;
   StatusOr<Bytes> ndjson = DecodeChunkValue(body);
   if (!ndjson.ok()) return std::nullopt;
   return *std::move(ndjson);

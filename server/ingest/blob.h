@@ -13,6 +13,10 @@ namespace carillon {
 // The compression that the first bytes of `body` show: zstd, gzip, or none.
 ContentCoding CodingOfBlob(ByteSpan body);
 
+// Whether a decoder needs at most 8 MiB for the zstd frame `frame`, which is the limit of HTTP
+// clients (RFC 9659). Requires: `frame` has a complete frame header.
+bool HasSmallWindow(ByteSpan frame);
+
 // Decompresses `body` if every reader accepts it as a chunk's value: one zstd frame that states its
 // size, with a small window. nullopt: the body needs a BodyUnpacker, or exceeds `limits`.
 std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limits);

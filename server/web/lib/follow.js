@@ -31,6 +31,7 @@ export function follower({ bucket, where }, { take, skip, warn }) {
   /** Where the next answer resumes. Without a cursor, it begins at the second `next`. */
   let cursor = '';
   let next = Math.floor(now()) - firstSeconds;
+  let compresses = true;
 
   /** Leaves out the seconds from `from` until `to`. @param {number} from @param {number} to */
   function jump(from, to) {
@@ -42,14 +43,17 @@ export function follower({ bucket, where }, { take, skip, warn }) {
   async function request(signal) {
     const query = new URLSearchParams({ follow: '1', with: 'key', notices: '1', bucket, from: String(next) });
     if (where.length) query.set('where', written(join(where, ' AND ')));
-    try {
-      return await reach(`v1/events?${query}&${new URLSearchParams({ cursor })}`, { signal });
-    } catch (error) {
-      if (!(error instanceof Refusal) || error.status !== 400) throw error;
-      // During an upgrade, a load balancer may choose a node that knows no cursors.
-      cursor = '';
-      return reach(`v1/events?${query}`, { signal });
+    const resumed = `v1/events?${query}&${new URLSearchParams({ cursor })}`;
+    // During an upgrade, a load balancer may choose a node that knows no compression, or no cursors.
+    for (const path of compresses ? [`${resumed}&compress=1`, resumed] : [resumed]) {
+      try {
+        return await reach(path, { signal });
+      } catch (error) {
+        if (!(error instanceof Refusal) || error.status !== 400) throw error;
+      }
     }
+    cursor = '';
+    return reach(`v1/events?${query}`, { signal });
   }
 
   /** Reads one answer, until it ends, the page is hidden, or `signal` ends it. @param {AbortSignal} signal */
@@ -79,6 +83,7 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     let reached = next;
     /** Of the last line, if that is an event. */
     let lastKey = '';
+    let cursors = 0;
     /** Returns false for a late second. @param {string} keyOrCursor both begin with a second */
     const advance = (keyOrCursor) => {
       const second = Math.min(Math.floor(now()), epochOf(keyOrCursor));
@@ -99,6 +104,7 @@ export function follower({ bucket, where }, { take, skip, warn }) {
         jump(reached + 1, Math.floor(time) - 1);
         return stop();
       }
+      cursors += lines.filter(isCursor).length;
       for (const line of lines.filter(isCursor)) advance((cursor = JSON.parse(line).cursor));
     });
     const text = /** @type {ReadableStream<any>} */ (answer.body).pipeThrough(new TextDecoderStream());
@@ -113,6 +119,8 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     } catch {
       // It broke off: the next one tells whether the node is still there.
     }
+    // The first zstd frame holds the first cursor. A browser or proxy may be unable to decompress further frames.
+    if (cursors < 2 && (isSilent || !end.signal.aborted)) compresses = false;
     stop();
     progress.cut(lastKey);
     if (isSilent) throw new Error(noAnswer);

@@ -183,9 +183,23 @@ test('a tail that is behind, or was away for long, gives up its cursor', async (
   );
 });
 
+test('a tail asks for compression, until an answer ends after its first frame', async ({ mock }) => {
+  const tail = tailOfAnswers(mock);
+  const cursor = [0, cursorAt(tail.second)];
+  await tail.read([cursor, cursor]);
+  await tail.read(400, [cursor, cursor]);
+  await tail.read([cursor]);
+  await tail.read([cursor]);
+  assert.deepEqual(
+    tail.queries.map((query) => query.get('compress')),
+    ['1', '1', null, '1', null],
+  );
+  assert.equal(tail.queries[2].get('cursor'), cursor[1].cursor);
+});
+
 test('a tail works on a node that knows no cursors', async ({ mock }) => {
   const tail = tailOfAnswers(mock);
-  await tail.read(400, [[0, eventAt(tail.second)]]);
-  assert.deepEqual([tail.queries[1].has('cursor'), tail.keys.length], [false, 1]);
+  await tail.read(400, 400, [[0, eventAt(tail.second)]]);
+  assert.deepEqual([tail.queries[2].has('cursor'), tail.keys.length], [false, 1]);
   await assert.rejects(tail.read(400, 400), /answered 400/);
 });
