@@ -4,6 +4,7 @@
 
 #include "base/model/event_origin.h"
 #include "base/model/partial_warning.h"
+#include "base/model/second_digest.h"
 #include "base/time/event_time.h"
 #include "feed/change_cursor.h"
 
@@ -12,6 +13,17 @@ namespace {
 
 // One list costs about as much as this many seconds more in another.
 constexpr std::uint64_t kTailJoinSeconds = 10;
+// After a gap, this many seconds before the last poll count as new, and wait for no check.
+constexpr std::uint64_t kTailRecentSeconds = 10;
+// A check covers this many seconds, or this share of their age if that is more.
+constexpr std::uint64_t kTailCheckSeconds = 10;
+constexpr std::uint64_t kTailChecksPerAge = 60;
+// All tails of a cluster check at the same time. Each pauses this many times as long as its last
+// check took, so that the checks leave room for new chunks however many tails there are.
+constexpr int kPausePerCheckTime = 8;
+constexpr Duration kMaxCheckPause = std::chrono::seconds(5);
+// A second without a digest counts as changed.
+constexpr std::size_t kMaxTailDigests = 2 * Tail::kWindowSeconds;
 
 EpochRange SecondsFrom(Epoch first) {
   return {.first = first, .limit = Epoch(kMaxEpoch)};
@@ -27,6 +39,15 @@ Epoch SecondsBefore(Epoch epoch, std::uint64_t seconds) {
 
 bool AreClose(const EpochRange& older, const EpochRange& newer) {
   return newer.first.value() <= older.limit.value() + kTailJoinSeconds;
+}
+
+// One digest for all dcs of a second.
+std::map<Epoch, std::uint64_t> DigestsByEpoch(std::span<const Second> seconds) {
+  std::map<Epoch, std::uint64_t> digests;
+  for (const Second& second : seconds) {
+    digests[second.epoch] = DigestWith(digests[second.epoch], second);
+  }
+  return digests;
 }
 
 }  // namespace
@@ -67,7 +88,7 @@ std::optional<TailPosition> Tail::Position() const {
   const EpochRange before{.first = Epoch(0), .limit = window_first_};
   if (!oldest || was_partial_ || pending_.FirstIn(before) || again_.FirstIn(before))
     return std::nullopt;
-  const Epoch first = marks_ ? std::min(*oldest, marks_->unmarked()) : *oldest;
+  const Epoch first = std::min({*oldest, FirstUnchecked(), marks_ ? marks_->unmarked() : *oldest});
   return TailPosition{.log_cursor = cursor_,
                       .first = first,
                       .first_after_gap = std::min(first_after_gap_, first),
@@ -93,14 +114,32 @@ Tail::Step Tail::Next(Instant now) {
   if (!polled_at_) return Step::kPoll;
   asked_at_ = now;
   if (marks_) marks_->HandleTime(now);
-  if (!PendingRange() && !(marks_ && marks_->Wanted()))
-    return now < poll_at_ ? Step::kWait : Step::kPoll;
-  const bool may_poll = has_listed_ && has_whole_log_ && named_count_ < limits_.max_remembered;
+  const bool is_idle = !PendingRange() && !(marks_ && marks_->Wanted());
+  is_checking_ = IsCheckDue(now, is_idle);
+  if (is_idle && !is_checking_) return now < poll_at_ ? Step::kWait : Step::kPoll;
+  const bool has_had_turn = is_checking_ ? has_checked_ : has_listed_;
+  const bool may_poll = has_had_turn && has_whole_log_ && named_count_ < limits_.max_remembered;
   return may_poll && now >= poll_at_ ? Step::kPoll : Step::kList;
 }
 
+// Unchecked seconds cannot leave the window, so checks go first when the memory runs out.
+bool Tail::IsCheckDue(Instant now, bool is_idle) const {
+  if (unchecked_.empty()) return false;
+  if (is_idle && now >= check_at_) return true;
+  const std::optional<EpochRange> pending = PendingRange();
+  return window_.size() > limits_.max_remembered / 4 * 3 &&
+         (!pending || pending->first > FirstUnchecked());
+}
+
+// After all seconds if none is unchecked.
+Epoch Tail::FirstUnchecked() const {
+  const std::optional<EpochRange> range = unchecked_.FirstIn(kEveryEpoch);
+  return range ? range->first : kEveryEpoch.limit;
+}
+
 Instant Tail::wake_at() const {
-  return marks_ ? std::min(poll_at_, marks_->list_at()) : poll_at_;
+  return std::min({poll_at_, marks_ ? marks_->list_at() : Instant::max(),
+                   unchecked_.empty() ? Instant::max() : check_at_});
 }
 
 // The chunks from this second on are not printed now. They stay pending.
@@ -120,6 +159,13 @@ std::optional<EpochRange> Tail::PendingRange() const {
 }
 
 EpochRange Tail::NextRange() const {
+  if (is_checking_) {
+    const EpochRange range = unchecked_.FirstIn(kEveryEpoch).value_or(EpochRange());
+    const std::uint64_t age =
+        SecondsBefore(polled_at_.value_or(Epoch()), range.first.value()).value();
+    const Epoch limit(range.first.value() + std::max(kTailCheckSeconds, age / kTailChecksPerAge));
+    return {.first = range.first, .limit = std::min(range.limit, limit)};
+  }
   const std::optional<EpochRange> pending = PendingRange();
   const std::optional<EpochRange> wanted = marks_ ? marks_->Wanted() : std::nullopt;
   if (!wanted) return pending.value_or(EpochRange());
@@ -157,7 +203,9 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
     }
   } else if (!gap.empty()) {
     window_first_ = first_after_gap_;
-    pending_.Add(SecondsFrom(window_first_));
+    const Epoch recent = std::max(window_first_, SecondsBefore(last, kTailRecentSeconds));
+    pending_.Add(SecondsFrom(recent));
+    unchecked_.Add({.first = window_first_, .limit = std::min(recent, ceiling_)});
     notices_.push_back(fmt::format(
         "the change log has a gap, because {}: late events for the time before {} may be missing",
         gap, TextOfTime(static_cast<std::int64_t>(window_first_.value()) * kSecondUs)));
@@ -165,7 +213,7 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
   pending_.Erase({.first = ceiling_, .limit = kEveryEpoch.limit});
   polled_at_ = second;
   poll_at_ = now + kPollInterval;
-  has_listed_ = false;
+  has_listed_ = has_checked_ = is_checking_ = false;
 }
 
 std::optional<Epoch> Tail::OldestUnread() const {
@@ -207,6 +255,12 @@ void Tail::AddChanges(const BucketChanges& changes) {
 std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   EpochRange listed = NextRange();
   listed.limit = std::min(listed.limit, page.next_from.value_or(listed.limit));
+  if (page.partial && !was_partial_) notices_.emplace_back(kPartialWarning);
+  was_partial_ = page.partial;
+  if (std::exchange(is_checking_, false)) {
+    HandleCheck(page, listed);
+    return {};
+  }
   if (marks_) {
     marks_->HandleList({.range = listed,
                         .partial = page.partial,
@@ -220,8 +274,7 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   const Epoch horizon = Horizon();
   listed.limit = std::min(listed.limit, horizon);
   pending_.Erase(listed);
-  if (page.partial && !was_partial_) notices_.emplace_back(kPartialWarning);
-  was_partial_ = page.partial;
+  unchecked_.Erase(listed);
   has_listed_ = true;
   has_caught_up_ = has_caught_up_ || listed.limit >= Epoch(kMaxEpoch) ||
                    (marks_ && !marks_->Wanted() && !PendingRange());
@@ -235,6 +288,10 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
       if (IsNew(chunk.key, removed)) fresh.push_back(chunk);
     }
   }
+  for (const auto& [epoch, digest] : DigestsByEpoch(page.seconds)) {
+    if (epoch >= window_first_ && epoch < horizon) digests_[epoch] = digest;
+    if (digests_.size() > kMaxTailDigests) digests_.erase(digests_.begin());
+  }
   // Within the window the lists decide, so its names need not wait.
   for (auto named = named_.lower_bound(std::max(listed.first, window_first_));
        named != named_.end() && named->first < listed.limit; named = named_.erase(named)) {
@@ -242,6 +299,21 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   }
   FitWindow(listed.limit);
   return fresh;
+}
+
+void Tail::HandleCheck(const Page& page, const EpochRange& checked) {
+  EpochRange changed{.first = checked.limit, .limit = checked.first};  // one list takes them all
+  for (const auto& [epoch, digest] : DigestsByEpoch(page.seconds)) {
+    const auto known = digests_.find(epoch);
+    if (known != digests_.end() && known->second == digest) continue;
+    changed = {.first = std::min(changed.first, epoch), .limit = OnlySecond(epoch).limit};
+  }
+  pending_.Add(changed);
+  unchecked_.Erase(checked);
+  has_checked_ = true;
+  const Duration pause = kPausePerCheckTime * (page.answered_at - asked_at_);
+  check_at_ = page.answered_at + std::clamp(pause, Duration::zero(), kMaxCheckPause);
+  FitWindow(checked.limit);
 }
 
 std::optional<TailMark> Tail::TakeMark(std::optional<Epoch> unread) {
@@ -254,6 +326,11 @@ std::optional<TailMark> Tail::TakeMark(std::optional<Epoch> unread) {
 // Frees memory by moving seconds before `limit` out of the window.
 void Tail::FitWindow(Epoch limit) {
   if (marks_) limit = std::min(limit, marks_->unmarked());
+  // The change log has not named the chunks that a check finds, or has yet to find.
+  limit = std::min(limit, FirstUnchecked());
+  if (const auto pending = pending_.FirstIn({.first = window_first_, .limit = kEveryEpoch.limit})) {
+    limit = std::min(limit, pending->first);
+  }
   const std::size_t least_seconds = marks_ ? 0 : 1;
   while (IsWindowFull() && window_seconds_.size() > least_seconds &&
          window_seconds_.begin()->first < limit) {
@@ -317,7 +394,9 @@ void Tail::RememberOutside(std::uint64_t hash) {
 // A slow replica may name a chunk after its second has left the window.
 void Tail::ShrinkWindow(Epoch first) {
   if (marks_) first = std::min(first, marks_->unmarked());
+  first = std::min(first, FirstUnchecked());
   window_first_ = std::max(window_first_, first);
+  digests_.erase(digests_.begin(), digests_.lower_bound(window_first_));
   first_after_gap_ = std::max(first_after_gap_, first);
   while (!window_seconds_.empty() && window_seconds_.begin()->first < window_first_) {
     for (const std::uint64_t hash : window_seconds_.begin()->second) {

@@ -41,8 +41,11 @@ struct MarkOptions {
 // chunk that a writer adds, of any age. No event is printed twice.
 //
 // The tail remembers every chunk of a *window* of recent seconds, so any other chunk there is new.
-// In an older second a chunk is new only if the change log names it. After a gap in the log the
-// tail lists the window again, and gives a notice about the older seconds.
+// In an older second a chunk is new only if the change log names it.
+//
+// After a gap in the log, the tail lists the newest seconds at once, and gives a notice about the
+// seconds before the window. It *checks* the rest of the window while no new chunk waits: it
+// compares the revisions of a few seconds at a time, and lists those seconds that have changed.
 //
 // With MarkOptions, the tail also gives marks (TailMarks). The window then keeps every second
 // without a mark. While those fill the memory, the tail waits for complete seconds.
@@ -74,6 +77,8 @@ class Tail {
   Instant wake_at() const;
   // Requires: Next said kList.
   EpochRange NextRange() const;
+  // Whether that list is a check, whose page needs no chunks.
+  bool is_checking() const { return is_checking_; }
 
   // Takes the result of ListChanges; nullopt: there is no change log. `second`:
   // the current second of the wall clock.
@@ -119,6 +124,9 @@ class Tail {
   bool IsWindowFull() const { return window_.size() > limits_.max_remembered / 2; }
   Epoch Horizon() const;
   std::optional<EpochRange> PendingRange() const;
+  bool IsCheckDue(Instant now, bool is_idle) const;
+  Epoch FirstUnchecked() const;
+  void HandleCheck(const Page& page, const EpochRange& checked);
   std::string_view CauseOfGap(const BucketChanges& changes) const;
   void AddChanges(const BucketChanges& changes);
   bool IsNew(const ChunkKey& chunk, std::span<const ChunkKey> removed);
@@ -145,6 +153,13 @@ class Tail {
   bool was_partial_ = false;  // the last page
   EpochSet pending_;          // to be listed
   EpochSet again_;            // to be listed after the next poll
+
+  EpochSet unchecked_;  // seconds of the window that a gap may have hidden changes of
+  Instant check_at_;
+  bool is_checking_ = false;  // in the last step
+  bool has_checked_ = false;  // since the last poll
+  // Of the revisions in the last list of each recent second of the window.
+  std::map<Epoch, std::uint64_t> digests_;
 
   bool is_resumed_ = false;
   Epoch window_first_;

@@ -111,6 +111,7 @@ class Seconds:
                     poll_at = time.monotonic() + POLL_SECONDS
                 yield from self._late()
                 is_whole = yield from self._complete()
+                self._changes.check(self._filter, self._next)
                 if is_whole and (self._next < self._completeness.complete
                                  or self._next >= self._limit):
                     continue
@@ -172,3 +173,4 @@ class Seconds:
             for chunk in chunks:
                 self._tail.mark_delivered(chunk.key)
             yield epoch, events
+        self._tail.mark_listed(second for second in page.seconds if second.epoch < limit)

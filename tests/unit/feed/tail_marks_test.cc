@@ -72,6 +72,7 @@ class TailMarksTest : public testing::Test {
         seconds.push_back({.epoch = at->epoch, .dc = at->dc, .chunks = {}});
       }
       seconds.back().chunks.push_back({.key = *at});
+      seconds.back().revision += ChunkKeyHash(*at);
     }
     const std::vector<ChunkKey> removed(removed_.begin(), removed_.end());
     const std::vector<std::pair<std::string, Epoch>> marks(watermarks_.begin(), watermarks_.end());

@@ -53,6 +53,7 @@ class TailTest : public testing::Test {
     second_ += seconds;
     now_ += std::chrono::seconds(seconds);
     listed_.clear();
+    listed_chunks_ = 0;
     printed_.clear();
     for (Tail::Step step{}; (step = tail_->Next(now_)) != Tail::Step::kWait;) {
       if (step == Tail::Step::kList) {
@@ -69,6 +70,7 @@ class TailTest : public testing::Test {
   // A page has two seconds.
   void List(const EpochRange& range) {
     listed_.push_back(range);
+    now_ += list_time_;
     std::vector<Second> seconds;
     std::optional<Epoch> next_from;
     for (auto at = stored_.lower_bound({.epoch = range.first});
@@ -79,17 +81,33 @@ class TailTest : public testing::Test {
         continue;
       }
       if (is_new) seconds.push_back({.epoch = at->epoch, .dc = "1", .chunks = {}});
+      seconds.back().revision += ChunkKeyHash(*at);
+      if (tail_->is_checking()) continue;
       seconds.back().chunks.push_back({.key = *at});
+      ++listed_chunks_;
     }
     const std::vector<ChunkKey> removed(removed_.begin(), removed_.end());
-    for (const ChunkInfo& chunk : tail_->HandlePage({seconds, removed, next_from, is_partial_})) {
+    for (const ChunkInfo& chunk : tail_->HandlePage({.seconds = seconds,
+                                  .removed = removed,
+                                  .next_from = next_from,
+                                  .partial = is_partial_,
+                                  .answered_at = now_})) {
       printed_.push_back(chunk.key);
     }
+  }
+
+  // Begins a tail that has printed a chunk of each of the `seconds` before kStart.
+  void BeginWithHistory(std::uint64_t seconds, TailLimits limits = {}) {
+    for (std::uint64_t back = 1; back <= seconds; ++back) Add(kStart - back, 1);
+    Begin(kStart - seconds, limits);
+    ASSERT_EQ(printed_.size(), seconds);
   }
 
   std::optional<Tail> tail_;
   std::uint64_t second_ = kStart;
   Instant now_;
+  Duration list_time_ = {};
+  std::size_t listed_chunks_ = 0;  // in the last Run
   bool has_log_ = true;
   bool is_partial_ = false;
   BucketChanges log_;
@@ -198,6 +216,61 @@ TEST_F(TailTest, AfterAGapListsItsWindowAndSaysWhatItCannotKnow) {
   log_ = {.has_gap = true};
   EXPECT_THAT(Run(10 * Tail::kWindowSeconds), ElementsAre(missed));
   EXPECT_THAT(tail_->TakeNotices(), ElementsAre(HasSubstr("before 2023-11-14T22:13:20")));
+}
+
+TEST_F(TailTest, AfterAGapPrintsNewChunksFirstAndListsOnlyChangedSeconds) {
+  BeginWithHistory(500);
+  const ChunkKey late = Add(kStart - 300, 2);
+  const ChunkKey live = Add(second_, 3);
+  log_ = {.has_gap = true};
+  EXPECT_THAT(Run(), ElementsAre(live, late));
+  EXPECT_GE(listed_.front().first, Epoch(kStart - 10));
+  EXPECT_LE(listed_chunks_, 13U);
+}
+
+TEST_F(TailTest, ANewChunkWaitsForNoCheckOfABusyNode) {
+  BeginWithHistory(500);
+  list_time_ = std::chrono::milliseconds(20);
+  const ChunkKey late = Add(kStart - 20, 2);
+  log_ = {.has_gap = true};
+  Run();
+  std::uint64_t place = 10;
+  for (; printed_.size() < 2; ++place) {
+    ASSERT_LT(place, 1000U);
+    const ChunkKey live = Add(second_, place);
+    ASSERT_THAT(Run(), testing::Contains(live));
+    ASSERT_EQ(printed_.front(), live);
+    ASSERT_LE(listed_.size(), 3U);
+  }
+  EXPECT_EQ(printed_.back(), late);
+  EXPECT_GT(place, 100U);
+}
+
+TEST_F(TailTest, AFullWindowKeepsItsUncheckedSeconds) {
+  BeginWithHistory(100, {.max_remembered = 200});
+  list_time_ = std::chrono::milliseconds(20);
+  std::set<ChunkKey> wanted;
+  for (const std::uint64_t back : {99, 60, 59, 15}) wanted.insert(Add(kStart - back, 2));
+  log_ = {.has_gap = true};
+  std::vector<ChunkKey> all = Run();
+  for (std::uint64_t place = 10; place < 310; ++place) {
+    wanted.insert(Add(second_, place));
+    if (place % 30 != 9) continue;
+    for (const ChunkKey& key : Run()) all.push_back(key);
+  }
+  EXPECT_THAT(all, testing::UnorderedElementsAreArray(wanted));
+}
+
+TEST_F(TailTest, APositionCoversTheUncheckedSecondsButTheyExpireWithoutANotice) {
+  BeginWithHistory(500);
+  list_time_ = std::chrono::milliseconds(20);
+  const ChunkKey late = Add(kStart - 100, 2);
+  log_ = {.has_gap = true};
+  EXPECT_THAT(Run(), IsEmpty());
+  tail_->CheckTtl("events", 200, Epoch(second_));
+  EXPECT_THAT(tail_->TakeNotices(), ElementsAre(HasSubstr("gap")));
+  tail_.emplace(tail_->Position().value_or(TailPosition()), TailLimits());
+  EXPECT_THAT(Run(), testing::Contains(late));
 }
 
 TEST_F(TailTest, AResumedTailPrintsWhatWasAddedSinceItsPosition) {

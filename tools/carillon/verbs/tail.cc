@@ -109,7 +109,10 @@ class TailPrinter {
     }
     const EpochRange range = tail_.NextRange();
     ASSIGN_OR_RETURN(const SecondsPage page,
-                     client_->ListSeconds({.bucket = bucket, .range = range, .filter = filter_}));
+                     client_->ListSeconds({.bucket = bucket,
+                                           .range = range,
+                                           .filter = filter_,
+                                           .omit_chunks = tail_.is_checking()}));
     if (page.next_from.has_value() && *page.next_from <= range.first) {
       return Internal(
           "invalid response from the node: the listing did not advance: the next page starts at {} "

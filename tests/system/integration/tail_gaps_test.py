@@ -1,0 +1,75 @@
+"""Each kind of tail, after a restart has taken the change log away."""
+
+import itertools
+import json
+import signal
+import subprocess
+import time
+import warnings
+
+from harness import debian_python, support  # noqa: F401
+
+import carillon
+
+
+class TailGapsTest(support.NodeTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start()
+        self.now = int(time.time())
+        self.put(old=self.now - 300, other=self.now - 200)
+
+    def put(self, **epochs):
+        with self.node.client() as client:
+            for name, epoch in epochs.items():
+                answer = client.request("PUT", f"/v1/chunks/{epoch}:1:{name}:WEB::chunk0",
+                                        json.dumps({"name": name}), commit=1, seal=7)
+                self.assertEqual(answer.status, 200, answer)
+
+    def put_and_lose_the_log(self):
+        self.put(late=self.now - 300, live=int(time.time()))
+        self.node.kill()
+        self.node = self.start()
+
+    def test_python_gives_the_new_event_first(self):
+        client = self.enterContext(carillon.Client(self.node.grpc))
+        names = (event["name"] for event in client.follow("-6m"))
+        self.assertEqual([next(names), next(names)], ["old", "other"])
+        self.put_and_lose_the_log()
+        with self.assertWarnsRegex(carillon.ResultWarning, "gap"):
+            self.assertEqual([next(names), next(names)], ["live", "late"])
+
+    def test_complete_seconds_in_python_do_not_wait_for_the_check(self):
+        self.enterContext(warnings.catch_warnings(action="ignore"))
+        client = self.enterContext(carillon.Client(self.node.grpc))
+        found = ((event["name"], second.late) for second in client.follow_seconds("-6m")
+                 for event in second.events)
+        self.assertEqual([next(found), next(found)], [("old", False), ("other", False)])
+        self.put_and_lose_the_log()
+        self.assertCountEqual(itertools.islice(found, 2), [("live", False), ("late", True)])
+
+    def test_the_command_prints_the_new_event_first(self):
+        tail = self.spawn(support.programs.path("carillon"), "--endpoint", self.node.grpc, "tail",
+                          "--from", "-6m", "--for", "120", stdout=subprocess.PIPE)
+        names = (json.loads(line)["name"] for line in tail.stdout)
+        self.assertEqual([next(names), next(names)], ["old", "other"])
+        tail.send_signal(signal.SIGSTOP)
+        self.put_and_lose_the_log()
+        tail.send_signal(signal.SIGCONT)
+        self.assertEqual([next(names), next(names)], ["live", "late"])
+
+    def test_a_resumed_stream_has_the_new_event_first(self):
+        def read(**query):
+            with self.node.client() as client:
+                body = client.get("/v1/events", follow=1, with_="key", **query).body
+            return [json.loads(line) for line in body.splitlines()]
+
+        self.put(first=self.now)
+        with self.node.client() as client:
+            client.connection.request("GET", "/v1/events?follow=1&with=key&from=-6m&cursor=")
+            lines = map(json.loads, client.connection.getresponse())
+            cursor = next(line["cursor"] for line in lines
+                          if int(line.get("cursor", "0").partition(":")[0]) >= self.now)
+        self.put_and_lose_the_log()
+        names = [line["event"]["name"] for line in read(cursor=cursor, limit=5) if "event" in line]
+        self.assertEqual(names[-3:], ["late", "old", "other"])
