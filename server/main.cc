@@ -59,9 +59,12 @@ constexpr int kExitFailed = 1;
 constexpr int kExitUsage = 2;
 constexpr auto kStopGrace = std::chrono::seconds(5);
 
+std::uint64_t MemoryBytesOf(const ServerConfig& config) {
+  return config.memory_mib == 0 ? UsableMemory() : config.memory_mib << 20;
+}
+
 MemoryPlan MemoryPlanOf(const ServerConfig& config) {
-  MemoryPlan plan = MemoryPlan::For(
-      config.memory_mib == 0 ? UsableMemory() : config.memory_mib << 20, config.data.size());
+  MemoryPlan plan = MemoryPlan::For(MemoryBytesOf(config), config.data.size());
   if (config.index_cache_mib != 0) plan.index_cache = config.index_cache_mib << 20;
   if (config.index_buffer_mib != 0) plan.index_buffer = config.index_buffer_mib << 20;
   return plan;
@@ -269,6 +272,7 @@ StatusOr<std::unique_ptr<HttpServer>> StartHttp(const ServerConfig& config, cons
                             .max_future_seconds = config.max_future_seconds,
                             .tls = door};
   options.limits.max_connections = config.max_connections;
+  options.limits.max_followers = MaxFollowersFor(MemoryBytesOf(config), config.max_connections);
   options.limits.max_bodies_bytes = MemoryPlanOf(config).request_bodies;
   ASSIGN_OR_RETURN(auto http, HttpServer::Start(options, core, queries, members, catalog));
   members->SetHttpAddress(http->address());

@@ -1,5 +1,6 @@
 #include "server/http/http_server.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/loopback.h"
@@ -12,6 +13,13 @@ namespace {
 constexpr std::size_t kMaxThreads = 16;
 
 }  // namespace
+
+std::size_t MaxFollowersFor(std::uint64_t memory_bytes, std::size_t max_connections) {
+  constexpr std::uint64_t kMemoryPerFollower = std::uint64_t{32} << 20;
+  const std::size_t fitting =
+      std::min<std::size_t>(memory_bytes / kMemoryPerFollower, max_connections / 2);
+  return std::max(fitting, HttpLimits().max_followers);
+}
 
 StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(const HttpServerOptions& options,
                                                         ServerCore* core, QueryService* queries,

@@ -28,6 +28,10 @@ struct HttpLimits {
   Duration stop_grace = std::chrono::seconds(5);  // for what is under way at Stop
 };
 
+// The `max_followers` of a node that may use `memory_bytes`. A tail can remember about 5 MiB of
+// chunks, and writers need connections too.
+std::size_t MaxFollowersFor(std::uint64_t memory_bytes, std::size_t max_connections);
+
 class CatalogService;
 class MemberReports;
 class QueryService;
