@@ -25,6 +25,8 @@ StatusOr<RangeParameters> ParseRange(const QueryString& query, std::uint64_t now
   }
   if (const auto to = query.Find("to")) {
     ASSIGN_OR_RETURN(out.range.limit, ParseMoment("to", *to, Epoch(now_seconds), Edge::kLimit));
+  } else if (query.Flag("follow").value_or(false)) {  // it has no end, and may begin in the future
+    out.range.limit = std::max(out.range.limit, out.range.first);
   }
   if (out.range.limit < out.range.first) {
     return InvalidArgument("to ({}) is before from ({})", out.range.limit, out.range.first);

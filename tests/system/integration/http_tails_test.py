@@ -40,3 +40,20 @@ class HttpTailsTest(support.NodeTest):
 
     def test_half_of_the_connections_stay_free(self):
         self.assert_serves(40, memory_mib=6400, max_connections=80)
+
+    def test_a_tail_may_begin_in_the_future(self):
+        node, first = self.start(), int(time.time()) + 100
+        tails = [self.open_tail(node, f"from={first}&with=key&{more}")
+                 for more in ("", "cursor=", "marks=1")]
+        self.put(node, first - 1, 0)
+        self.put(node, first, 1)
+        for tail in tails:
+            self.assertEqual(tail.status, 200)
+            lines = map(json.loads, tail)
+            self.assertEqual(next(line["event"] for line in lines if "event" in line), {"n": 1})
+        with node.client() as client:
+            self.assertEqual(client.get("/v1/events", from_=first).status, 400)
+
+
+if __name__ == "__main__":
+    support.main()
