@@ -6,10 +6,25 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/ingest/body_events.h"
 #include "base/ingest/json_document.h"
 #include "base/text/split.h"
 
 namespace carillon {
+namespace {
+
+// Any line of joined files can begin with byte order marks. JsonDocument skips one, but the parsers
+// of readers do not.
+std::string_view EventOfBlobLine(std::string_view line) {
+  while (true) {
+    line = TrimAny(line, " \t\r");
+    const std::string_view rest = WithoutByteOrderMark(line);
+    if (rest.size() == line.size()) return line;
+    line = rest;
+  }
+}
+
+}  // namespace
 
 ContentCoding CodingOfBlob(ByteSpan body) {
   if (body.starts_with("\x28\xb5\x2f\xfd")) return ContentCoding::kZstd;
@@ -40,13 +55,12 @@ std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limi
 StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
                                   std::uint32_t max_chunk_bytes) {
   const ByteSpan body = ndjson;
-  if (ndjson.starts_with("\xef\xbb\xbf")) ndjson.remove_prefix(3);
   ChunkInfo info{.key = key};
   bool is_unchanged = body.ends_with('\n');
   Bytes lines;  // only once they differ from the body
   JsonDocument document;
   for (std::size_t number = 1; !ndjson.empty(); ++number) {
-    const std::string_view line = TrimAny(TakeLine(&ndjson), " \t\r");
+    const std::string_view line = EventOfBlobLine(TakeLine(&ndjson));
     if (line.empty()) continue;
     if (line.size() > kMaxEventBytes) {
       return OutOfRange("line {} has more than {} bytes", number, kMaxEventBytes);

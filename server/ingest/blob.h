@@ -21,8 +21,8 @@ bool HasSmallWindow(ByteSpan frame);
 // size, with a small window. nullopt: the body needs a BodyUnpacker, or exceeds `limits`.
 std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limits);
 
-// Checks and counts the events of `ndjson`, and makes one chunk of them. Blank lines, a byte order
-// mark, and the space around an event are left out. If nothing is left out, the chunk's value is
+// Checks and counts the events of `ndjson`, and makes one chunk of them. Blank lines, byte order
+// marks, and the space around an event are left out. If nothing is left out, the chunk's value is
 // `frame`, from which DecodeStorableFrame made `ndjson`; it may be empty. Without events, the
 // chunk has only its key.
 //

@@ -86,6 +86,17 @@ class BlobTest(support.NodeTest):
         for number in range(4):
             self.assertEqual(self.put(node, self.key(number), frame)["deleted"], 2)
 
+    def test_no_line_keeps_a_byte_order_mark(self):
+        node, mark = self.start(), b"\xef\xbb\xbf"
+        one, two = LINES.splitlines(keepends=True)
+        bodies = [mark + one + mark + two, b"\n" + mark + LINES, one + 2 * mark + two + mark,
+                  one + b" " + mark + b" " + two]
+        bodies.append(subprocess.run(["zstd", f"--stream-size={len(LINES) + 3}"], check=True,
+                                     input=one + mark + two, capture_output=True).stdout)
+        for number, body in enumerate(bodies):
+            self.assertEqual(self.put(node, self.key(number), body)["accepted"], 2)
+        self.assertEqual(node.output("read", "--from", "-1h"), len(bodies) * LINES)
+
     def test_a_blob_seals_an_earlier_second_or_ends_its_writer(self):
         node = self.start()
         with node.client() as client:
