@@ -29,6 +29,27 @@ std::string AsZlibStream(const std::string& text) {
   return stream;
 }
 
+// With every optional part of the header.
+std::string AsGzipMember(std::string text, int level) {
+  std::array<Bytef, 5> field = {'n', 'a', 'm', 'e', 0};
+  gz_header header{};
+  header.extra = header.name = header.comment = field.data();
+  header.extra_len = field.size();
+  header.hcrc = 1;
+  z_stream stream{};
+  EXPECT_EQ(deflateInit2(&stream, level, Z_DEFLATED, 16 + MAX_WBITS, 8, Z_DEFAULT_STRATEGY), Z_OK);
+  EXPECT_EQ(deflateSetHeader(&stream, &header), Z_OK);
+  std::string member(deflateBound(&stream, text.size()) + 100, '\0');
+  stream.next_in = reinterpret_cast<Bytef*>(text.data());
+  stream.avail_in = static_cast<uInt>(text.size());
+  stream.next_out = reinterpret_cast<Bytef*>(member.data());
+  stream.avail_out = static_cast<uInt>(member.size());
+  EXPECT_EQ(deflate(&stream, Z_FINISH), Z_STREAM_END);
+  member.resize(stream.total_out);
+  deflateEnd(&stream);
+  return member;
+}
+
 // Feeds `packed` in pieces of `step` bytes, and reads the output in pieces of 7.
 StatusOr<std::string> ReadInPieces(Decompressor* decompressor, std::string_view packed,
                                    std::size_t step) {
@@ -51,6 +72,36 @@ TEST(DecompressorTest, ReadsFramesInARowWhereverTheInputIsCut) {
     Decompressor decompressor(StreamFormat::kZstd, kZstdFileWindowLog);
     EXPECT_EQ(ReadInPieces(&decompressor, packed, step).value_or(""), text + "end") << step;
     EXPECT_TRUE(decompressor.is_complete()) << step;
+  }
+}
+
+TEST(DecompressorTest, ReadsGzipMembersInARowWhereverTheInputIsCut) {
+  std::string text;
+  while (text.size() < 150'000) text += NumberedLines();  // more than ISA-L buffers
+  for (const int level : {0, 1, 9}) {
+    const std::string packed =
+        AsGzipMember(text, level) + AsGzipMember("", level) + AsGzipMember("end", level);
+    for (const std::size_t step : {1, 2, 3, 7, 8, 9, 100, 1'000'000}) {
+      Decompressor decompressor(StreamFormat::kGzip, kZstdFileWindowLog);
+      EXPECT_TRUE(ReadInPieces(&decompressor, packed, step).value_or("") == text + "end")
+          << level << " " << step;
+      EXPECT_TRUE(decompressor.is_complete()) << level << " " << step;
+    }
+  }
+}
+
+TEST(DecompressorTest, NoDamageOfAGzipMemberGivesOtherText) {
+  const std::string text = NumberedLines().substr(0, 1000);
+  const std::string member = AsGzipMember(text, 6);
+  Decompressor decompressor(StreamFormat::kGzip, kZstdFileWindowLog);
+  for (std::size_t at = 0; at < member.size(); ++at) {
+    std::string damaged = member;
+    damaged[at] = static_cast<char>(~damaged[at]);
+    for (const std::string& packed : {damaged, member.substr(0, at)}) {
+      decompressor.Reset(StreamFormat::kGzip);
+      const bool is_read = ReadInPieces(&decompressor, packed, 50).ok();
+      EXPECT_FALSE(is_read && decompressor.is_complete()) << at;
+    }
   }
 }
 
