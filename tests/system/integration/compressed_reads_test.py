@@ -5,9 +5,9 @@ import json
 import subprocess
 import time
 
-import zstandard
+from harness import debian_python, support  # noqa: F401
 
-from harness import support
+import zstandard
 
 ZSTD = {"Accept-Encoding": "gzip, zstd"}
 

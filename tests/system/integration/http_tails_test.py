@@ -21,7 +21,8 @@ class HttpTailsTest(support.NodeTest):
         self.assertEqual(answer.status, 200, answer)
 
     def assert_serves(self, count, **settings):
-        node = self.start(**settings)
+        node = self.start(config=support.SMALL_SEGMENTS
+                          + "".join(f"{key} = {value}\n" for key, value in settings.items()))
         tails = [self.open_tail(node) for _ in range(count)]
         self.assertEqual({tail.status for tail in tails}, {200})
         refusal = self.open_tail(node)

@@ -7,7 +7,7 @@ import subprocess
 import time
 import warnings
 
-from harness import debian_python, support  # noqa: F401
+from harness import debian_python, programs, support  # noqa: F401
 
 import carillon
 
@@ -49,7 +49,7 @@ class TailGapsTest(support.NodeTest):
         self.assertCountEqual(itertools.islice(found, 2), [("live", False), ("late", True)])
 
     def test_the_command_prints_the_new_event_first(self):
-        tail = self.spawn(support.programs.path("carillon"), "--endpoint", self.node.grpc, "tail",
+        tail = self.spawn(programs.CLI, "--endpoint", self.node.grpc, "tail",
                           "--from", "-6m", "--for", "120", stdout=subprocess.PIPE)
         names = (json.loads(line)["name"] for line in tail.stdout)
         self.assertEqual([next(names), next(names)], ["old", "other"])
@@ -64,12 +64,15 @@ class TailGapsTest(support.NodeTest):
                 body = client.get("/v1/events", follow=1, with_="key", **query).body
             return [json.loads(line) for line in body.splitlines()]
 
-        self.put(first=self.now)
         with self.node.client() as client:
             client.connection.request("GET", "/v1/events?follow=1&with=key&from=-6m&cursor=")
             lines = map(json.loads, client.connection.getresponse())
             cursor = next(line["cursor"] for line in lines
-                          if int(line.get("cursor", "0").partition(":")[0]) >= self.now)
+                          if int(line.get("cursor", "0").partition(".")[0]) >= self.now)
         self.put_and_lose_the_log()
-        names = [line["event"]["name"] for line in read(cursor=cursor, limit=5) if "event" in line]
-        self.assertEqual(names[-3:], ["late", "old", "other"])
+        names = [line["event"]["name"] for line in read(cursor=cursor, limit=4) if "event" in line]
+        self.assertEqual(names, ["live", "late", "old", "other"])
+
+
+if __name__ == "__main__":
+    support.main()
