@@ -3,6 +3,8 @@
 
     tests/bench/nats_job.py [--program nats-server] [--seconds 30] [--megabytes 28]
 
+Its readers follow the stream, so compare it with `--beside nothing --follow client --chunks 0`.
+
 One stream has file storage and three replicas. Each choice is the cheap one for NATS:
 
 * The writer publishes the 200 chunks of a second at once, to the stream's leader.

@@ -165,7 +165,7 @@ class MainJobRun {
     if (load == SideLoad::kBare) return MeasureBare();
     BenchFigures figures;
     if (load == SideLoad::kBlobs) {
-      ASSIGN_OR_RETURN(const double cores, chunks_.MeasureParse());
+      ASSIGN_OR_RETURN(const double cores, chunks_.MeasureParse(options_.chunks_per_second()));
       AddFigure(&figures, "parse_cores", "CPU of one decompression and parse, cores", cores, 3);
     }
     if (first_load_ != 0) SleepUntilSecond(std::exchange(first_load_, 0));
@@ -179,12 +179,19 @@ class MainJobRun {
       RETURN_IF_ERROR(run());
       seconds = watch.seconds();
     } else {
-      BlobLogger blobs(cluster_->HttpAddresses());
-      ASSIGN_OR_RETURN(const SteadyLoad job,
-                       RunMainJob(options_, chunks_, cluster_->connection(),
-                                  load == SideLoad::kBlobs ? &blobs : nullptr, run));
+      const HttpNodes http{.addresses = cluster_->HttpAddresses(),
+                           .certs = cluster_->connection().login.certs};
+      ASSIGN_OR_RETURN(const SteadyLoad job, RunMainJob(options_, chunks_, cluster_->connection(),
+                                                        http, load == SideLoad::kBlobs, run));
       seconds = std::max(LoggedSeconds(job), job.seconds);  // a job that falls behind takes longer
       AddMainJob(&figures, job, seconds);
+      if (options_.follow != SteadyReaders::kWokenByLogger && options_.readers > 0) {
+        const std::uint64_t stored = std::max<std::uint64_t>(job.bytes_written, 1);
+        AddFigure(
+            &figures, "received_ratio", "bytes that a follower received / stored",
+            static_cast<double>(job.bytes_read) / static_cast<double>(stored * options_.readers),
+            2);
+      }
       const double median = job.new_reads.took.PercentileMs(0.5);
       if (alone_ms_ > 0) {
         AddFigure(&figures, "ratio", "second read whole: p50 / alone", median / alone_ms_, 2);

@@ -92,10 +92,11 @@ std::uint64_t EventsOfChunk(std::uint64_t bytes, const SteadyShape& shape) {
 }  // namespace
 
 SteadyChunks::SteadyChunks(const SteadyOptions& options) {
-  const SteadyShape shape = options.beside.empty() ? SteadyShape{AppendSteadyEvent, 150}
-                                                   : SteadyShape{AppendLargeEvent, 3000};
-  const std::uint64_t events =
-      EventsOfChunk(options.bytes_per_second / kSteadyChunksPerSecond, shape);
+  const SteadyShape shape = options.beside.empty() || options.loggers > 0
+                                ? SteadyShape{AppendSteadyEvent, 150}
+                                : SteadyShape{AppendLargeEvent, 3000};
+  const std::uint64_t events = EventsOfChunk(
+      std::max<std::uint64_t>(options.bytes_per_second / options.chunks_per_second(), 1), shape);
   const std::uint64_t seconds =
       std::clamp<std::uint64_t>(kMaxPreparedBytes / options.bytes_per_second, 1,
                                 std::min(options.seconds, kMaxPreparedSeconds));
@@ -132,7 +133,7 @@ std::vector<SharedBytes> SteadyChunks::Fill(std::uint64_t second, Commit* commit
   return values;
 }
 
-StatusOr<double> SteadyChunks::MeasureParse() const {
+StatusOr<double> SteadyChunks::MeasureParse(std::uint64_t chunks_per_second) const {
   const double before = OwnCpuSeconds();
   JsonDocument document;
   Status parsed;
@@ -144,7 +145,8 @@ StatusOr<double> SteadyChunks::MeasureParse() const {
     });
   }
   RETURN_IF_ERROR(parsed);
-  return (OwnCpuSeconds() - before) * kSteadyChunksPerSecond / static_cast<double>(chunks_.size());
+  return (OwnCpuSeconds() - before) * static_cast<double>(chunks_per_second) /
+         static_cast<double>(chunks_.size());
 }
 
 }  // namespace carillon

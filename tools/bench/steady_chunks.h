@@ -19,13 +19,13 @@ class SteadyChunks {
  public:
   explicit SteadyChunks(const SteadyOptions& options);
 
-  // Returns the values to write in second `second` of the benchmark run, which all differ, and sets
-  // their sizes and CRCs in `commit`. Requires: `commit` comes from SteadySecond.
+  // Returns the values to write in second `second` of the benchmark run, and sets their sizes and
+  // CRCs in `commit`. The first kSteadyChunksPerSecond values all differ.
   std::vector<SharedBytes> Fill(std::uint64_t second, Commit* commit) const;
 
   // Measures the CPU seconds that one decompression and one parse of a second's chunks take. The
   // rest of the process must be idle.
-  StatusOr<double> MeasureParse() const;
+  StatusOr<double> MeasureParse(std::uint64_t chunks_per_second) const;
 
  private:
   struct Chunk {

@@ -11,7 +11,9 @@
 #include "base/random.h"
 #include "client/admin/catalog.h"
 #include "client/group_member.h"
+#include "tools/bench/blob_logger.h"
 #include "tools/bench/second_load.h"
+#include "tools/bench/steady_followers.h"
 
 namespace carillon {
 namespace {
@@ -43,13 +45,24 @@ constexpr std::array kSearchPanel = {
     "'%4f1c9a07be52d8366d0e7ab1c3f49825%' ORDER BY time DESC LIMIT 100"};
 
 // The bytes of a second that has all of its chunks.
-StatusOr<std::uint64_t> ReadWholeSecond(Client* client, Epoch epoch) {
+StatusOr<std::uint64_t> ReadWholeSecond(Client* client, Epoch epoch, std::uint64_t chunks) {
   const EpochRange range{.first = epoch, .limit = Epoch(epoch.value() + 1)};
   ASSIGN_OR_RETURN(const RangeSize read,
                    ReadWholeRange(client, {.bucket = kSteadyBucket, .range = range}));
-  if (read.chunks == kSteadyChunksPerSecond) return read.bytes;
+  if (read.chunks == chunks) return read.bytes;
   return DataLoss("reading second {} returned {} chunks, which is not the number written", epoch,
                   read.chunks);
+}
+
+// Each logger has a cell of its own, as the manual advises.
+Commit SecondOfLoggers(Epoch epoch, std::uint64_t loggers) {
+  Commit commit = SteadySecond(epoch, {});
+  commit.chunks.resize(loggers);
+  for (std::uint64_t n = 0; n < loggers; ++n) {
+    if (n >= kSteadyChunksPerSecond) commit.chunks[n] = commit.chunks[n % kSteadyChunksPerSecond];
+    commit.chunks[n].key.cell = fmt::format("host{}", n);
+  }
+  return commit;
 }
 
 // Its methods are the actors; each runs on a thread of its own. Second i is first_ + i.
@@ -72,7 +85,9 @@ class SteadyActors {
 
   void Log(Client* client, const SteadyChunks& chunks, BlobLogger* blobs = nullptr) {
     for (std::uint64_t i = 0; i < limit_; ++i) {
-      Commit commit = SteadySecond(EpochOf(i), {});
+      const bool is_spread = options_.loggers > 0;
+      Commit commit =
+          is_spread ? SecondOfLoggers(EpochOf(i), options_.loggers) : SteadySecond(EpochOf(i), {});
       commit.seal = Seal{.writer = 1, .epoch = commit.epoch};
       const std::vector<SharedBytes> values = chunks.Fill(i, &commit);
       Written written;
@@ -81,7 +96,7 @@ class SteadyActors {
         written.raw_bytes += listed.raw_bytes;
         written.value_bytes += listed.value_bytes;
       }
-      SleepUntil(EndOf(i));
+      SleepUntil(EndOf(i) - std::chrono::seconds(is_spread ? 1 : 0));
       if (!Begin(i)) break;
       if (GivesUp()) {
         NoteCommit(i, DeadlineExceeded("the benchmark's logger is too far behind"), written);
@@ -114,7 +129,8 @@ class SteadyActors {
         continue;
       }
       const WallTime began = SystemClock().WallNow();
-      const StatusOr<std::uint64_t> read = ReadWholeSecond(client, EpochOf(i));
+      const StatusOr<std::uint64_t> read =
+          ReadWholeSecond(client, EpochOf(i), options_.chunks_per_second());
       NoteRead(&load_.new_reads, read, EndOf(i));
       NoteReadable(i, read.ok());
       if (!options_.beside.empty()) continue;
@@ -122,10 +138,33 @@ class SteadyActors {
       SleepUntil(std::min(began + std::chrono::milliseconds(500), EndOf(i + 1)));
       const WallTime again = SystemClock().WallNow();
       const std::uint64_t older = committed[random.Below(committed.size())];
-      NoteRead(&load_.old_reads, ReadWholeSecond(client, EpochOf(older)), again);
+      NoteRead(&load_.old_reads,
+               ReadWholeSecond(client, EpochOf(older), options_.chunks_per_second()), again);
     }
     const std::scoped_lock lock(mutex_);
     load_.repeated_reads += client->counters().retries;
+  }
+
+  // A failed commit ends the follower, which would wait for its chunks forever.
+  void Follow(const std::function<Status(const SteadyFollower&)>& run) {
+    std::uint64_t i = 0;
+    RangeSize read;
+    const auto on_chunk = [&](std::size_t bytes) {
+      read.bytes += bytes;
+      if (++read.chunks < options_.chunks_per_second() || i >= limit_) return;
+      NoteRead(&load_.new_reads, std::exchange(read, {}).bytes, EndOf(i));
+      NoteReadable(i++, /*succeeded=*/true);
+    };
+    const auto is_wanted = [&] {
+      if (i >= limit_ || GivesUp()) return false;
+      const std::scoped_lock lock(mutex_);
+      return load_.commits.failed == 0;
+    };
+    Status status = run({.from = first_, .on_chunk = on_chunk, .is_wanted = is_wanted});
+    if (status.ok()) status = DeadlineExceeded("the benchmark's follower has given up");
+    for (; i < limit_; ++i) {
+      if (AwaitCommit(i)) NoteRead(&load_.new_reads, status, EndOf(i));
+    }
   }
 
   void Watch(Client* client, bool has_view) {
@@ -402,19 +441,32 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
 }
 
 StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks& chunks,
-                                const ClientOptions& connection, BlobLogger* blobs,
-                                const std::function<Status()>& meanwhile) {
+                                const ClientOptions& connection, const HttpNodes& http,
+                                bool writes_blobs, const std::function<Status()>& meanwhile) {
   ASSIGN_OR_RETURN(auto clients, ConnectClients(connection, 1 + options.readers));
   // `meanwhile` begins half a second before the first write.
   constexpr auto kLead = std::chrono::milliseconds(500);
-  const std::uint64_t first = WallSeconds(SystemClock().WallNow() + kLead);
+  // Spread loggers write during their second, which must not have begun.
+  const bool is_spread = options.loggers > 0;
+  const std::uint64_t first = WallSeconds(SystemClock().WallNow() + kLead) + (is_spread ? 1 : 0);
+  BlobLogger blobs(http, is_spread);
   SteadyActors actors(options, Epoch(first));
   std::vector<std::jthread> threads;
-  threads.emplace_back([&] { actors.Log(clients[0].get(), chunks, blobs); });
+  threads.emplace_back(
+      [&] { actors.Log(clients[0].get(), chunks, writes_blobs ? &blobs : nullptr); });
   for (std::size_t i = 1; i < clients.size(); ++i) {
-    threads.emplace_back([&, i] { actors.Read(clients[i].get(), i); });
+    threads.emplace_back([&, i] {
+      if (options.follow == SteadyReaders::kWokenByLogger) return actors.Read(clients[i].get(), i);
+      actors.Follow([&](const SteadyFollower& follower) {
+        return options.follow == SteadyReaders::kHttpTails
+                   ? FollowByHttp(http, i, follower)
+                   : FollowByClient(clients[i].get(), follower);
+      });
+    });
   }
-  std::this_thread::sleep_for(WallTime(std::chrono::seconds(first)) + kLead -
+  // They begin a second earlier than one logger, and would otherwise write one more.
+  const Duration offset = is_spread ? -kLead : kLead;
+  std::this_thread::sleep_for(WallTime(std::chrono::seconds(first)) + offset -
                               SystemClock().WallNow());
   const Status status = meanwhile();
   actors.End();

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/client.h"
-#include "tools/bench/blob_logger.h"
+#include "tools/bench/http_nodes.h"
 #include "tools/bench/latency_histogram.h"
 #include "tools/bench/node_meter.h"
 #include "tools/bench/steady_bench.h"
@@ -71,11 +71,11 @@ StatusOr<SteadyLoad> RunSteadyLoad(const SteadyOptions& options, const SteadyChu
                                    const ClientOptions& connection, Epoch first);
 
 // Runs only the writer and the readers of new seconds, while `meanwhile` runs on this thread, and
-// for at least one second. Writes with `blobs`, unless that is null. Leaves `nodes` empty.
+// for at least one second. Writes blobs to `http` if `writes_blobs`. Leaves `nodes` empty.
 // Requires: options.beside is not empty.
 StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks& chunks,
-                                const ClientOptions& connection, BlobLogger* blobs,
-                                const std::function<Status()>& meanwhile);
+                                const ClientOptions& connection, const HttpNodes& http,
+                                bool writes_blobs, const std::function<Status()>& meanwhile);
 
 // For options.seconds, a dashboard counts the last 15 minutes every two seconds, and asks for the
 // top users of the last minute every ten. Only `counts` and `top_users` of the result are set.

@@ -61,6 +61,14 @@ class BenchSteadyTest(unittest.TestCase):
         self.assertGreater(figures["dashboard_by_field_p50_ms"], 0)
         self.assertEqual(figures["dashboard_count_failed"], 0)
 
+    def test_followers_get_every_second_in_its_stored_bytes(self):
+        for flags in (("--follow", "http", "--tls"), ("--follow", "client", "--loggers", 300)):
+            with tempfile.TemporaryDirectory() as root:
+                figures = self.run_beside("blobs", *flags, "--chunks", 0, "--dir", root)
+            self.assertEqual(figures["blobs_failed_calls"], 0, flags)
+            self.assertEqual(figures["blobs_backlog_ended"], 1, flags)
+            self.assertEqual(figures["blobs_received_ratio"], 1, flags)
+
     def test_the_other_loads_run_to_their_end(self):
         loads = ["queries", "backup", "deletion", "backfill", "join"]
         with tempfile.TemporaryDirectory() as root:
@@ -77,7 +85,9 @@ class BenchSteadyTest(unittest.TestCase):
 
     def test_options_that_cannot_work_are_refused(self):
         for wrong in (["--local", 4], ["--seconds", 0], ["--segment-size", 10], ["--idle"],
-                      ["--cross-hour"], ["--beside", "nothing,all"]):
+                      ["--cross-hour"], ["--beside", "nothing,all"], ["--follow", "http"],
+                      ["--follow", "grpc", "--beside", "nothing"],
+                      ["--loggers", 5, "--beside", "nothing"]):
             done = support.run_cli("bench", "steady", *wrong)
             self.assertEqual(done.returncode, 2, wrong)
             self.assertIn(wrong[0].encode(), done.stderr)

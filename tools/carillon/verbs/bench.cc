@@ -203,6 +203,8 @@ const VerbText kBenchSteadyText = {
     .examples =
         "  carillon bench steady --beside nothing --rate 28M --chunks 15000000 --keep\n"
         "  carillon bench steady --beside nothing,deletion --rate 4M --chunks 0 --seconds 10\n"
+        "  carillon bench steady --beside blobs --follow http --tls --rate 28M\n"
+        "  carillon bench steady --beside blobs --follow http --loggers 1000 --rate 800k\n"
         "  carillon bench steady --tls --seconds 10m\n"
         "  carillon bench steady --local 1 --chunks 20000000 --seconds 30\n\n"
         "Starts its own nodes on loopback, and gives them a history of 200 chunks a second.\n"
@@ -228,7 +230,11 @@ const VerbText kBenchSteadyText = {
         "  blobs     no load, but the logger sends each chunk as a blob over HTTP\n"
         "  dashboard a count every 2 s, and the last minute's top users every 10 s, for --seconds\n"
         "  bare      the nodes rest, and a bare program does the main job, for --seconds\n\n"
-        "With --seconds below 10, the stored data shrinks in proportion.",
+        "With --seconds below 10, the stored data shrinks in proportion.\n\n"
+        "By default the logger wakes the readers. With --follow they poll the change log, or read\n"
+        "follow=1&compress=1. Such a reader has a second when it has as many chunks as were sent\n"
+        "up to that second. With --loggers, the events have 1 KB, and the blobs are spread over\n"
+        "their second and over 250 connections.",
 };
 
 StatusOr<std::vector<SideLoad>> ParseSideLoads(const std::string& text) {
@@ -261,9 +267,15 @@ Status CheckSteadyOptions(const SteadyOptions& options) {
   if (!options.beside.empty() && options.searches) {
     return InvalidArgument("--search cannot be combined with --beside");
   }
-  if (options.tls && std::ranges::count(options.beside, SideLoad::kBlobs) > 0) {
-    return InvalidArgument("--beside blobs cannot be combined with --tls");
+  // An HTTP follower cannot tell the chunks of a backfill from new ones.
+  if (options.follow != SteadyReaders::kWokenByLogger &&
+      (options.beside.empty() || std::ranges::count(options.beside, SideLoad::kBackfill) > 0)) {
+    return InvalidArgument("--follow needs --beside, with other loads than backfill");
   }
+  if (options.loggers > 0 && options.beside != std::vector{SideLoad::kBlobs}) {
+    return InvalidArgument("--loggers needs --beside blobs");
+  }
+  if (options.loggers > 20'000) return InvalidArgument("--loggers must be at most 20000");
   if (options.readers > 100) return InvalidArgument("--readers must be at most 100");
   if (options.chunks > 1'000'000'000) return InvalidArgument("--chunks must be at most 1000000000");
   if (options.expire_every_seconds < 1 || options.expire_every_seconds > 120) {
@@ -301,7 +313,18 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
   verb.Flag("--keep", &options->keep, "keep the main job's history in --dir, and reuse it");
   verb.Flag("--cross-hour", &options->crosses_hour,
             "wait up to an hour, so that an hour ends after a third of the first load");
+  auto follow = std::make_shared<std::optional<std::string>>();
+  verb.Value("--follow", follow.get(), "the readers of the main job are tails: client or http");
+  verb.Value("--loggers", &options->loggers,
+             "with --beside blobs: this many sealing loggers share the rate; 0: one logger");
   verb.OnRun([=]() -> Outcome {
+    if (*follow == "client") {
+      options->follow = SteadyReaders::kClientTails;
+    } else if (*follow == "http") {
+      options->follow = SteadyReaders::kHttpTails;
+    } else if (*follow) {
+      return UsageError(InvalidArgument("--follow must be client or http"));
+    }
     if (*beside) {
       const auto loads = ParseSideLoads(**beside);
       if (!loads.ok()) return UsageError(loads.status());

@@ -97,6 +97,9 @@ inline constexpr std::array<std::string_view, 11> kSideLoadNames = {
     "nothing", "history",  "queries", "backup",    "deletion", "backfill",
     "join",    "overload", "blobs",   "dashboard", "bare"};
 
+// How the readers of the main job learn of a new second.
+enum class SteadyReaders : std::uint8_t { kWokenByLogger, kClientTails, kHttpTails };
+
 struct SteadyOptions {
   std::uint64_t nodes = 3;  // 1 to 3: each has all data
   bool tls = false;
@@ -108,12 +111,16 @@ struct SteadyOptions {
   std::uint64_t expire_every_seconds = 10;
   std::uint64_t segment_bytes = std::uint64_t{64} << 20;  // of those that expire
   std::string directory = "/var/tmp";
-  // Not empty: the main job runs beside each of these in turn, and the next four apply.
+  // Not empty: the main job runs beside each of these in turn, and the rest applies.
   std::vector<SideLoad> beside = {};
   bool idle = false;  // the loads run without the main job
   bool no_columns = false;
   bool keep = false;          // the history stays in `directory`
   bool crosses_hour = false;  // the first load waits for the end of an hour
+  SteadyReaders follow = SteadyReaders::kWokenByLogger;
+  std::uint64_t loggers = 0;  // of blobs, spread over the second; 0: one logger, at its end
+
+  std::uint64_t chunks_per_second() const { return loggers > 0 ? loggers : kSteadyChunksPerSecond; }
 };
 
 struct ScaleOptions {

@@ -1,0 +1,111 @@
+#include "tools/bench/steady_followers.h"
+
+#include <memory>
+#include <thread>
+
+#include <zstd.h>
+
+#include "base/chunk/chunk_codec.h"
+#include "feed/tail.h"
+#include "tools/bench/steady_bench.h"
+
+namespace carillon {
+namespace {
+
+Status ReadNextPageOfTail(Client* client, const SteadyFollower& follower, Tail* tail) {
+  ASSIGN_OR_RETURN(const SecondsPage page,
+                   client->ListSeconds({.bucket = kSteadyBucket,
+                                        .range = tail->NextRange(),
+                                        .omit_chunks = tail->is_checking()}));
+  const std::vector<ChunkInfo> chunks = tail->HandlePage({.seconds = page.seconds,
+                                                          .removed = page.removed,
+                                                          .next_from = page.next_from,
+                                                          .partial = page.partial,
+                                                          .answered_at = SystemClock().Now()});
+  Status read;
+  RETURN_IF_ERROR(
+      client->ReadChunks(kSteadyBucket, chunks, [&](std::size_t, const StatusOr<Bytes>& value) {
+        read = value.status();
+        if (read.ok()) follower.on_chunk(value->size());
+        return read.ok();
+      }));
+  return read;
+}
+
+// Cuts a body into zstd frames. Each is a chunk, or the space that an idle stream sends.
+class FrameCounter {
+ public:
+  explicit FrameCounter(const SteadyFollower& follower) : follower_(follower) {}
+
+  static std::size_t Receive(char* bytes, std::size_t size, std::size_t count, void* counter) {
+    static_cast<FrameCounter*>(counter)->Add({bytes, size * count});
+    return size * count;
+  }
+  // After an error status, this is the node's reason.
+  const Bytes& rest() const { return rest_; }
+
+ private:
+  void Add(ByteSpan bytes) {
+    rest_ += bytes;
+    ByteSpan unread = rest_;
+    while (true) {
+      const std::size_t size = ZSTD_findFrameCompressedSize(unread.data(), unread.size());
+      if (ZSTD_isError(size) != 0) break;
+      if (DecodedBytesOf(unread) > 1) follower_.on_chunk(size);
+      unread.remove_prefix(size);
+    }
+    rest_.erase(0, rest_.size() - unread.size());
+  }
+
+  const SteadyFollower& follower_;
+  Bytes rest_;
+};
+
+}  // namespace
+
+Status FollowByClient(Client* client, const SteadyFollower& follower) {
+  const auto second = [] { return Epoch(WallSeconds(SystemClock().WallNow())); };
+  Tail tail(follower.from, second(), {});
+  while (follower.is_wanted()) {
+    const Instant now = SystemClock().Now();
+    const Tail::Step step = tail.Next(now);
+    if (step == Tail::Step::kWait) {
+      std::this_thread::sleep_for(tail.wake_at() - now);
+    } else if (step == Tail::Step::kPoll) {
+      ASSIGN_OR_RETURN(const BucketChanges changes,
+                       client->ListChanges(kSteadyBucket, tail.cursor()));
+      tail.HandleChanges(changes, SystemClock().Now(), second());
+    } else {
+      RETURN_IF_ERROR(ReadNextPageOfTail(client, follower, &tail));
+    }
+  }
+  return OkStatus();
+}
+
+// With a multi handle, the follower ends soon enough not to lengthen the measured time.
+Status FollowByHttp(const HttpNodes& nodes, std::size_t turn, const SteadyFollower& follower) {
+  constexpr int kPollMs = 100;
+  CurlClient client;
+  FrameCounter counter(follower);
+  nodes.Prepare(&client, turn,
+                {.url = fmt::format("/v1/events?bucket={}&follow=1&compress=1&from={}",
+                                    kSteadyBucket, follower.from),
+                 .headers = MakeCurlHeaders({"Accept-Encoding: zstd"})});
+  curl_easy_setopt(client.handle(), CURLOPT_WRITEFUNCTION, &FrameCounter::Receive);
+  curl_easy_setopt(client.handle(), CURLOPT_WRITEDATA, &counter);
+  curl_easy_setopt(client.handle(), CURLOPT_BUFFERSIZE, long{256} << 10);
+  const std::unique_ptr<CURLM, decltype(&curl_multi_cleanup)> multi(curl_multi_init(),
+                                                                    &curl_multi_cleanup);
+  curl_multi_add_handle(multi.get(), client.handle());
+  int running = 1;
+  while (running > 0 && follower.is_wanted()) {
+    curl_multi_poll(multi.get(), nullptr, 0, kPollMs, nullptr);
+    curl_multi_perform(multi.get(), &running);
+  }
+  curl_multi_remove_handle(multi.get(), client.handle());
+  if (running > 0) return OkStatus();
+  return Unavailable("the tail has ended: {}",
+                     client.error_detail().empty() ? counter.rest() : client.error_detail());
+}
+
+}  // namespace carillon
