@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-import gzip
 import http.client
 import itertools
 import json
@@ -24,6 +23,11 @@ import sys
 import threading
 import time
 from typing import NoReturn
+
+try:
+    from zstandard import compress  # a node stores such a frame as it comes
+except ImportError:
+    from gzip import compress  # type: ignore[assignment]
 
 HOST = socket.gethostname()
 BUCKET = "events"
@@ -121,7 +125,7 @@ class Cluster:
         path = f"/v1/chunks/{key}?bucket={BUCKET}&commit=1"
         if blob.seal is not None:
             path += f"&seal={WRITER}&seal_epoch={blob.seal}&leaves={int(blob.is_last)}"
-        status, answer = self.repeat(path, gzip.compress(b"".join(blob.lines)))
+        status, answer = self.repeat(path, compress(b"".join(blob.lines)))
         if status == 200:
             return None
         if status in BAD_LINE_STATUSES and blob.lines:

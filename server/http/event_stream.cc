@@ -273,7 +273,8 @@ BodyStream::Piece EventStream::Resume(StatusOr<Bytes> fetched) {
 BodyStream::Piece EventStream::Decode(const StreamItem& item, const Dictionary* dictionary) {
   const ByteSpan value = item.value.view();
   const bool may_send_stored = compresses_ && lines_.changes_nothing();
-  const std::uint64_t id = may_send_stored ? CheckedFrames::IdOf(item.key, value, item.value_crc) : 0;
+  const std::uint64_t id =
+      may_send_stored ? CheckedFrames::IdOf(item.key, value, item.value_crc) : 0;
   if (may_send_stored && !limited_ && checked_frames_->Contains(id)) {
     metrics_->CountValueBytesOut(value.size());
     return PieceOfBytes(item.value);

@@ -47,7 +47,7 @@ class EventStream final : public BodyStream {
     std::uint64_t max_events = 0;  // it ends after so many; 0: no limit
     EventLines lines = {};
     bool passes_over_unreadable = false;
-    bool is_strict = false;  // the body fails instead of passing over a chunk, or being partial
+    bool is_strict = false;   // the body fails instead of passing over a chunk, or being partial
     bool compresses = false;  // the pieces are zstd frames (zstd_body.h)
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
     // If set, it hears of each chunk that was deleted since it was listed, within Next.

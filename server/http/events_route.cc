@@ -64,10 +64,11 @@ Status ParseMarks(const QueryString& parameters, EventsOrder* order) {
 
 StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds,
                                   const ClusterState* state) {
-  ASSIGN_OR_RETURN(const QueryString parameters,
-                   QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type",
-                                              "subtype", "limit", "partial", "where", "with",
-                                              "follow", "notices", "strict", "cursor", "marks", "compress"}));
+  ASSIGN_OR_RETURN(
+      const QueryString parameters,
+      QueryString::Parse(
+          query, {"bucket", "from", "to", "dc", "cell", "type", "subtype", "limit", "partial",
+                  "where", "with", "follow", "notices", "strict", "cursor", "marks", "compress"}));
   ASSIGN_OR_RETURN(RangeParameters range, ParseRange(parameters, now_seconds));
   EventsOrder order;
   const auto warnings = std::make_shared<std::vector<std::string>>();
@@ -142,7 +143,7 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                                              .with_cursors = order->with_cursors,
                                                              .resumes = std::move(order->resumes),
                                                              .marks = std::move(order->marks),
-.compresses = compresses,
+                                                             .compresses = compresses,
                                                              .trace = request.visit.trace},
                                        std::move(permit));
     return reply(std::move(response));
@@ -171,7 +172,7 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
                                                         .lines = std::move(order->lines),
                                                         .passes_over_unreadable = true,
                                                         .is_strict = order->is_strict,
-.compresses = compresses,
+                                                        .compresses = compresses,
                                                         .trace = request.visit.trace,
                                                         .warnings = std::move(order->warnings),
                                                         .find_loss = std::move(find_loss)},

@@ -28,7 +28,7 @@ struct EventsOrder {
   bool with_cursors = false;
   std::optional<TailPosition> resumes = {};
   std::optional<MarkOptions> marks = {};
-  bool is_strict = false;  // as of EventStream::Wishes
+  bool is_strict = false;     // as of EventStream::Wishes
   bool may_compress = false;  // the client can decompress several zstd frames in a row
   // Those of `lines.where`, which adds them while it is used.
   std::shared_ptr<const std::vector<std::string>> warnings = {};

@@ -169,7 +169,7 @@ void FollowStream::ReadChunks() {
                                           EventStream::Wishes{.max_events = events_left_,
                                                               .lines = request_.lines,
                                                               .passes_over_unreadable = true,
-.compresses = request_.compresses,
+                                                              .compresses = request_.compresses,
                                                               .trace = request_.trace,
                                                               .on_removed = on_removed},
                                           Lease());

@@ -39,7 +39,7 @@ class FollowStream final : public BodyStream {
     std::optional<TailPosition> resumes = {};  // replaces `range.first`
     // If set, the stream has lines {"mark":EPOCH}, and ends after the last one.
     std::optional<MarkOptions> marks = {};
-    bool compresses = false;  // as of EventStream::Wishes
+    bool compresses = false;        // as of EventStream::Wishes
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
   };
   // `context` and all that it names outlive it.

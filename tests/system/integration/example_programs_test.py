@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 
-from harness import ledger, support
+from harness import debian_python, ledger, support  # noqa: F401
 
 LINES = b'{"user":1}\n{"user":2}\n'
 
