@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <mutex>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "base/hash.h"
 #include "base/model/bucket_edges.h"
 #include "base/model/retry_hint.h"
 #include "base/model/system_buckets.h"
@@ -25,8 +27,10 @@
 #include "base/time/backoff.h"
 #include "ring/changes/bucket_change.h"
 #include "server/ingest/blob.h"
+#include "server/ingest/blob_crowd.h"
 #include "server/ingest/blob_write.h"
 #include "server/ingest/chunk_writes.h"
+#include "server/ingest/step_batches.h"
 #include "server/node/node_view.h"
 #include "server/shell/server_core.h"
 
@@ -95,9 +99,22 @@ Status CheckFitsQuota(const std::vector<PostedChunk>& chunks, std::uint64_t quot
 // Jobs share it, as the node's threads may still be handing over a result when the service ends.
 struct IngestService::Workers {
   explicit Workers(std::size_t threads) : pool(threads) {}
+
+  // A logger is known by its cell and its writer's number.
+  bool ShouldWait(const PostRequest& request) {
+    if (!request.blob) return false;
+    const std::uint64_t logger =
+        Hash64(request.blob->cell) + (request.seal ? request.seal->number() : 0);
+    const std::lock_guard lock(crowd_mutex);
+    return crowd.ShouldWait(logger, request.body.size(), SystemClock().Now());
+  }
+
   boost::asio::thread_pool pool;
   // Asio opens its descriptors for the first timer, and throws if none are left by then.
   boost::asio::steady_timer opens_descriptors{pool};
+  StepBatches batches{&pool, BlobCrowd::kMaxWait};
+  std::mutex crowd_mutex;
+  BlobCrowd crowd;
   std::atomic<bool> stopping = false;
   LogPace rejections{1, std::chrono::minutes(1)};
   LogPace warnings{1, std::chrono::minutes(1)};
@@ -124,10 +141,17 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   // Runs `step` on a worker. Its error ends the request.
   using Step = std::function<Status(Job*)>;
   void Then(Step step) {
-    boost::asio::post(workers_->pool, [self = shared_from_this(), step = std::move(step)] {
+    if (is_batched_) return workers_->batches.RunSoon(Bind(std::move(step)));
+    boost::asio::post(workers_->pool, [run = Bind(std::move(step))] {
       ClassifyThread(WorkKind::kWrites, "ingest");
-      if (const Status status = step(self.get()); !status.ok()) self->Finish(status);
+      run();
     });
+  }
+
+  void Start() {
+    is_batched_ = workers_->ShouldWait(request_);
+    if (is_batched_) return workers_->batches.RunAtTick(Bind(&Job::Begin));
+    Then(&Job::Begin);
   }
 
   Status Begin() {
@@ -155,6 +179,12 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   }
 
  private:
+  std::function<void()> Bind(Step step) {
+    return [self = shared_from_this(), step = std::move(step)] {
+      if (const Status status = step(self.get()); !status.ok()) self->Finish(status);
+    };
+  }
+
   template <typename Request>
   void Ask(Request input, std::function<void(Answer)> done) {
     const RequestId id = core_->node()->NewRequest();
@@ -445,6 +475,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
   Lease memory_;
   Done done_;
   const Instant wait_until_;
+  bool is_batched_ = false;
   BucketProperties bucket_;
   StateVersion generation_;
   std::uint32_t ballot_ = 0;
@@ -471,8 +502,7 @@ void IngestService::Post(PostRequest request, Done done) {
   }
   std::call_once(started_,
                  [this] { workers_ = std::make_shared<Workers>(IngestThreads(options_)); });
-  std::make_shared<Job>(*this, std::move(request), std::move(memory), std::move(done))
-      ->Then(&Job::Begin);
+  std::make_shared<Job>(*this, std::move(request), std::move(memory), std::move(done))->Start();
 }
 
 void IngestService::Stop() {

@@ -111,6 +111,22 @@ class BlobTest(support.NodeTest):
         self.put(node, self.key(2), LINES, 400, leaves=1)
         self.put(node, self.key(2), LINES, 400, seal=7, seal_epoch=self.epoch + 1)
 
+    def test_each_blob_of_a_crowd_succeeds_or_fails_alone(self):
+        node, loggers = self.start(), range(900)
+        for n in loggers[2::9]:
+            self.put(node, f"{self.epoch}:1:host{n}:WEB::chunk0", b'{"n":%d}' % n)
+
+        def put(n):
+            """Of nine loggers, one has a bad line, and one has lost its key."""
+            body = {1: b"no JSON", 2: LINES}.get(n % 9, b'{"n":%d}' % n)
+            self.put(node, f"{self.epoch}:1:host{n}:WEB::chunk0", body,
+                     {1: 400, 2: 409}.get(n % 9, 200), seal=n + 1)
+
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            list(pool.map(put, loggers))
+        stored = [json.loads(line)["n"] for line in node.output("read", "--from", "-1h").split()]
+        self.assertCountEqual(stored, [n for n in loggers if n % 9 != 1])
+
     def put_small_numbers(self, node, bucket):
         """The futures of 30 requests that run at the same time."""
         def put(number):
