@@ -28,6 +28,12 @@ void ShrinkEmpty(std::string* text) {
   if (text->empty() && text->capacity() > kKeptBytes) std::string().swap(*text);
 }
 
+// For a stream that turns out to be empty. Some clients fail to decompress zero bytes.
+void RemoveContentEncoding(std::string* head) {
+  const std::size_t at = head->find("\r\nContent-Encoding: ");
+  if (at != std::string::npos) head->erase(at, head->find("\r\n", at + 2) - at);
+}
+
 }  // namespace
 
 HttpConnection::HttpConnection(int descriptor, HttpService* service, bool takes_http2)
@@ -351,6 +357,7 @@ bool HttpConnection::TakePiece(HttpExchange* exchange, BodyStream::Piece piece) 
       service_->Fail(exchange, piece.status);
     } else {
       for (const auto& [name, value] : piece.trailers) exchange->AddHeader(name, value);
+      RemoveContentEncoding(&exchange->answer_);
       exchange->stream_.reset();
       exchange->EndAnswer("");
     }

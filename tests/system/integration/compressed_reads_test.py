@@ -78,6 +78,10 @@ class CompressedReadsTest(support.NodeTest):
             response = self.open(query, {"Accept-Encoding": offer})
             self.assertEqual((response.getheader("Content-Encoding"), response.read()),
                              (None, lines_of(0, 5)), (query, offer))
+        for query in ("type=none", "where=n%3C0"):
+            empty = self.open(f"compress=1&{query}", ZSTD)
+            self.assertEqual((empty.status, empty.getheader("Content-Encoding"), empty.read()),
+                             (200, None, b""), query)
         for query in ("bucket=none", "bucket=none&follow=1"):
             error = self.open(f"compress=1&{query}", ZSTD)
             self.assertEqual((error.getheader("Content-Encoding"), json.load(error)["code"]),
@@ -86,7 +90,7 @@ class CompressedReadsTest(support.NodeTest):
     def test_filters_keys_limits_and_marks_give_the_same_lines(self):
         for n in range(3):
             self.put_blob(self.epoch + n, lines_of(n * 500, 500))
-        for query in ("with=key", "where=n%3E700", "where=n%3C0", "type=none", "limit=501",
+        for query in ("with=key", "where=n%3E700", "limit=501",
                       "follow=1&limit=501", "follow=1&with=key&where=n%3E700&limit=600",
                       f"follow=1&with=key&marks=1&to={self.epoch + 3}"):
             self.assertEqual(decompressed(self.read_compressed(query)),
