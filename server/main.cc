@@ -390,8 +390,9 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
       {core.get(), &members, &followers, &network, OtherSeed(config, core_options.address)});
   ASSIGN_OR_RETURN(const auto http,
                    StartHttp(config, door, core.get(), &queries, &members, &catalog));
-  calls = std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries,
-                                       &members, &groups, core->budgets().responses);
+  calls =
+      std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries, &members,
+                                   &groups, core->budgets().responses, followers.hook_calls());
   peers = PeerServer::Start(&network, calls.get(), core->metrics(), core->self(), FrameThreads(),
                             door, core->gate());
   ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),

@@ -33,7 +33,8 @@ bool HasSettingsOf(const v1::CreateViewRequest& request, const v1::View& view) {
 bool HasSettingsOf(const v1::CreateHookRequest& request, const v1::Hook& hook) {
   return hook.url() == request.url() && hook.bucket() == request.bucket() &&
          hook.types() == request.types() && hook.events() == request.events() &&
-         hook.store() == request.store() &&
+         hook.store() == request.store() && hook.all_nodes() == request.all_nodes() &&
+         (request.parallel() == 0 || hook.parallel() == request.parallel()) &&
          (!request.has_since() || hook.since() == request.since()) &&
          (request.delay_seconds() == 0 || hook.delay_seconds() == request.delay_seconds());
 }

@@ -36,6 +36,13 @@ std::string Hook::RecordCell() const {
   return id == 0 ? "hook" : fmt::format("hook-{:x}", id);
 }
 
+std::string HookQuery(std::uint64_t epoch, HookMark mark, std::uint64_t lost) {
+  std::string query = fmt::format("epoch={}", epoch);
+  if (mark != HookMark::kNew) query += mark == HookMark::kLate ? "&late=1" : "&replay=1";
+  if (lost != 0) query += fmt::format("&lost={}", lost);
+  return query;
+}
+
 Status Validate(const Hook& hook) {
   RETURN_IF_ERROR(CheckName("hook", hook.name));
   RETURN_IF_ERROR(CheckName("bucket", hook.bucket));
@@ -44,11 +51,20 @@ Status Validate(const Hook& hook) {
   if (hook.delay < kMinHookDelay || hook.delay > kMaxHookDelay) {
     return InvalidArgument("a hook's delay must be {} to {} seconds", kMinHookDelay, kMaxHookDelay);
   }
+  if (hook.parallel > kMaxHookParallel) {
+    return InvalidArgument("a hook can make 1 to {} parallel calls on each node", kMaxHookParallel);
+  }
   if (hook.store.empty()) return OkStatus();
   if (hook.StoreType().empty())
     return InvalidArgument("'{}' must have the form BUCKET:TYPE", hook.store);
   RETURN_IF_ERROR(CheckName("bucket", hook.StoreBucket()));
   return CheckName("type", hook.StoreType());
+}
+
+Status AllNodesNeedUpgrade() {
+  return FailedPrecondition(
+      "a hook on all nodes needs a finished upgrade to version 0.9: carillon ring upgrade "
+      "--finish");
 }
 
 std::string EncodeHook(const Hook& hook) {
@@ -57,6 +73,7 @@ std::string EncodeHook(const Hook& hook) {
   json.Field("types", hook.types).Key("events").Bool(hook.events);
   json.Field("store", hook.store).Field("since", hook.since).Field("id", hook.id);
   if (hook.delay != kMinHookDelay) json.Field("delay", hook.delay);
+  if (hook.all_nodes()) json.Field("parallel", hook.parallel);
   return json.EndObject().Take() + "\n";
 }
 
@@ -71,7 +88,8 @@ StatusOr<Hook> DecodeHook(std::string_view line) {
             .store = fields.Text("store"),
             .since = fields.Number("since"),
             .id = fields.GetOr<std::uint64_t>("id", 0),
-            .delay = fields.GetOr("delay", kMinHookDelay)};
+            .delay = fields.GetOr("delay", kMinHookDelay),
+            .parallel = fields.NumberOrZero("parallel")};
   if (!fields.ok()) return DataLoss("malformed hook definition: {}", line.substr(0, 100));
   return hook;
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/model/chunk_key.h"
 #include "base/model/system_buckets.h"
 #include "base/status.h"
@@ -23,6 +24,10 @@ inline constexpr char kAnswerCell[] = "hook";
 inline constexpr std::size_t kMaxHooks = 32;       // of a ring
 inline constexpr std::uint64_t kMinHookDelay = 2;  // in seconds; also the default
 inline constexpr std::uint64_t kMaxHookDelay = 3600;
+inline constexpr std::uint64_t kDefaultHookParallel = 4;
+inline constexpr std::uint64_t kMaxHookParallel = 64;
+// Of one response, and of all responses to one second together.
+inline constexpr std::size_t kMaxHookResultBytes = std::size_t{8} << 20;
 
 struct Hook {
   std::string name;
@@ -35,8 +40,11 @@ struct Hook {
   std::uint64_t id = 0;     // distinguishes it from earlier hooks of its name
   // A second is delivered this many seconds after its end. Later events are delivered as late.
   std::uint64_t delay = kMinHookDelay;
+  // The calls that each node makes at a time, if the hook runs on all nodes. 0: it runs on one.
+  std::uint64_t parallel = 0;
   friend bool operator==(const Hook&, const Hook&) = default;
 
+  bool all_nodes() const { return parallel != 0; }
   bool Wants(std::string_view type) const;
   // False for the hook's own stored responses, which would cause an endless loop.
   bool Wants(const ChunkKey& key) const;
@@ -48,8 +56,30 @@ struct Hook {
   std::string RecordCell() const;
 };
 
-// INVALID_ARGUMENT: an invalid name, URL, or delay. AllowedHosts checks the host.
+// Why a second is delivered, as its requests tell the program.
+enum class HookMark : std::uint8_t { kNew, kLate, kReplay };
+// The query parameters of a request for a second: "epoch=1&late=1". `lost`: how many of its
+// chunks are lost.
+std::string HookQuery(std::uint64_t epoch, HookMark mark, std::uint64_t lost);
+
+// The outcome of a request to a hook's program.
+struct HookAnswer {
+  enum class Kind : std::uint8_t {
+    kDone,     // 2xx
+    kRefused,  // it rejects the second, disconnects, or returns lines that are not events
+    kFailed,   // the request times out, or the program reports a temporary error
+    kAway,     // the program is unreachable
+  } kind = Kind::kDone;
+  std::string trouble = {};  // the error, unless kDone
+  Bytes body = {};           // of kDone: the events to store, if the hook stores any
+
+  bool is_done() const { return kind == Kind::kDone; }
+};
+
+// INVALID_ARGUMENT: an invalid name, URL, delay, or `parallel`. AllowedHosts checks the host.
 Status Validate(const Hook& hook);
+// The refusal of a hook on all nodes in a cluster below ring level 9.
+Status AllNodesNeedUpgrade();
 
 // Encodes a hook as a line of JSON, and decodes it. DATA_LOSS: the line is malformed.
 std::string EncodeHook(const Hook& hook);

@@ -137,6 +137,12 @@ void FrameCalls::AnswerNode(CallMethod method, const SharedBytes& message,
     if (!counts.ok()) return pending.Answer(counts.status());
     return pending.Answer(Rope(*std::move(counts)));
   }
+  if (method == CallMethod::kCallHook && hooks_ != nullptr) {
+    return hooks_->Start(message.view(), caller.keep_alive, [pending](StatusOr<Bytes> reply) {
+      if (!reply.ok()) return pending.Answer(reply.status());
+      pending.Answer(Rope(*std::move(reply)));
+    });
+  }
   if (method == CallMethod::kHoursChanged) return pending.Answer(Rope());
   if (method == CallMethod::kDescribeMember && members_ != nullptr) {
     return members_->Describe(message.view(), [pending](StatusOr<std::string> report) {

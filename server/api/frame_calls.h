@@ -19,17 +19,19 @@ class FrameCalls final : public CallSink {
  public:
   // All outlive it, and every call. Without `queries` nothing is computed for other nodes.
   // Without `members` this node says nothing of itself, without `groups` it shares no batches.
+  // Without `hooks` it calls no program for other nodes.
   // `responses` is charged for the chunks that clients have not received yet; null: nothing is.
   FrameCalls(NodeLoop* node, Metrics* metrics, AccessGate* gate, QueryService* queries = nullptr,
              MemberReports* members = nullptr, GroupService* groups = nullptr,
-             std::shared_ptr<Budget> responses = nullptr)
+             std::shared_ptr<Budget> responses = nullptr, HookCalls* hooks = nullptr)
       : node_(node),
         metrics_(metrics),
         gate_(gate),
         queries_(queries),
         members_(members),
         groups_(groups),
-        responses_(std::move(responses)) {}
+        responses_(std::move(responses)),
+        hooks_(hooks) {}
 
   void HandleCall(SharedBytes call, const FrameCaller& caller,
                   std::function<void(StatusOr<Rope>)> done) override;
@@ -53,6 +55,7 @@ class FrameCalls final : public CallSink {
   MemberReports* const members_;
   GroupService* const groups_;
   const std::shared_ptr<Budget> responses_;
+  HookCalls* const hooks_;
 };
 
 }  // namespace carillon

@@ -29,6 +29,8 @@ void WriteHookMessage(const Hook& hook, v1::Hook* message) {
   message->set_since(hook.since);
   message->set_id(hook.id);
   message->set_delay_seconds(hook.delay);
+  message->set_all_nodes(hook.all_nodes());
+  message->set_parallel(hook.parallel);
 }
 
 // Its records of the last day, by time. For a hook that is further behind, its newest record.
@@ -125,6 +127,16 @@ Status DescribeHook(BucketStore* store, const Definitions& all, const Definition
   return OkStatus();
 }
 
+// Hook::parallel of a new hook. A node of version 0.8 would run a hook on all nodes alone.
+StatusOr<std::uint64_t> ParallelOf(const CatalogCall& call, const v1::CreateHookRequest& request) {
+  if (!request.all_nodes()) {
+    if (request.parallel() == 0) return 0;
+    return InvalidArgument("only a hook on all nodes makes parallel calls: set all_nodes");
+  }
+  if (call.host->state()->level < kLevel9) return AllNodesNeedUpgrade();
+  return request.parallel() == 0 ? kDefaultHookParallel : request.parallel();
+}
+
 }  // namespace
 
 // Only admins see hooks, because a URL may contain a secret.
@@ -146,6 +158,7 @@ Status CreateHook(const CatalogCall& call, const v1::CreateHookRequest& request,
             .store = request.store(),
             .since = request.has_since() ? request.since() : call.store()->NowSeconds()};
   if (request.delay_seconds() != 0) hook.delay = request.delay_seconds();
+  ASSIGN_OR_RETURN(hook.parallel, ParallelOf(call, request));
   RETURN_IF_ERROR(Validate(hook));
   RETURN_IF_ERROR(CheckSecond("since", hook.since));
   if (EncodeHook(hook).size() > kMaxHookBytes) {

@@ -5,6 +5,7 @@
 #include "base/model/progress_key.h"
 #include "base/process/log.h"
 #include "base/random.h"
+#include "net/frames/call.h"
 #include "query/plan/versions.h"
 #include "server/query/run/query_run.h"
 
@@ -67,17 +68,31 @@ AlertServices AlertServicesOf(const FollowerService::Options& options, const Can
           .warn = [](const std::string& text) { LogWarning("{}", text); }};
 }
 
+// The hooks on all nodes may take half of the memory of queries.
+std::shared_ptr<Budget> BudgetOfHooks(const std::shared_ptr<Budget>& queries) {
+  if (queries == nullptr) return nullptr;
+  const std::size_t limit = queries->limit() / 2;
+  return std::make_shared<Budget>(Budget::Options{
+      .limit = limit,
+      .refusal = ResourceExhausted("hooks use all of their {} MiB of memory", limit >> 20),
+      .parent = queries});
+}
+
 }  // namespace
 
 FollowerService::FollowerService(const NodeContext& parts, const Options& options)
     : computer_(std::make_unique<QueryViewComputer>(parts, stopping_)),
       clock_(parts.clock),
-      followers_(WithExecutor({.store = parts.store,
-                               .feed = parts.feed,
-                               .computer = computer_.get(),
-                               .post = std::bind_front(PostToHook, options.allowed_hosts),
-                               .executor = {},
-                               .alerts = AlertServicesOf(options, stopping_)})),
+      hook_memory_(BudgetOfHooks(parts.limits.budget)),
+      hook_calls_(parts.store, parts.scheduler, std::bind_front(PostToHook, options.allowed_hosts),
+                  hook_memory_),
+      followers_(WithCallbacks({.store = parts.store,
+                                .feed = parts.feed,
+                                .computer = computer_.get(),
+                                .post = std::bind_front(PostToHook, options.allowed_hosts),
+                                .hook_peers = HookPeersOf(parts),
+                                .executor = {},
+                                .alerts = AlertServicesOf(options, stopping_)})),
       reader_(parts.scheduler),
       turns_(parts.scheduler) {
   AddReader();
@@ -85,17 +100,41 @@ FollowerService::FollowerService(const NodeContext& parts, const Options& option
 
 FollowerService::FollowerService(Followers::Parts parts, Scheduler* scheduler)
     : clock_(&parts.store->clock()),
-      followers_(WithExecutor(std::move(parts))),
+      hook_memory_(parts.hook_peers.memory),
+      hook_calls_(parts.store, scheduler, parts.post, hook_memory_),
+      followers_(WithCallbacks(std::move(parts))),
       reader_(scheduler),
       turns_(scheduler) {
   AddReader();
 }
 
-Followers::Parts FollowerService::WithExecutor(Followers::Parts parts) {
+Followers::Parts FollowerService::WithCallbacks(Followers::Parts parts) {
   parts.executor = [this](std::function<void()> task) {
     turns_.Run(TaskLane::kFollowers, std::move(task));
   };
+  parts.on_hook_ended = std::bind_front(&HookCalls::Drop, &hook_calls_);
   return parts;
+}
+
+HookPeers FollowerService::HookPeersOf(const NodeContext& parts) {
+  // A request may wait behind a call for each started second. A node that is down or silent ends
+  // the wait much sooner.
+  static constexpr auto kTimeout = std::chrono::hours(1);
+  static constexpr int kLaneOfHooks = 2;
+  const auto ask = [this, links = parts.links, self = parts.self](
+                       const Member& member, const Bytes& request, HookPeers::Done done) {
+    if (member.node == self) return hook_calls_.Start(request, {}, std::move(done));
+    links->Ask(
+        member.address, kLaneOfHooks, FrameKind::kCall,
+        EncodeCall(CallMethod::kCallHook, Rope(request)), kTimeout,
+        [done = std::move(done)](const StatusOr<SharedBytes>& reply) {
+          done(reply.ok() ? StatusOr<Bytes>(Bytes(reply->view())) : reply.status());
+        },
+        MarkOf(member.node));
+  };
+  return {.owners = std::bind_front(&LocalStore::Owners, parts.store),
+          .ask = ask,
+          .memory = hook_memory_};
 }
 
 void FollowerService::AddReader() {
@@ -113,7 +152,9 @@ void FollowerService::Stop() {
   reader_.Stop();
   for (const GroupCall& call : calls_.Close()) call.done(ShuttingDown());
   followers_.Close();
+  hook_calls_.Close();
   turns_.Stop();
+  hook_calls_.Stop();
 }
 
 void FollowerService::Take(GroupCall call) {

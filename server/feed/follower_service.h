@@ -6,6 +6,7 @@
 #include "base/process/mailbox_thread.h"
 #include "feed/scheduler.h"
 #include "server/feed/followers.h"
+#include "server/feed/hook_calls.h"
 #include "server/query/query_service.h"
 
 namespace carillon {
@@ -24,7 +25,7 @@ class FollowerService {
   // The objects that `parts` points to must outlive the service.
   FollowerService(const NodeContext& parts, const Options& options);
   // For the simulator, which passes its own implementations of the store, views, and hooks in
-  // `parts`. The constructor sets `parts.executor` itself.
+  // `parts`. The constructor sets `parts.executor` and `parts.on_hook_ended` itself.
   FollowerService(Followers::Parts parts, Scheduler* scheduler);
   ~FollowerService() { Stop(); }
 
@@ -39,17 +40,23 @@ class FollowerService {
   // node does not run the group.
   void Take(GroupCall call);
 
+  // The calls of this node's programs, for the hooks that run on all nodes.
+  HookCalls* hook_calls() { return &hook_calls_; }
+
   // The statuses of the followers that this node runs.
   std::vector<FollowerStatus> Statuses() { return followers_.Statuses(); }
 
  private:
-  Followers::Parts WithExecutor(Followers::Parts parts);
+  Followers::Parts WithCallbacks(Followers::Parts parts);
+  HookPeers HookPeersOf(const NodeContext& parts);
   void AddReader();
   Duration Step();
 
   const CancelFlag stopping_ = std::make_shared<std::atomic<bool>>(false);
   const std::unique_ptr<ViewComputer> computer_;
   const Clock* const clock_;
+  const std::shared_ptr<Budget> hook_memory_;
+  HookCalls hook_calls_;
   Followers followers_;
   Mailbox<GroupCall> calls_;
   std::atomic<bool> is_started_{false};

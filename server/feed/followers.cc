@@ -89,7 +89,7 @@ std::optional<Followers::Definition> Followers::ParseOne(const StoredLine& line)
     if (!hook.ok() || !Validate(*hook).ok()) return std::nullopt;
     return Definition{HookSink::SpecOf(*hook), line.line, 0, [this, hook] {
                         return std::make_shared<HookSink>(parts_.store, parts_.feed, *hook,
-                                                          parts_.post);
+                                                          parts_.post, parts_.hook_peers);
                       }};
   }
   if (line.key.type == kAlertType) {
@@ -140,6 +140,7 @@ void Followers::Apply(Shelf* shelf) {
     const auto found = wanted.find(one.first);
     if (found != wanted.end() && found->second.identity == one.second.identity) return false;
     set_.Remove(one.second.name);
+    if (shelf == &hooks_ && parts_.on_hook_ended) parts_.on_hook_ended(one.first);
     return true;
   });
   for (const auto& [name, definition] : wanted) {

@@ -27,10 +27,13 @@ class Followers {
     BucketStore* store = nullptr;
     SharedFeed* feed = nullptr;
     ViewComputer* computer = nullptr;
-    HookSink::Post post;
+    HookPost post;
+    HookPeers hook_peers;
     FollowerSet::Executor executor;
     FeedMutations mutations = {};
     AlertServices alerts = {};  // without `run_query`, it runs no alerts
+    // Is called with the name of a hook whose definition has changed or was removed.
+    std::function<void(const std::string&)> on_hook_ended = {};
   };
   explicit Followers(Parts parts);
   ~Followers();  // Requires: Close was called, and the executor's tasks have ended.

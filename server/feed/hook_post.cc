@@ -10,8 +10,6 @@
 namespace carillon {
 namespace {
 
-constexpr auto kTimeout = std::chrono::seconds(30);
-constexpr std::size_t kMaxAnswerBytes = std::size_t{8} << 20;
 constexpr long kTooManyRequests = 429;
 constexpr long kTimedOut = 408;
 
@@ -34,7 +32,7 @@ HookAnswer Refusal(std::string trouble) {
 HookAnswer Success(const Hook& hook, std::string_view body, bool is_cut) {
   if (hook.store.empty()) return {};
   if (is_cut)
-    return Refusal(fmt::format("the response is larger than {} MiB", kMaxAnswerBytes >> 20));
+    return Refusal(fmt::format("the response is larger than {} MiB", kMaxHookResultBytes >> 20));
   StatusOr<std::string> events = EventsOfAnswer(body);
   if (!events.ok()) return Refusal(std::string(Message(events.status())));
   return {.kind = HookAnswer::Kind::kDone, .trouble = {}, .body = *std::move(events)};
@@ -84,7 +82,7 @@ StatusOr<CurlResponse> PostIfAllowed(const AllowedHosts& allowed, const std::str
                                              .method = "POST",
                                              .body = body,
                                              .headers = MakeCurlHeaders(header_lines),
-                                             .max_answer_bytes = kMaxAnswerBytes,
+                                             .max_answer_bytes = kMaxHookResultBytes,
                                              .connect_timeout = std::chrono::seconds(5),
                                              .timeout = timeout});
   // Errors are shown to users and logged, and a receiver may quote the request in any encoding.
@@ -101,7 +99,7 @@ HookAnswer PostToHook(const AllowedHosts& allowed, const Hook& hook, std::string
       allowed, fmt::format("{}{}{}", hook.url, has_query ? '&' : '?', query),
       {hook.events ? "Content-Type: application/x-ndjson" : "Content-Type: application/json",
        "X-Carillon-Hook: " + hook.name},
-      body, kTimeout);
+      body, kHookTimeout);
   if (!response.ok()) {
     return {.kind = HookAnswer::Kind::kAway,
             .trouble = std::string(Message(response.status())),

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <chrono>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,16 +13,9 @@
 
 namespace carillon {
 
-struct HookAnswer {
-  enum class Kind {
-    kDone,     // 2xx
-    kRefused,  // it rejects the second, disconnects, or returns lines that are not events
-    kFailed,   // the request times out, or the program reports a temporary error
-    kAway,     // the program is unreachable
-  } kind = Kind::kDone;
-  std::string trouble;  // the error, unless kDone
-  Bytes body;           // of kDone: the events to store, if the hook stores any
-};
+// Sends one request to a hook's program, as PostToHook.
+using HookPost = std::function<HookAnswer(const Hook&, std::string_view query, ByteSpan body)>;
+inline constexpr auto kHookTimeout = std::chrono::seconds(30);
 
 // PostToHook and PostAlert post only to `allowed` hosts, use no proxy, and follow no redirect. No
 // error contains the URL's path or the receiver's credentials.

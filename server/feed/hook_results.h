@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 
 #include "feed/bucket_store.h"
 #include "feed/hooks/hook.h"
@@ -8,13 +9,19 @@
 // Stores a hook's response for a second as a chunk of the bucket that the hook names.
 namespace carillon {
 
+// Whether a second is still in the revision that was delivered. The functions below call it before
+// they remove a stored response, which another owner of the hook may have stored for a later
+// revision. Null: they do not check.
+using IsCurrentRevision = std::function<StatusOr<bool>()>;
+
 // Stores the hook's response to one revision of a second, replacing earlier responses. A retry
 // stores nothing twice, and does not restore a response that a user has deleted.
 Status StoreHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch,
-                       std::uint64_t revision, ByteSpan lines);
+                       std::uint64_t revision, ByteSpan lines, const IsCurrentRevision& is_current);
 // Removes the hook's stored response for a second. OK also if the hook stores nothing, or the
 // second is too old for the bucket.
-Status RemoveHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch);
+Status RemoveHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch,
+                        const IsCurrentRevision& is_current);
 
 // Whether a write failed permanently: it is too large or too old, or its bucket is gone.
 bool IsPermanentRefusal(const Status& status);

@@ -1,16 +1,22 @@
 #include "server/feed/hook_sink.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/process/log.h"
-#include "server/feed/hook_results.h"
+#include "server/feed/hook_body.h"
 
 namespace carillon {
 namespace {
 
 constexpr std::uint64_t kSaveEvery = 5;   // seconds
 constexpr std::uint64_t kNoteEvery = 60;  // seconds of progress in which nothing was delivered
+// The seconds that a hook on all nodes may have started. There are enough new ones for a program
+// whose calls take kHookTimeout.
+constexpr std::size_t kMaxStartedNew = 64;
+constexpr std::size_t kMaxStartedOld = 32;
+constexpr Duration kCollectEvery = std::chrono::milliseconds(100);
 
 HookBackoff::Failure FailureOf(const HookAnswer& answer) {
   switch (answer.kind) {
@@ -36,13 +42,20 @@ std::uint64_t HourStartOf(std::uint64_t epoch) {
   return epoch / kHourSeconds * kHourSeconds;
 }
 
+// The outcome of a delivery whose response could not be stored.
+HookAnswer NotStored(const Status& why) {
+  return {.kind = IsPermanentRefusal(why) ? HookAnswer::Kind::kRefused : HookAnswer::Kind::kAway,
+          .trouble = fmt::format("cannot store the response: {}", Message(why))};
+}
+
 }  // namespace
 
-HookSink::HookSink(BucketStore* store, SharedFeed* feed, Hook hook, Post post)
+HookSink::HookSink(BucketStore* store, SharedFeed* feed, Hook hook, HookPost post, HookPeers peers)
     : store_(store),
       feed_(feed),
       hook_(std::move(hook)),
       post_(std::move(post)),
+      peers_(std::move(peers)),
       opener_(store),
       versions_(store, kHooksBucket) {}
 
@@ -66,6 +79,9 @@ void HookSink::SetReplays(std::map<ChunkKey, EpochRange> replays) {
 
 StatusOr<std::uint64_t> HookSink::Load(const Checkpoint& checkpoint) {
   const std::uint64_t now = store_->NowSeconds();
+  if (hook_.all_nodes()) {
+    state_.shares = std::make_unique<HookShares>(hook_, peers_, &store_->clock());
+  }
   state_.end = std::max(hook_.since, checkpoint.end());
   // A replay may have left a record ahead of the others: it has no end.
   for (std::uint64_t limit = now + 1;;) {
@@ -103,13 +119,25 @@ StatusOr<HookSink::Hour*> HookSink::HourOf(std::uint64_t epoch) {
   return &state_.hours.emplace(first, std::move(hour)).first->second;
 }
 
+std::uint64_t HookSink::DoneEnd() const {
+  for (const auto& [epoch, started] : state_.started) {
+    if (started.mark == HookMark::kNew) return std::min(epoch, state_.end);
+  }
+  return state_.end;
+}
+
 // The hook's status is that of the record with the greatest end.
 Status HookSink::NoteEnd(const std::optional<std::string>& trouble) {
-  ASSIGN_OR_RETURN(Hour* const hour, HourOf(state_.end));
-  hour->delivered.AdvanceTo(state_.end);
+  const std::uint64_t end = DoneEnd();
+  ASSIGN_OR_RETURN(Hour* const hour, HourOf(end));
+  hour->delivered.AdvanceTo(end);
   if (trouble) hour->delivered.trouble = *trouble;
+  if (state_.shares) {
+    state_.noted_nodes = state_.shares->DescribeNodes();
+    hour->delivered.trouble = state_.trouble.empty() ? state_.noted_nodes : state_.trouble;
+  }
   hour->is_changed = true;
-  state_.noted_end = state_.end;
+  state_.noted_end = end;
   return OkStatus();
 }
 
@@ -135,13 +163,15 @@ StatusOr<Duration> HookSink::SaveIfDue() {
     state_.saved_at = now;
     RETURN_IF_ERROR(Flush());
   }
-  std::erase_if(state_.hours, [this](const auto& one) {
-    return one.first != HourStartOf(state_.end) && one.second.delivered.put_off().empty();
+  std::erase_if(state_.hours, [current = HourStartOf(DoneEnd())](const auto& one) {
+    return one.first != current && one.second.delivered.put_off().empty();
   });
   return kNoTurn;
 }
 
 std::optional<std::uint64_t> HookSink::NoteIfDone(std::uint64_t hour) const {
+  const auto started = state_.started.lower_bound(hour * kHourSeconds);
+  if (started != state_.started.end() && started->first / kHourSeconds == hour) return std::nullopt;
   const auto found = state_.hours.find(hour * kHourSeconds);
   const bool is_done = found == state_.hours.end() || found->second.delivered.put_off().empty();
   return is_done ? std::optional<std::uint64_t>(0) : std::nullopt;
@@ -151,10 +181,17 @@ Sink::Backlog HookSink::BacklogOf(const EpochSet& pending) const {
   Backlog backlog = Sink::BacklogOf(pending);
   const std::optional<EpochRange> next = pending.FirstIn(EpochsFrom(state_.end, kMaxEpoch));
   if (next) backlog.undelivered = next->first.value();
-  backlog.position = state_.end;
+  backlog.position = DoneEnd();
   if (state_.was_failing) backlog.undelivered = state_.end;
   // A second that has failed can expire, and then no delivery clears its error.
   if (state_.failed) backlog.trouble = state_.trouble;
+  for (const auto& [epoch, started] : state_.started) {
+    if (started.has_failed) backlog.trouble = state_.trouble;
+    if (started.reason != Reason::kChange) continue;
+    backlog.since = std::min(epoch, backlog.since.value_or(epoch));
+    if (started.mark != HookMark::kNew) continue;
+    backlog.undelivered = std::min(epoch, backlog.undelivered.value_or(epoch));
+  }
   for (const auto& [first, hour] : state_.hours) {
     if (hour.delivered.put_off().empty()) continue;
     const std::uint64_t postponed = hour.delivered.put_off().begin()->first;
@@ -200,33 +237,55 @@ Status HookSink::ChangeReplay() {
   return OkStatus();
 }
 
+// A second that changes while it is being delivered waits for the end of that delivery.
+std::optional<EpochRange> HookSink::FirstNotStarted(const EpochSet& seconds,
+                                                    EpochRange within) const {
+  while (std::optional<EpochRange> range = seconds.FirstIn(within)) {
+    const auto next = state_.started.lower_bound(range->first.value());
+    if (next != state_.started.end()) range->limit = std::min(range->limit, Epoch(next->first));
+    if (range->first < range->limit) return range;
+    within.first = Epoch(range->first.value() + 1);
+  }
+  return std::nullopt;
+}
+
 StatusOr<std::optional<HookSink::Work>> HookSink::NextWork(const EpochSet& pending,
                                                            std::uint64_t limit) {
-  if (state_.failed) return std::exchange(state_.failed, std::nullopt);
-  std::optional<EpochRange> range = pending.FirstIn(EpochsFrom(state_.end, limit));
-  state_.end = std::max(state_.end, range ? range->first.value() : limit);
-  if (!range) range = pending.FirstIn(EpochsFrom(0, std::min(state_.end, limit)));
-  if (range) return std::optional(Work{*range, Reason::kChange});
-  range = state_.retries.FirstIn(kEveryEpoch);
-  if (range) return std::optional(Work{*range, Reason::kPostponed});
-  while (state_.replay_left.empty()) {
-    RETURN_IF_ERROR(ChangeReplay());
-    if (!state_.replay) return std::optional<Work>();
+  if (state_.failed) return state_.failed;
+  bool is_replaying = false;
+  for (const auto& [epoch, started] : state_.started) {
+    if (!started.is_running)
+      return std::optional(Work{EpochsFrom(epoch, epoch + 1), started.reason});
+    is_replaying = is_replaying || started.reason == Reason::kReplay;
   }
-  return std::optional(Work{*state_.replay_left.FirstIn(kEveryEpoch), Reason::kReplay});
+  std::optional<EpochRange> range = FirstNotStarted(pending, EpochsFrom(state_.end, limit));
+  state_.end = std::max(state_.end, range ? range->first.value() : limit);
+  if (!range) range = FirstNotStarted(pending, EpochsFrom(0, std::min(state_.end, limit)));
+  if (range) return std::optional(Work{*range, Reason::kChange});
+  range = FirstNotStarted(state_.retries, kEveryEpoch);
+  if (range) return std::optional(Work{*range, Reason::kPostponed});
+  while (state_.replay_left.empty() && !is_replaying) {
+    RETURN_IF_ERROR(ChangeReplay());
+    if (!state_.replay) break;
+  }
+  range = FirstNotStarted(state_.replay_left, kEveryEpoch);
+  return range ? std::optional(Work{*range, Reason::kReplay}) : std::nullopt;
 }
 
 StatusOr<Duration> HookSink::Follow(const Turn& turn) {
   state_.was_failing = false;
+  if (state_.shares) RETURN_IF_ERROR(CollectResults(turn.pending));
   const std::uint64_t retry_at = QueueRetries();
   const StatusOr<Duration> more = turn.trouble.ok() ? DeliverSome(turn) : kNoTurn;
   if (more.status().code() == StatusCode::kAborted) return more;
-  if (state_.end / kNoteEvery != state_.noted_end / kNoteEvery) {
+  if (DoneEnd() / kNoteEvery != state_.noted_end / kNoteEvery ||
+      (state_.shares && state_.shares->DescribeNodes() != state_.noted_nodes)) {
     RETURN_IF_ERROR(NoteEnd(std::nullopt));
   }
   ASSIGN_OR_RETURN(const Duration save_after, SaveIfDue());
   RETURN_IF_ERROR(more.status());
-  return std::min({*more, save_after, UntilSecond(retry_at, store_->clock())});
+  const Duration collect_after = state_.started.empty() ? kNoTurn : kCollectEvery;
+  return std::min({*more, save_after, collect_after, UntilSecond(retry_at, store_->clock())});
 }
 
 StatusOr<Duration> HookSink::DeliverSome(const Turn& turn) {
@@ -237,6 +296,8 @@ StatusOr<Duration> HookSink::DeliverSome(const Turn& turn) {
     if (now >= until) return Duration(0);
     ASSIGN_OR_RETURN(const std::optional<Work> work, NextWork(*turn.pending, limit));
     if (!work) return UntilDue(*turn.pending, store_->clock(), hook_.delay);
+    if (!HasRoomFor(work->range.first.value(), work->reason, /*needs_list=*/true)) return kNoTurn;
+    state_.failed.reset();
     ASSIGN_OR_RETURN(const Epoch reached, Deliver(*work, until));
     const EpochRange done{.first = work->range.first, .limit = reached};
     if (work->reason == Reason::kPostponed) state_.retries.Erase(done);
@@ -247,22 +308,30 @@ StatusOr<Duration> HookSink::DeliverSome(const Turn& turn) {
   }
 }
 
-StatusOr<Epoch> HookSink::Deliver(const Work& work, Instant until) {
-  if (work.reason != Reason::kChange) RETURN_IF_ERROR(feed_->Poll());  // for a list of now
-  ASSIGN_OR_RETURN(const Feed::Page page, feed_->List(hook_.bucket, work.range));
+std::map<std::uint64_t, HookSink::Listed> HookSink::SecondsOf(const SecondsAnswer& page) const {
   std::map<std::uint64_t, Listed> seconds;
-  for (const ChunkKey& key : page->removed) {
+  for (const ChunkKey& key : page.removed) {
     if (hook_.Wants(key)) seconds[key.epoch.value()].removals.push_back(RemovalLine(key));
   }
-  for (const Second& second : page->seconds) {
+  for (const Second& second : page.seconds) {
     for (const ChunkInfo& chunk : second.chunks) {
       if (hook_.Wants(chunk.key)) seconds[second.epoch.value()].chunks.push_back(chunk);
     }
   }
-  for (const ChunkInfo& chunk : page->lost) {
+  for (const ChunkInfo& chunk : page.lost) {
     if (hook_.Wants(chunk.key)) seconds[chunk.key.epoch.value()].lost.push_back(chunk);
   }
+  return seconds;
+}
+
+StatusOr<Epoch> HookSink::Deliver(const Work& work, Instant until) {
+  if (work.reason != Reason::kChange) RETURN_IF_ERROR(feed_->Poll());  // for a list of now
+  ASSIGN_OR_RETURN(const Feed::Page page, feed_->List(hook_.bucket, work.range));
+  const std::map<std::uint64_t, Listed> seconds = SecondsOf(*page);
+  // A second that has failed can expire before its next try.
+  if (seconds.empty()) state_.started.erase(work.range.first.value());
   for (const auto& [epoch, listed] : seconds) {
+    if (!HasRoomFor(epoch, work.reason, /*needs_list=*/false)) return Epoch(epoch);
     ASSIGN_OR_RETURN(const bool is_over, DeliverIfNeeded(epoch, listed, work.reason));
     if (!is_over) {
       state_.failed = Work{EpochsFrom(epoch, epoch + 1), work.reason};
@@ -284,23 +353,40 @@ StatusOr<Epoch> HookSink::Deliver(const Work& work, Instant until) {
 
 StatusOr<bool> HookSink::DeliverIfNeeded(std::uint64_t epoch, const Listed& listed, Reason reason) {
   const std::vector<ChunkInfo>& chunks = listed.chunks;
-  // With the removals: a deletion may undo a change whose delivery was never recorded.
-  const std::uint64_t revision = RevisionOf(chunks) + RevisionOf(listed.removals);
+  const std::uint64_t revision = listed.Revision();
   ASSIGN_OR_RETURN(Hour* const hour, HourOf(epoch));
   // A loss is no deletion: the program's result of the whole second stands.
   const bool is_delivered = hour->delivered.Has(epoch, revision) ||
                             hour->delivered.Has(epoch, revision + RevisionOf(listed.lost));
   const auto refused = hour->refused.find(epoch);
   const bool waits = refused != hour->refused.end() && refused->second == revision;
-  if (reason == Reason::kChange && (is_delivered || waits)) return true;
+  // The programs have had parts of a started second, so it is delivered in any state.
+  const bool is_started = state_.started.contains(epoch);
+  if (reason == Reason::kChange && (is_delivered || waits) && !is_started) return true;
   // Whether the program works or not: its answer may hold what was deleted. An earlier hook of this
   // name may have stored one, too.
-  if (chunks.empty() && !is_delivered) RETURN_IF_ERROR(RemoveHookResult(store_, hook_, epoch));
-  const bool may_have_had =
-      hour->delivered.Knows(epoch) || (reason == Reason::kChange && !state_.is_first_owner);
+  if (chunks.empty() && !is_delivered) {
+    IsCurrentRevision is_current;
+    if (state_.shares) is_current = std::bind_front(&HookSink::IsCurrent, this, epoch, revision);
+    RETURN_IF_ERROR(RemoveHookResult(store_, hook_, epoch, is_current));
+  }
+  const bool may_have_had = is_started || hour->delivered.Knows(epoch) ||
+                            (reason == Reason::kChange && !state_.is_first_owner);
   if (chunks.empty() && listed.lost.empty() && !may_have_had) return true;
-  if (reason == Reason::kPostponed && !hour->delivered.put_off().contains(epoch)) return true;
+  if (reason == Reason::kPostponed && !hour->delivered.put_off().contains(epoch) && !is_started) {
+    return true;
+  }
+  if (state_.shares) {
+    StartSecond(epoch, listed, reason);
+    return true;
+  }
   ASSIGN_OR_RETURN(const HookAnswer answer, PostSecond(epoch, listed, reason));
+  return NoteAnswer(epoch, revision, answer);
+}
+
+StatusOr<bool> HookSink::NoteAnswer(std::uint64_t epoch, std::uint64_t revision,
+                                    const HookAnswer& answer) {
+  ASSIGN_OR_RETURN(Hour* const hour, HourOf(epoch));
   hour->is_changed = true;
   state_.trouble = answer.trouble;
   if (answer.kind == HookAnswer::Kind::kDone) {
@@ -330,44 +416,101 @@ StatusOr<bool> HookSink::DeliverIfNeeded(std::uint64_t epoch, const Listed& list
   return is_enough;
 }
 
+HookMark HookSink::MarkOf(std::uint64_t epoch, Reason reason) const {
+  if (reason == Reason::kReplay) return HookMark::kReplay;
+  return epoch < state_.end ? HookMark::kLate : HookMark::kNew;
+}
+
 // Stores the answer, too.
 StatusOr<HookAnswer> HookSink::PostSecond(std::uint64_t epoch, const Listed& listed,
                                           Reason reason) {
   const std::vector<ChunkInfo>& chunks = listed.chunks;
-  ASSIGN_OR_RETURN(const Bytes body, BodyOf(chunks));
-  std::string query = fmt::format("epoch={}", epoch);
-  if (reason == Reason::kReplay) {
-    query += "&replay=1";
-  } else if (epoch < state_.end) {
-    query += "&late=1";
-  }
-  if (!listed.lost.empty()) query += fmt::format("&lost={}", listed.lost.size());
-  HookAnswer answer = post_(hook_, query, body);
+  ASSIGN_OR_RETURN(const Bytes body, ReadHookBody(&opener_, hook_, chunks));
+  HookAnswer answer =
+      post_(hook_, HookQuery(epoch, MarkOf(epoch, reason), listed.lost.size()), body);
   if (answer.body.empty()) return answer;
-  const Status stored = StoreHookResult(store_, hook_, epoch, RevisionOf(chunks), answer.body);
+  const Status stored = StoreHookResult(store_, hook_, epoch, RevisionOf(chunks), answer.body, {});
   if (!IsPermanentRefusal(stored)) return stored.ok() ? StatusOr<HookAnswer>(answer) : stored;
-  return HookAnswer{.kind = HookAnswer::Kind::kRefused,
-                    .trouble = fmt::format("cannot store the response: {}", Message(stored)),
-                    .body = {}};
+  return NotStored(stored);
 }
 
-StatusOr<Bytes> HookSink::BodyOf(const std::vector<ChunkInfo>& chunks) {
-  Bytes body;
-  if (!hook_.events) {
-    for (const ChunkInfo& chunk : chunks) {
-      body += fmt::format("{}\"{}\"", body.empty() ? "" : ",", ToString(chunk.key));
-    }
-    return "[" + body + "]";
+// After a failure, seconds go one at a time, as on one node: the backoff then sees the same
+// sequence of outcomes. A list is worth its cost only if several seconds can start from it.
+bool HookSink::HasRoomFor(std::uint64_t epoch, Reason reason, bool needs_list) const {
+  const bool is_new = MarkOf(epoch, reason) == HookMark::kNew;
+  std::size_t alike = 0;
+  for (const auto& [other, started] : state_.started) {
+    if (started.is_running && state_.backoff.failures() > 0) return false;
+    if (started.has_failed && !state_.started.contains(epoch)) return false;
+    if ((started.mark == HookMark::kNew) == is_new) ++alike;
   }
-  if (chunks.empty()) return body;
-  const std::unique_ptr<ValueStream> values = store_->GetChunks(hook_.bucket, chunks);
-  for (const ChunkInfo& chunk : chunks) {
-    ASSIGN_OR_RETURN(const SharedBytes value, values->Next());
-    ASSIGN_OR_RETURN(const Bytes events, opener_.Open(hook_.bucket, chunk.key, value.view()));
-    body += events;
-    if (!body.empty() && body.back() != '\n') body += '\n';
+  const std::size_t most = is_new ? kMaxStartedNew : kMaxStartedOld;
+  return state_.started.contains(epoch) || alike < (needs_list ? most / 2 : most);
+}
+
+void HookSink::StartSecond(std::uint64_t epoch, const Listed& listed, Reason reason) {
+  const Started first_try{.reason = reason, .mark = MarkOf(epoch, reason)};
+  Started& started = state_.started.emplace(epoch, first_try).first->second;
+  started.revision = listed.Revision();
+  started.failures = state_.backoff.failures();
+  started.is_running = true;
+  state_.shares->Start(epoch, started.mark, listed.lost.size(), listed.chunks);
+}
+
+Status HookSink::CollectResults(EpochSet* pending) {
+  state_.shares->Poll();
+  for (auto next = state_.started.begin(); next != state_.started.end();) {
+    const std::uint64_t epoch = next->first;
+    Started& started = (next++)->second;
+    if (!started.is_running) continue;
+    std::optional<HookAnswer> answer = state_.shares->Take(epoch);
+    if (!answer) continue;
+    started.is_running = false;
+    RETURN_IF_ERROR(FinishSecond(epoch, *std::move(answer), pending));
   }
-  return body;
+  return OkStatus();
+}
+
+// Stores and records the outcome of a try. After an error, the second is tried again.
+Status HookSink::FinishSecond(std::uint64_t epoch, HookAnswer answer, EpochSet* pending) {
+  Started& started = state_.started.at(epoch);
+  const EpochRange second = EpochsFrom(epoch, epoch + 1);
+  bool is_outdated = false;
+  const auto is_current = [&] {
+    StatusOr<bool> current = IsCurrent(epoch, started.revision);
+    is_outdated = !current.value_or(true);
+    return current;
+  };
+  if (answer.is_done()) {
+    const Status stored =
+        answer.body.empty()
+            ? RemoveHookResult(store_, hook_, epoch, is_current)
+            : StoreHookResult(store_, hook_, epoch, started.revision, answer.body, is_current);
+    if (!stored.ok()) answer = NotStored(stored);
+  }
+  if (is_outdated && answer.is_done()) {
+    pending->Add(second);
+    state_.started.erase(epoch);
+    return OkStatus();
+  }
+  if (!answer.is_done()) {
+    started.has_failed = true;
+    // The seconds that were running during one failure do not count as further failures.
+    if (started.failures != state_.backoff.failures()) return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const bool is_over, NoteAnswer(epoch, started.revision, answer));
+  if (!is_over) {
+    state_.failed = Work{second, started.reason};
+    return OkStatus();
+  }
+  state_.started.erase(epoch);
+  return NoteEnd(std::nullopt);
+}
+
+StatusOr<bool> HookSink::IsCurrent(std::uint64_t epoch, std::uint64_t revision) const {
+  ASSIGN_OR_RETURN(const SecondsAnswer page,
+                   store_->ListSeconds(hook_.bucket, EpochsFrom(epoch, epoch + 1), {}));
+  return SecondsOf(page)[epoch].Revision() == revision;
 }
 
 }  // namespace carillon

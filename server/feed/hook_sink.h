@@ -1,7 +1,7 @@
 #pragma once
 
-#include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -13,19 +13,21 @@
 #include "feed/hooks/delivered.h"
 #include "feed/hooks/hook.h"
 #include "server/feed/hook_post.h"
+#include "server/feed/hook_results.h"
+#include "server/feed/hook_shares.h"
 
 namespace carillon {
 
 // Delivers one hook's seconds: the new ones in their order, and others again when they change. What
 // was delivered is written to kHooksBucket every few seconds, so that another node goes on from
 // there: each second is delivered at least once. Design: docs/design/0018-hooks.md.
+//
+// A hook on one node calls its program during a turn. A hook on all nodes only starts seconds in a
+// turn (HookShares), several at a time, and a later turn stores and records their results.
 class HookSink final : public Sink {
  public:
-  // Sends one request to the hook's program, as PostToHook.
-  using Post = std::function<HookAnswer(const Hook&, std::string_view query, ByteSpan body)>;
-
-  // `store` and `feed` outlive it.
-  HookSink(BucketStore* store, SharedFeed* feed, Hook hook, Post post);
+  // `store` and `feed` outlive it. A hook on one node uses `post`, and one on all nodes `peers`.
+  HookSink(BucketStore* store, SharedFeed* feed, Hook hook, HookPost post, HookPeers peers);
 
   static FollowerSpec SpecOf(const Hook& hook);
 
@@ -58,12 +60,23 @@ class HookSink final : public Sink {
     std::vector<ChunkInfo> chunks;
     std::vector<ChunkInfo> removals;
     std::vector<ChunkInfo> lost;
+    // With the removals: a deletion may undo a change whose delivery was never recorded.
+    std::uint64_t Revision() const { return RevisionOf(chunks) + RevisionOf(removals); }
+  };
+  // A second that a hook on all nodes has started, until it is delivered or postponed.
+  struct Started {
+    Reason reason = Reason::kChange;
+    HookMark mark = HookMark::kNew;
+    std::uint64_t revision = 0;
+    std::uint64_t failures = 0;  // of the hook's backoff, when its last try began
+    bool has_failed = false;     // in any try
+    bool is_running = true;      // false: it waits for its next try
   };
   // The state that a node drops when it stops running this hook.
   struct State {
     std::map<std::uint64_t, Hour> hours;  // by their first second
-    std::uint64_t end = 0;                // all before it is delivered or postponed
-    std::uint64_t noted_end = 0;          // `end` as it is stored, or is about to be stored
+    std::uint64_t end = 0;                // all before it is delivered, postponed, or started
+    std::uint64_t noted_end = 0;          // DoneEnd as it is stored, or is about to be stored
     std::uint64_t saved_at = 0;
     bool is_first_owner = false;  // false: more may have been delivered than the records show
     HookBackoff backoff;
@@ -75,14 +88,21 @@ class HookSink final : public Sink {
     std::optional<ChunkKey> replay;
     EpochSet replay_left;
     std::set<ChunkKey> replayed;  // finished replays that replays_ still lists
+    // These are of a hook on all nodes.
+    std::unique_ptr<HookShares> shares;
+    std::map<std::uint64_t, Started> started;
+    std::string noted_nodes;  // HookShares::DescribeNodes, as it is in the record
   };
 
   ChunkKey RecordKey(std::uint64_t hour) const;
   StatusOr<Hour*> HourOf(std::uint64_t epoch);
+  // All seconds before this one are delivered or postponed.
+  std::uint64_t DoneEnd() const;
   Status NoteEnd(const std::optional<std::string>& trouble);
   StatusOr<Duration> SaveIfDue();
   std::uint64_t QueueRetries();
   Status ChangeReplay();
+  std::optional<EpochRange> FirstNotStarted(const EpochSet& seconds, EpochRange within) const;
   StatusOr<std::optional<Work>> NextWork(const EpochSet& pending, std::uint64_t limit);
   StatusOr<Duration> DeliverSome(const Turn& turn);
   // Delivers the seconds of `work.range` in order. It stops after one page of the list, at a
@@ -90,13 +110,24 @@ class HookSink final : public Sink {
   StatusOr<Epoch> Deliver(const Work& work, Instant until);
   // Sends a second to the hook unless it was delivered already. False: it must be retried.
   StatusOr<bool> DeliverIfNeeded(std::uint64_t epoch, const Listed& listed, Reason reason);
+  std::map<std::uint64_t, Listed> SecondsOf(const SecondsAnswer& page) const;
+  HookMark MarkOf(std::uint64_t epoch, Reason reason) const;
   StatusOr<HookAnswer> PostSecond(std::uint64_t epoch, const Listed& listed, Reason reason);
-  StatusOr<Bytes> BodyOf(const std::vector<ChunkInfo>& chunks);
+  // Records the outcome of a delivery. False: the second must be retried.
+  StatusOr<bool> NoteAnswer(std::uint64_t epoch, std::uint64_t revision, const HookAnswer& answer);
+
+  // These are of a hook on all nodes.
+  bool HasRoomFor(std::uint64_t epoch, Reason reason, bool needs_list) const;
+  void StartSecond(std::uint64_t epoch, const Listed& listed, Reason reason);
+  Status CollectResults(EpochSet* pending);
+  Status FinishSecond(std::uint64_t epoch, HookAnswer answer, EpochSet* pending);
+  StatusOr<bool> IsCurrent(std::uint64_t epoch, std::uint64_t revision) const;
 
   BucketStore* const store_;
   SharedFeed* const feed_;
   const Hook hook_;
-  const Post post_;
+  const HookPost post_;
+  const HookPeers peers_;
   ChunkOpener opener_;
   VersionedDocument versions_;
   State state_;

@@ -5,6 +5,7 @@
 #include "base/text/units.h"
 #include "base/time/moment.h"
 #include "client/admin/catalog.h"
+#include "feed/hooks/hook.h"
 #include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/verbs.h"
@@ -36,6 +37,8 @@ struct HookOptions {
   std::string since = "now";
   std::uint64_t delay = 2;
   bool replace = false;
+  bool all_nodes = false;
+  std::optional<std::uint64_t> parallel;
 };
 
 std::string HookJson(const v1::Hook& hook) {
@@ -47,7 +50,15 @@ std::string HookJson(const v1::Hook& hook) {
       .Bool(hook.events());
   json.Field("store", hook.store()).Field("since", hook.since()).Field("id", hook.id());
   json.Field("delay_seconds", hook.delay_seconds());
+  json.Key("all_nodes").Bool(hook.all_nodes()).Field("parallel", hook.parallel());
   return json.EndObject().Take() + "\n";
+}
+
+// A node of version 0.8 ignores the field `all_nodes`, and would create a hook on one node.
+Status CheckRunsOnAllNodes(Session* session) {
+  ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
+  ASSIGN_OR_RETURN(const ClusterView view, admin->View());
+  return view.state->level < kLevel9 ? AllNodesNeedUpgrade() : OkStatus();
 }
 
 Outcome RunHookCreate(Session* session, const HookOptions& options) {
@@ -63,6 +74,13 @@ Outcome RunHookCreate(Session* session, const HookOptions& options) {
   request.set_replace(options.replace);
   if (options.delay == 0) return UsageError(InvalidArgument("--delay must be at least 2s"));
   request.set_delay_seconds(options.delay);
+  if (options.parallel && !options.all_nodes) {
+    return UsageError(InvalidArgument("--parallel needs --all-nodes"));
+  }
+  if (options.parallel == 0u) return UsageError(InvalidArgument("--parallel must be at least 1"));
+  request.set_all_nodes(options.all_nodes);
+  request.set_parallel(options.parallel.value_or(0));
+  if (options.all_nodes) RETURN_IF_ERROR(CheckRunsOnAllNodes(session));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   const auto created = catalog->Call(request);
   if (!created.ok()) return OutcomeOfRequest(created.status());
@@ -83,9 +101,11 @@ Outcome RunHookList(Session* session) {
   if (all.empty()) return session->out().Write("no hooks: see carillon hook create --help\n");
   Table table({{"hook"}, {"bucket"}, {"types"}, {"gets"}, {"stores"}, {"since"}, {"url"}});
   for (const v1::Hook& hook : all) {
-    table.Add({hook.name(), hook.bucket(), hook.types().empty() ? "all" : hook.types(),
-               hook.events() ? "events" : "keys", hook.store().empty() ? "nothing" : hook.store(),
-               FormatTime(Epoch(hook.since())), hook.url()});
+    std::string gets = hook.events() ? "events" : "keys";
+    if (hook.all_nodes()) gets += fmt::format(" on all nodes, {} at a time", hook.parallel());
+    table.Add({hook.name(), hook.bucket(), hook.types().empty() ? "all" : hook.types(), gets,
+               hook.store().empty() ? "nothing" : hook.store(), FormatTime(Epoch(hook.since())),
+               hook.url()});
   }
   return session->out().Write(table.Render());
 }
@@ -170,8 +190,11 @@ void AddHook(CommandParser* parser, Session* session) {
        "second's chunks, or with --events the events, one per line. The program responds with\n"
        "200 when it has processed them. &late=1 and &replay=1 mark seconds that may have been\n"
        "delivered before.\n\n"
+       "With --all-nodes, each node calls its own program with the chunks that it holds, in\n"
+       "shares: &share=ID&node=NAME. The responses together are the result of the second.\n\n"
        "  carillon hook create alarm http://127.0.0.1:9000/ --events\n"
-       "  carillon hook create scores http://127.0.0.1:9001/ --events --store events:score"});
+       "  carillon hook create scores http://127.0.0.1:9001/ --events --store events:score\n"
+       "  carillon hook create sums http://127.0.0.1:9002/ --events --all-nodes --store sums:SUM"});
   create.Positional("NAME", &created->name, "name of the hook", Names::kOther);
   create.Positional("URL", &created->url,
                     "the program's URL, on the node's machine or in its allowed_hosts",
@@ -183,6 +206,9 @@ void AddHook(CommandParser* parser, Session* session) {
   create.Value("--since", &created->since, "begin with older events: -1d");
   create.TimeSpan("--delay", &created->delay,
                   "time between the end of a second and its delivery, up to 1h");
+  create.Flag("--all-nodes", &created->all_nodes, "each node sends its own chunks to its program");
+  create.Value("--parallel", &created->parallel,
+               "with --all-nodes: calls that each node makes at a time, up to 64 (default 4)");
   create.Flag("--replace", &created->replace, "change the hook if it exists");
   OnCreate(&create, [=] { return RunHookCreate(session, *created); });
 
