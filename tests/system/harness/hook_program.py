@@ -6,10 +6,18 @@ import threading
 import urllib.parse
 
 
-class Program:
-    """Notes the events that it gets. `answer` says with which status, and what."""
+class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 128  # a hook on all nodes makes many calls at once
 
-    def __init__(self, answer=lambda epoch, events: (200, b"")):
+
+class Program:
+    """Notes the events that it gets. `answer` says with which status, and what.
+
+    It responds with 503 if `fails` is true of the query. `note` sees each other request first."""
+
+    def __init__(self, answer=lambda epoch, events: (200, b""), fails=lambda query: False):
+        self.fails = fails
+        self.note = lambda query, events: None
         self.events = []
         self.seconds = []  # with what came behind ?epoch=
         program = self
@@ -19,7 +27,10 @@ class Program:
                 query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query))
                 body = self.rfile.read(int(self.headers["Content-Length"]))
                 events = [json.loads(line) for line in body.splitlines()]
-                status, text = program.answer(int(query["epoch"]), events)
+                status, text = 503, b"broken"
+                if not program.fails(query):
+                    program.note(query, events)
+                    status, text = program.answer(int(query["epoch"]), events)
                 if status == 200:
                     program.events += events
                     program.seconds.append(query)
@@ -32,7 +43,7 @@ class Program:
                 pass
 
         self.answer = answer
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.server = Server(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server.server_port}/in"
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
