@@ -140,6 +140,10 @@ TEST(ClusterSimTest, TheStoreAndEveryFollowerHaveWhatTheLedgerSays) {
   ExpectClean("cluster-feed", 40);
 }
 
+TEST(ClusterSimTest, AHookOnAllNodesCountsEveryChunkOnce) {
+  ExpectClean("cluster-hook", 16);
+}
+
 TEST(LargeClusterSimTest, EveryJobEndsThoughItsNodeCrashes) {
   ExpectClean("cluster-jobs", 8);
 }

@@ -435,7 +435,8 @@ SimResult RunRemovals(std::uint64_t seed, const SimOptions& options) {
 
 // Writers and deleters, and all that follows them. Either nobody is away, and the followers are
 // there within seconds; or nodes crash, are cut off, are replaced, and homes change.
-SimResult RunFollowers(std::uint64_t seed, const SimOptions& options, bool jobs) {
+SimResult RunFollowers(std::uint64_t seed, const SimOptions& options, bool jobs,
+                       bool sum_hook = false) {
   const bool faults = seed % 4 != 1;
   return RunWorld(seed, options,
                   {.nodes_least = 3,
@@ -444,6 +445,7 @@ SimResult RunFollowers(std::uint64_t seed, const SimOptions& options, bool jobs)
                    .writes_per_second = 1,
                    .followers = true,
                    .jobs = jobs,
+                   .sum_hook = sum_hook,
                    .fault_every_ms = faults ? 1000u : 0u,
                    .admin_every_ms = seed % 2 == 0 ? 1000u : 0u,
                    .crashes = faults,
@@ -462,6 +464,10 @@ SimResult RunFeed(std::uint64_t seed, const SimOptions& options) {
 
 SimResult RunJobs(std::uint64_t seed, const SimOptions& options) {
   return RunFollowers(seed, options, /*jobs=*/true);
+}
+
+SimResult RunSumHook(std::uint64_t seed, const SimOptions& options) {
+  return RunFollowers(seed, options, /*jobs=*/false, /*sum_hook=*/true);
 }
 
 }  // namespace
@@ -490,6 +496,7 @@ std::vector<Scenario> ClusterScenarios() {
       {.name = "cluster-ttls", .help = "a ttl changes while chunks are removed", .run = RunTtls},
       {.name = "cluster-feed", .help = "deletions, late events, all followers", .run = RunFeed},
       {.name = "cluster-jobs", .help = "nodes run the deletions as jobs", .run = RunJobs},
+      {.name = "cluster-hook", .help = "a hook on all nodes sums each second", .run = RunSumHook},
       {.name = "cluster-one-away", .help = "one node away: all succeeds", .run = RunOneAway},
       {.name = "cluster-hangs", .help = "disks that hang, and complete late", .run = RunHangs},
       {.name = "cluster-racks", .help = "racks that fail and change", .run = RunRacks},

@@ -33,6 +33,7 @@ struct ClusterSettings {
   bool ttl_changes = false;          // of the bucket of removals, whose first chunks would expire
   bool followers = false;            // of writers and deleters (feed_world.h)
   bool jobs = false;                 // with `followers`: the nodes run the deletions as jobs
+  bool sum_hook = false;             // with `followers`: the only one is a hook on all nodes
   bool copies = false;               // it has the followers' buckets, for a replication
   std::uint64_t feed_ttl = 0;        // the first ttl of the bucket that they follow; 0: forever
   bool writes_at_offers = false;     // into partitions that somebody is about to give away

@@ -106,7 +106,8 @@ void FeedLedger::Start(RunJob run_job) {
       while (fibers_->Sleep(shared_->random.Below(longest_pause)) && !is_stopped_) act();
     });
   };
-  again_and_again(400 * kMillisecond, [this] {
+  // A hook on all nodes needs seconds with several chunks.
+  again_and_again((shared_->settings.sum_hook ? 150 : 400) * kMillisecond, [this] {
     Run([this] { Write(shared_->random.OneIn(3) ? Epoch(client_->NowSeconds()) : OldEpoch()); });
   });
   again_and_again(3 * kSecond, [this] {

@@ -85,14 +85,17 @@ struct FeedWorld::Life {
 struct FeedWorld::Services {
   Services(FeedWorld* world, Life* life)
       : scheduler(&world->environment_),
-        followers({.store = &life->store,
-                   .feed = &life->feed,
-                   .computer = &life->computer,
-                   .post = [world, life](const Hook&, std::string_view query,
-                                         ByteSpan body) { return world->Post(*life, query, body); },
-                   .executor = {},
-                   .mutations = world->shared_->mutations.feed},
-                  &scheduler) {
+        followers(
+            {.store = &life->store,
+             .feed = &life->feed,
+             .computer = &life->computer,
+             .post = [world, life](const Hook&, std::string_view query,
+                                   ByteSpan body) { return world->Post(*life, query, body); },
+             .hook_peers = world->sum_hook_ ? world->sum_hook_->PeersOf(life->node, &life->store)
+                                            : HookPeers(),
+             .executor = {},
+             .mutations = world->shared_->mutations.feed},
+            &scheduler) {
     if (!world->shared_->settings.jobs) return;
     const Runtime runtime{.store = &life->store, .feed = &life->feed, .scheduler = &scheduler};
     catalog = std::make_unique<SimJobs>(world->shared_, runtime);
@@ -145,7 +148,24 @@ void FeedWorld::Define(const std::string& bucket, const std::string& type, const
   });
 }
 
+void FeedWorld::StartSumHook() {
+  sum_hook_ = std::make_unique<SumHook>(shared_, &fibers_, [this](const NodeId& id) {
+    for (const auto& [number, life] : newest_lives_) {
+      if (life == nullptr || life->node->id() != id) continue;
+      const bool runs = life->store.is_alive() && life->services != nullptr;
+      return SumHook::Node{life->node, &life->store,
+                           runs ? life->services->followers.hook_calls() : nullptr};
+    }
+    return SumHook::Node();
+  });
+  Define(kHooksBucket, kHookType, sum_hook_->hook().name, EncodeHook(sum_hook_->hook()));
+  ledger_.Start();
+  fibers_.Spawn([this] { WatchNodes(); });
+  fibers_.Spawn([this] { CheckInTheEnd(); });
+}
+
 void FeedWorld::Start() {
+  if (shared_->settings.sum_hook) return StartSumHook();
   const MaintainedView view = SimView();
   Define(kViewsBucket, kViewType, view.name, sql::EncodeView(view.name, {.sql = view.sql}));
   const Hook hook{
@@ -250,6 +270,7 @@ Status FeedWorld::RunJob(const DeletionRequest& request) {
 }
 
 HookAnswer FeedWorld::Post(const Life& life, std::string_view query, ByteSpan body) {
+  if (sum_hook_) return sum_hook_->Post(life.node->number(), body);
   const bool fails = shared_->storm && !shared_->settings.nobody_away && shared_->random.OneIn(10);
   if (!life.store.is_alive() || fails || sinks_are_down_) {
     return {.kind = HookAnswer::Kind::kFailed, .trouble = "not now", .body = {}};
@@ -282,8 +303,9 @@ StatusOr<FeedWorld::Rows> FeedWorld::AskView(Life* life, const EpochRange& range
 }
 
 // Without the readers of a node, so that it can judge them.
-StatusOr<FeedWorld::Rows> FeedWorld::AskEvents(const std::string& select, const EpochRange& range) {
-  const MaintainedView view{.name = {}, .sql = select, .bucket = kSimBucketOfFeed};
+StatusOr<FeedWorld::Rows> FeedWorld::AskEvents(const std::string& select, const EpochRange& range,
+                                               const std::string& bucket) {
+  const MaintainedView view{.name = {}, .sql = select, .bucket = bucket};
   ASSIGN_OR_RETURN(const ViewComputer::Part part, SimViewComputer(&client_).Make(view, range));
   ASSIGN_OR_RETURN(const auto query, sql::ParseSql(select, {}));
   SimQuery run(&client_, *query);
@@ -371,6 +393,15 @@ StatusOr<std::string> FeedWorld::CheckStoredView() {
   return std::string(of_view == of_events ? "" : "I29: the view of all days is wrong");
 }
 
+StatusOr<std::string> FeedWorld::CheckSums() {
+  ASSIGN_OR_RETURN(Rows of_events, AskEvents(SumHook::kSqlOfEvents, kEveryEpoch));
+  ASSIGN_OR_RETURN(Rows of_hook, AskEvents(SumHook::kSqlOfResults, kEveryEpoch, kSimBucketOfView));
+  if (of_hook == of_events) return std::string();
+  std::erase_if(of_events, [&](const std::string& row) { return of_hook.erase(row) > 0; });
+  return fmt::format("I27: the hook's results say {}; the events say {}", fmt::join(of_hook, ", "),
+                     fmt::join(of_events, ", "));
+}
+
 // What is wrong; empty: nothing.
 StatusOr<std::string> FeedWorld::CheckFollowers() {
   ASSIGN_OR_RETURN(const std::vector<ChunkInfo> chunks,
@@ -384,6 +415,7 @@ StatusOr<std::string> FeedWorld::CheckFollowers() {
     seconds[chunk.key.epoch.value()].merge(IdsOfLines(lines));
   }
   if (std::string wrong = ledger_.Check(stored); !wrong.empty()) return wrong;
+  if (sum_hook_) return CheckSums();
   for (const auto& [epoch, events] : seconds) {
     if (!posted_[epoch].contains(events))
       return fmt::format("I27: the hook lacks second {}", epoch);
@@ -437,7 +469,7 @@ void FeedWorld::ReplaceFollowers() {
 void FeedWorld::CheckInTheEnd() {
   while (fibers_.Sleep(100 * kMillisecond) && !ledger_.is_idle()) {
   }
-  const bool is_calm = shared_->settings.nobody_away && !sinks_are_down_;
+  const bool is_calm = shared_->settings.nobody_away && !sinks_are_down_ && !sum_hook_;
   if (sinks_are_down_) ReplaceFollowers();
   const std::uint64_t until = shared_->events.now() + (is_calm ? 10 : 150) * kSecond;
   StatusOr<std::string> wrong = Unavailable("not checked");

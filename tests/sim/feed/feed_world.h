@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "server/feed/hook_post.h"
+#include "tests/sim/cluster/cluster_history.h"
 #include "tests/sim/feed/feed_members.h"
 #include "tests/sim/feed/sim_environment.h"
+#include "tests/sim/feed/sum_hook.h"
 
 namespace carillon {
 
@@ -24,6 +26,8 @@ namespace carillon {
 //   I28 no event comes to a consumer in two batches.
 //   I29 at any time a query on the view says what the events say, or is partial.
 //   I30 the same holds for a node's stored counts.
+// With ClusterSettings::sum_hook the only follower is a SumHook, and I27 says that its stored
+// results add up to the events' sums in every second.
 class FeedWorld {
  public:
   FeedWorld(ClusterShared* shared, const SimStore::Nodes* nodes);
@@ -53,6 +57,7 @@ class FeedWorld {
 
   void Define(const std::string& bucket, const std::string& type, const std::string& name,
               const std::string& line);
+  void StartSumHook();
   void WatchNodes();
   void RunLife(Life* life);
   Life* AnyLife();
@@ -62,12 +67,14 @@ class FeedWorld {
 
   // These are UNAVAILABLE also if the answer is partial.
   static StatusOr<Rows> AskView(Life* life, const EpochRange& range);
-  StatusOr<Rows> AskEvents(const std::string& select, const EpochRange& range);
+  StatusOr<Rows> AskEvents(const std::string& select, const EpochRange& range,
+                           const std::string& bucket = kSimBucketOfFeed);
   void WatchView();
   static StatusOr<Rows> AskCounts(Life* life, const EpochRange& range);
   void KeepCounts(Life* life);
   void WatchCounts();
   StatusOr<std::string> CheckStoredView();
+  StatusOr<std::string> CheckSums();
   StatusOr<std::string> CheckFollowers();
   void StoreDictionaries();
   void CheckDictionaries();
@@ -81,6 +88,7 @@ class FeedWorld {
   SimStore client_;
   FeedLedger ledger_;
   std::vector<std::unique_ptr<FeedMembers>> groups_;
+  std::unique_ptr<SumHook> sum_hook_;  // null: the world has none
   std::vector<std::unique_ptr<Life>> lives_;
   std::map<std::size_t, Life*> newest_lives_;           // by the node's number
   std::map<std::uint64_t, std::set<EventIds>> posted_;  // what the hook has had of each second
