@@ -36,6 +36,14 @@ StatusOr<bool> HasReturned(BucketStore* store, const Job& job, const ChunkKey& v
   return floor.Covers(version);
 }
 
+bool MustStay(const BucketStore& store, const Job& job) {
+  if (job.finished_at + kFinishedJobSeconds >= store.SettledSeconds()) return true;
+  if (!job.met_loss || job.state != Job::State::kDone) return false;
+  return std::ranges::any_of(
+      store.Edges(job.request.bucket).LossesIn(job.request.range),
+      [](const BucketLoss& loss) { return loss.cause != LossCause::kEarlyRemoval; });
+}
+
 // Removes the jobs that are named in `expired`, and the versions of removed jobs that have
 // returned. `versions`: a complete list of all jobs.
 Status RemoveOldJobs(BucketStore* store, const std::vector<ChunkInfo>& versions,
@@ -88,6 +96,16 @@ std::string_view ToString(Job::State state) {
   return state == Job::State::kDone ? "done" : "failed";
 }
 
+// A closed loss keeps only its end for sure, and a refill may still follow.
+bool MeetsLoss(const BucketStore& store, const Job& job) {
+  const EpochRange& range = job.request.range;
+  return job.kind == Job::Kind::kDeleteEvents &&
+         std::ranges::any_of(store.Edges(job.request.bucket).losses, [&](const BucketLoss& loss) {
+           return range.first < loss.seconds.limit &&
+                  (loss.is_closed || loss.seconds.first < range.limit);
+         });
+}
+
 std::string MakeJobName(std::uint64_t now_seconds, std::uint64_t random) {
   return fmt::format("{}-{:016x}", now_seconds, random);
 }
@@ -114,6 +132,7 @@ std::string EncodeJob(const Job& job) {
   json.Field("position", job.position.value()).Field("seconds", job.deleted.seconds);
   json.Field("chunks", job.deleted.chunks).Field("events", job.deleted.events);
   json.Field("stored_bytes", job.deleted.value_bytes).Field("finished_at", job.finished_at);
+  if (job.met_loss) json.Key("met_loss").Bool(true);
   std::string error(Message(job.error));
   if (!simdjson::validate_utf8(error)) std::erase_if(error, [](char c) { return (c & 0x80) != 0; });
   json.Field("code", static_cast<std::uint64_t>(job.error.code())).Field("error", error);
@@ -149,6 +168,7 @@ StatusOr<Job> DecodeJob(std::string_view line) {
   job.position = Epoch(number("position"));
   job.deleted = {number("seconds"), number("chunks"), number("events"), number("stored_bytes")};
   job.finished_at = number("finished_at");
+  job.met_loss = object["met_loss"].error() == simdjson::SUCCESS;
   const std::uint64_t code =
       number("code", static_cast<std::uint64_t>(StatusCode::kUnauthenticated));
   job.error = MakeStatus(static_cast<StatusCode>(code), text("error"));
@@ -226,7 +246,7 @@ StatusOr<std::vector<Job>> JobScan::Next(bool keeps_floor) {
     const bool is_ours = is_owner(kJobsBucket, *JobKeyOf(job->name));
     if (!job->is_finished()) {
       if (is_ours) ours.push_back(*std::move(job));
-    } else if (is_ours && job->finished_at + kFinishedJobSeconds < store_->SettledSeconds()) {
+    } else if (is_ours && !MustStay(*store_, *job)) {
       expired.insert(job->name);
     } else {
       finished_.insert(version.key);

@@ -31,6 +31,7 @@ struct Job {
   DeletedCounts deleted = {};
   Status error = {};  // why it has failed, or why it makes no progress now
   std::uint64_t finished_at = 0;
+  bool met_loss = false;  // MeetsLoss was true while it ran
   // The job's versions in kJobsBucket, the newest last. Empty: the job is only in one node's
   // memory.
   std::vector<ChunkKey> versions = {};
@@ -39,6 +40,10 @@ struct Job {
 };
 std::string_view ToString(Job::Kind kind);
 std::string_view ToString(Job::State state);
+
+// Whether `job` is a deletion that may miss events because they are lost. A refill then applies it
+// to the events that return (feed/services/cluster/refill_target.h).
+bool MeetsLoss(const BucketStore& store, const Job& job);
 
 // Returns a job's name, such as "1798280000-5f3a9c0e11d2b7a4".
 std::string MakeJobName(std::uint64_t now_seconds, std::uint64_t random);
@@ -69,7 +74,8 @@ class JobScan {
 
   // Returns the unfinished jobs that this node must run, because it is the first live replica of
   // their keys (JobKeyOf). Once an hour it also removes this node's jobs that finished over 7 days
-  // ago. `keeps_floor`: the cluster has level 6, so a JobFloor must cover those jobs first.
+  // ago, unless they have met a loss that is still open.
+  // `keeps_floor`: the cluster has level 6, so a JobFloor must cover those jobs first.
   // Cost: nothing without kJobsBucket; otherwise a list of the last minutes, and a read of each job
   // that is new or unfinished.
   StatusOr<std::vector<Job>> Next(bool keeps_floor = true);

@@ -213,6 +213,7 @@ StatusOr<bool> JobRun::Step() {
     RETURN_IF_ERROR(Checkpoint());
     const StatusOr<bool> done = Work();
     job_.error = done.status();
+    job_.met_loss = job_.met_loss || MeetsLoss(*store_, job_);
     // Whatever a removal misses in a bucket that has gone, its next step ends well.
     const bool has_failed = IsFinalJobError(done.status()) && job_.kind != Job::Kind::kRemoveBucket;
     if (!has_failed && !done.value_or(false)) return done;

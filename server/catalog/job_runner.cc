@@ -61,6 +61,7 @@ StatusOr<Job> JobRunner::Submit(Job job) {
   StatusOr<bool> stores = PrepareBucket();
   job.state_version = StateVersion();
   job.position = job.request.range.first;
+  job.met_loss = MeetsLoss(*store(), job);
   // With a name whose key this node owns, the job starts at once.
   constexpr int kMaxNames = 1000;
   const BucketStore::IsOwner is_owner = store()->Ownership();

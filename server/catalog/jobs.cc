@@ -52,6 +52,8 @@ void FillJob(const Job& job, v1::Job* message) {
   message->set_error(std::string(Message(job.error)));
   message->set_error_code(static_cast<std::uint32_t>(job.error.code()));
   message->set_is_stored(!job.versions.empty());
+  message->set_met_loss(job.met_loss);
+  if (request.where) message->set_now(WallSeconds(request.now));
 }
 
 StatusOr<DeletionRequest> DeletionOf(const v1::StartDeletionRequest& request,
@@ -109,8 +111,10 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(CatalogHost* host,
   }
   for (const BucketLoss& loss : edges.LossesIn(request.range)) {
     if (loss.cause == LossCause::kEarlyRemoval) continue;
-    warnings.push_back(DescribeLoss(request.bucket, loss) +
-                       "; the deletion passes what is missing, so repeat it after a refill");
+    warnings.push_back(
+        DescribeLoss(request.bucket, loss) +
+        "; the deletion passes what is missing. carillon restore and replicate apply "
+        "it to the events that they put back; repeat it after any other refill");
   }
   const Epoch whole = edges.whole;
   const bool has_expired =

@@ -233,8 +233,13 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   const bool has_hidden = std::ranges::any_of(checked->warnings(), [](const std::string& warning) {
     return KindOfWarning(warning) == WarningKind::kDeletesHidden;
   });
+  // Lost events may match too, and a refill learns of the deletion from its job.
+  ASSIGN_OR_RETURN(const NamedBucket bucket, session->FindBucket());
+  const auto losses = bucket.edges.value_or(BucketEdges()).LossesIn(request.range);
+  const bool has_lost = std::ranges::any_of(
+      losses, [](const BucketLoss& loss) { return loss.cause != LossCause::kEarlyRemoval; });
   ASSIGN_OR_RETURN(const std::optional<std::string> events,
-                   ShowDeletion(session, request, range_text, has_hidden));
+                   ShowDeletion(session, request, range_text, has_hidden || has_lost));
   for (const std::string& warning : checked->warnings()) {
     const WarningKind kind = KindOfWarning(warning);
     const bool is_in_preview =

@@ -43,6 +43,7 @@ std::string JobJson(const v1::Job& job) {
   json.Field("chunks", job.chunks()).Field("events", job.events());
   json.Field("stored_bytes", job.stored_bytes()).Field("error", job.error());
   json.Field("error_code", job.error_code()).Key("is_stored").Bool(job.is_stored());
+  json.Key("met_loss").Bool(job.met_loss()).Field("now", job.now());
   return json.EndObject().Take() + "\n";
 }
 
@@ -94,6 +95,7 @@ Outcome RunJobShow(Session* session, const std::string& name) {
   }
   add("deleted", Counted(job.events(), "event") + " in " + Counted(job.chunks(), "chunk"));
   if (!job.is_stored()) add("stored", "no: only this node knows the job");
+  if (job.met_loss()) add("loss", "it may have missed lost events: a refill applies it to them");
   return session->out().Write(text);
 }
 

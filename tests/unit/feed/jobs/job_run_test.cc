@@ -174,6 +174,19 @@ TEST_F(JobRunTest, AScanFindsOldJobsThatBecomeOursAndRemovesFinishedOnes) {
   EXPECT_TRUE(ReadJobs(&store_)->empty());
 }
 
+TEST_F(JobRunTest, ADeletionThatHasMetALossStaysUntilTheLossIsClosed) {
+  EXPECT_FALSE(Finish(Store(Job::Kind::kDeleteEvents, "v = 1")).met_loss);
+  store_.losses = {{.seconds = EpochsFrom(0, 200)}};
+  Finish(Store(Job::Kind::kDeleteEvents, "v = 2"));
+  store_.now_seconds += kFinishedJobSeconds + 1;
+  EXPECT_TRUE(JobScan(&store_).Next()->empty());
+  ASSERT_EQ(ReadJobs(&store_)->size(), 1u);
+  EXPECT_TRUE(ReadJobs(&store_)->front().met_loss);
+  store_.losses.front().is_closed = true;
+  EXPECT_TRUE(JobScan(&store_).Next()->empty());
+  EXPECT_TRUE(ReadJobs(&store_)->empty());
+}
+
 // As after a disk was restored from a copy, when all other disks have forgotten the removals.
 TEST_F(JobRunTest, AnOldVersionOfARemovedJobNeverRunsButAnOlderJobStillDoes) {
   const Job stalled = Store(Job::Kind::kRemoveBucket);

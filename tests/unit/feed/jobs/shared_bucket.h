@@ -24,6 +24,7 @@ class SharedBuckets : public BucketStore, private Clock {
   bool is_owner = true;
   bool checks_remainders = true;  // nodes of version 0.2 do not
   bool is_full = false;
+  std::vector<BucketLoss> losses;  // of every bucket
   std::size_t page_seconds = 1000;
   int commits = 0;
   // Called before and after each call that waits. An error takes the place of the answer.
@@ -32,6 +33,11 @@ class SharedBuckets : public BucketStore, private Clock {
   const Clock& clock() const override { return *this; }
   std::optional<BucketProperties> FindBucket(const std::string& name) const override {
     return buckets.contains(name) ? std::optional(buckets.at(name)) : std::nullopt;
+  }
+  BucketEdges Edges(const std::string& name) const override {
+    BucketEdges edges = BucketStore::Edges(name);
+    edges.losses = losses;
+    return edges;
   }
   bool IsUpgraded() const override { return true; }
   IsOwner Ownership() const override {
