@@ -169,7 +169,9 @@ void ListCoordinator::HandleChecked(Outbox* out) {
     if (stats_.IsFound(i) || was_removed) continue;
     if (stats_.IsContested(i) && epoch < edges_.disputed) continue;  // nothing expires that way
     missing.insert(chunk.key);
-    if (!edges_.ExcusesMissingChunkAt(epoch)) answer.lost.push_back(chunk);
+    // The entry of a chunk that was given up still holds its key, which a refill must know.
+    const bool names_closed = input_.lost == LostChunks::kListed && epoch >= edges_.disputed;
+    if (names_closed || !edges_.ExcusesMissingChunkAt(epoch)) answer.lost.push_back(chunk);
   }
   for (Second& second : answer.seconds) {
     const auto is_missing = [&](const ChunkInfo& one) { return missing.contains(one.key); };
