@@ -84,22 +84,21 @@ Status StoredBefore::Look(Epoch epoch) {
 }
 
 void StoredBefore::Learn(const SecondsPage& page) {
-  for (const Second& second : page.seconds) {
+  const auto learn = [&](const ChunkInfo& info) {
     const auto removed =
-        std::equal_range(page.removed.begin(), page.removed.end(), ChunkKey{.epoch = second.epoch},
+        std::equal_range(page.removed.begin(), page.removed.end(), info.key,
                          [](const ChunkKey& a, const ChunkKey& b) { return a.epoch < b.epoch; });
-    for (const ChunkInfo& info : second.chunks) {
-      const Stream stream{second.epoch, HashOfName(info.key.type, info.key.subtype)};
-      known_.emplace(
-          std::pair(stream, PlaceOfNumber(info.key.number)),
-          Known{.number = info.key.number,
-                .raw_bytes = info.raw_bytes,
-                .events = info.events,
-                .value_bytes = info.value_bytes,
-                .value_crc = info.value_crc,
-                .removed = NumbersRemovedWith(info.key, {removed.first, removed.second})});
-    }
-  }
+    const Stream stream{info.key.epoch, HashOfName(info.key.type, info.key.subtype)};
+    known_.emplace(std::pair(stream, PlaceOfNumber(info.key.number)),
+                   Known{.number = info.key.number,
+                         .raw_bytes = info.raw_bytes,
+                         .events = info.events,
+                         .value_bytes = info.value_bytes,
+                         .value_crc = info.value_crc,
+                         .removed = NumbersRemovedWith(info.key, {removed.first, removed.second})});
+  };
+  for (const Second& second : page.seconds) std::ranges::for_each(second.chunks, learn);
+  std::ranges::for_each(page.lost, learn);
 }
 
 Status StoredBefore::Pass(std::uint64_t record, const EventPlace& place, const Text& text) {
@@ -138,7 +137,7 @@ Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, cons
       if (SaysRemoved(restored)) return Release(held);
       RETURN_IF_ERROR(restored);
     } else {
-      RETURN_IF_ERROR(Keep({held->first.first, stream.type, stream.subtype}, chunk));
+      RETURN_IF_ERROR(Keep({held->first.first, stream.type, stream.subtype}, chunk, stream.lines));
     }
     events_ += chunk.events;
     vain_reads_ = 0;
@@ -150,14 +149,14 @@ Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, cons
   return held_bytes_ > kMaxHeldBytes ? Release(held_.begin()) : OkStatus();
 }
 
-Status StoredBefore::Keep(const EventPlace& place, const Known& chunk) {
+Status StoredBefore::Keep(const EventPlace& place, const Known& chunk, ByteSpan lines) {
   return confirm_(place,
                   {.key = {.number = chunk.number},
                    .events = chunk.events,
                    .raw_bytes = chunk.raw_bytes,
                    .value_bytes = chunk.value_bytes,
                    .value_crc = chunk.value_crc},
-                  chunk.removed);
+                  chunk.removed, lines);
 }
 
 StoredBefore::Held StoredBefore::Take(HeldStreams::iterator held) {

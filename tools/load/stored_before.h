@@ -41,9 +41,10 @@ class StoredBefore {
   using Restore = std::function<Status(const EventPlace&, std::uint64_t number, ByteSpan lines)>;
   // Repeats the commit of an already stored chunk whose events this load skips. In the key of
   // `chunk`, only the number is set. If the chunk replaced older chunks, `removed` has their
-  // numbers, and their removal must be committed with it.
+  // numbers, and their removal must be committed with it. `lines`: its events, for the case that it
+  // proves lost; empty if it has just been read.
   using Confirm = std::function<Status(const EventPlace&, ChunkInfo chunk,
-                                       const std::vector<std::uint64_t>& removed)>;
+                                       const std::vector<std::uint64_t>& removed, ByteSpan lines)>;
   // Reads the events of a stored chunk. Null if every load converts this input to the same JSON, so
   // that no chunk has to be read and compared.
   using Read = std::function<StatusOr<Bytes>(const EventPlace&, std::uint64_t number)>;
@@ -112,7 +113,7 @@ class StoredBefore {
   StatusOr<bool> FindOtherForm(const Stream& stream, const Held& held);
   StatusOr<bool> SkipOtherForm(const Stream& stream, std::uint64_t record, const EventPlace& place,
                                const Text& text);
-  Status Keep(const EventPlace& place, const Known& chunk);
+  Status Keep(const EventPlace& place, const Known& chunk, ByteSpan lines = {});
   Status Release(HeldStreams::iterator held);
   Held Take(HeldStreams::iterator held);
 

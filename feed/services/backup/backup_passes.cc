@@ -7,10 +7,12 @@
 #include <vector>
 
 #include "base/model/bucket_edges.h"
+#include "base/model/loss_warning.h"
 #include "feed/missed_seconds.h"
 #include "feed/services/backup/backup_side.h"
 #include "feed/services/backup/check.h"
 #include "feed/services/cluster/cluster_side.h"
+#include "feed/services/cluster/source_losses.h"
 #include "feed/services/copy/copier.h"
 #include "ring/changes/bucket_change.h"
 
@@ -31,6 +33,8 @@ struct BackupPasses::BucketCopy {
   std::optional<Epoch> last_pass;  // when the last pass began that reached the bucket's end
   Epoch shown;                     // the first second that the cluster showed at the last pass
   MissedSeconds missed;
+  SourceLosses losses;
+  Epoch removed_before;  // the edge of early removal that `losses` has seen
   // The cluster's finished deletions that were examined. nullopt: none was listed yet.
   std::optional<std::set<std::string>> deletions;
 };
@@ -48,6 +52,16 @@ StatusOr<std::optional<Epoch>> LastWriteBefore(Repository* repository, const Buc
     }
   }
   return last;
+}
+
+// Whether the backup has a chunk of the second `first`, or of a later one.
+StatusOr<bool> HasReached(Repository* repository, const BucketLife& bucket, Epoch first) {
+  ASSIGN_OR_RETURN(const auto hours, repository->ListHours(bucket));
+  const std::uint64_t hour = first.value() / kHourSeconds;
+  if (hours.upper_bound(hour) != hours.end()) return true;
+  if (!hours.contains(hour)) return false;
+  ASSIGN_OR_RETURN(const LoadedHour loaded, repository->LoadHour({bucket, hour}));
+  return !loaded.catalog.LinesIn({first, EpochsOfHour(hour).limit}).empty();
 }
 
 // Whether the backup has an hour in the part of `deletion` that the cluster does not list whole.
@@ -94,13 +108,15 @@ Status FindMissedDeletions(carillon::Catalog* catalog, Repository* repository,
 }
 
 // A node whose clock is ahead hides more seconds, until that clock is corrected.
-StatusOr<Epoch> FirstShownOf(Client* client, const SavedBucket& bucket, std::uint64_t now) {
+StatusOr<BucketEdges> EdgesOfSource(ClusterSide* source, const SavedBucket& bucket,
+                                    std::uint64_t now) {
   const Epoch own = EdgesOf({.ttl_seconds = bucket.properties.ttl_seconds}, now).shown;
-  if (bucket.properties.ttl_seconds == 0) return own;
-  const StatusOr<std::vector<NamedBucket>> all = client->ListBuckets();
-  RETURN_IF_ERROR(Annotate(all.status(), "bucket " + bucket.life.name));
-  const auto found = std::ranges::find(*all, bucket.life.name, &NamedBucket::name);
-  return found != all->end() && found->edges ? std::max(own, found->edges->shown) : own;
+  const StatusOr<NamedBucket> found = source->GetBucket();
+  if (found.status().code() == StatusCode::kNotFound) return BucketEdges{.shown = own};
+  RETURN_IF_ERROR(Annotate(found.status(), "bucket " + bucket.life.name));
+  BucketEdges edges = found->edges.value_or(BucketEdges());
+  edges.shown = bucket.properties.ttl_seconds == 0 ? own : std::max(own, edges.shown);
+  return edges;
 }
 
 void WarnIfUnchecked(const Status& check, std::string_view subject, const SavedBucket& bucket,
@@ -223,7 +239,9 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
         std::make_unique<BucketCopy>(client_, repository_, &packs_, bucket.life, options_.progress);
   }
   const std::uint64_t now = repository_->Now();
-  ASSIGN_OR_RETURN(const Epoch shown, FirstShownOf(client_, bucket, now));
+  ASSIGN_OR_RETURN(const BucketEdges edges, EdgesOfSource(&copy->source, bucket, now));
+  NoteLosses(bucket, edges, copy.get(), result);
+  const Epoch shown = edges.shown;
   if (IsFromFuture(std::exchange(copy->shown, shown).value(), shown.value())) {
     copy->schedule.HandleTokens({}, {});  // an hour that was cut has more to copy
   }
@@ -261,6 +279,12 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
                     "after a restore, its owner may repeat work",
                     ToString(totals.last_lost_progress), bucket.life.name));
   }
+  if (totals.lost > before.lost) {
+    result->lost.push_back(fmt::format(
+        "this backup lacks chunks that the cluster has lost, such as {}: refill bucket "
+        "{} from another copy, or run {}",
+        ToString(totals.last_lost), bucket.life.name, CommandToCloseLoss(bucket.life.name)));
+  }
   result->chunks += totals.chunks - before.chunks;
   if (!bucket.is_system()) result->events += copy->target.events() - events_before;
   result->value_bytes += totals.value_bytes - before.value_bytes;
@@ -271,6 +295,22 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
   std::ranges::copy(totals.conflicts, std::back_inserter(result->conflicts));
   std::ranges::copy(copy->target.damage(), std::back_inserter(result->damage));
   return Annotate(status, "bucket " + bucket.life.name);
+}
+
+// Before the pass adds to the backup. The time of the last pass proves nothing, because events that
+// were loaded since can be old enough to be removed first.
+void BackupPasses::NoteLosses(const SavedBucket& bucket, const BucketEdges& edges, BucketCopy* copy,
+                              BackupPassResult* result) {
+  Epoch oldest = edges.removed_before;
+  if (edges.WasRemovedEarly(kEveryEpoch) && oldest != copy->removed_before) {
+    const auto has_reached = HasReached(repository_, bucket.life, Epoch(oldest.value() - 1));
+    WarnIfUnchecked(has_reached.status(), "removed events", bucket, result);
+    if (has_reached.ok()) copy->removed_before = oldest;
+    if (!has_reached.value_or(true)) oldest = Epoch();
+  }
+  copy->losses.Observe(edges, oldest, repository_->Now());
+  std::string note = copy->losses.Describe("this backup", bucket.life.name);
+  if (!note.empty()) result->losses.push_back(std::move(note));
 }
 
 // A pass without changes writes no file. So the files count only if the bucket has new events.

@@ -30,6 +30,8 @@ struct BackupPassResult {
   std::vector<Damage> damage;
   std::vector<std::string> missed;    // a sentence for each bucket whose events expired unsaved
   std::vector<std::string> warnings;  // of errors that leave no event unsaved
+  std::vector<std::string> losses;    // a sentence for each bucket with a loss (SourceLosses)
+  std::vector<std::string> lost;      // one for each of which the pass has met unsaved, lost chunks
   // The first error. The pass continues with the other buckets, unless it is cancelled.
   Status failure;
 };
@@ -70,6 +72,8 @@ class BackupPasses {
   Status CheckDestination();
   Status SaveState(BackupPassResult* result);
   Status SaveBucket(const SavedBucket& bucket, BackupPassResult* result);
+  void NoteLosses(const SavedBucket& bucket, const BucketEdges& edges, BucketCopy* copy,
+                  BackupPassResult* result);
   void FindMissedSeconds(const SavedBucket& bucket, std::uint64_t began, BucketCopy* copy,
                          BackupPassResult* result);
 

@@ -43,6 +43,7 @@ struct RestorePreview {
   // How many of `events` have already expired in the cluster that was backed up. A deletion there
   // after their expiry could not reach them, so they may include events that should be deleted.
   std::uint64_t events_expired = 0;
+  std::uint64_t events_lost = 0;             // of `events`: in chunks that a recorded loss took
   std::uint64_t events_staying_deleted = 0;  // without an `as_of`
   std::uint64_t events_removed = 0;          // of the target's chunks whose removal the backup has
   std::uint64_t saved_hours = 0;             // of the bucket, in any range
@@ -74,9 +75,16 @@ struct RestoreResult {
   Status last_left_out = {};   // names one of them, and the reason
 };
 
+// A chunk that the target lacks, and of which it shows no deletion.
+struct ReturningChunk {
+  std::uint64_t saved_at = 0;
+  bool is_listed = false;  // the target has lost the chunk, but not its manifest
+};
+
 // Restores a bucket of a backup into a bucket of a running cluster, newest hour first. It can be
 // killed and repeated, and stores no event twice. It brings back deleted events only if Prepare has
-// reported them.
+// reported them. It puts back lost chunks, also where the cluster has recorded no loss; only Run
+// finds those.
 // Threads: one caller at a time. Memory: the catalog entries of one hour, and 70 MiB.
 class BucketRestore {
  public:
@@ -93,6 +101,8 @@ class BucketRestore {
   Status Run(CopySide* target, ChunkOpener* opener);
   // The result so far, also after an error.
   const RestoreResult& result() const { return result_; }
+  // Describes the chunk that Run is putting under the key `chunk`. nullopt: it undoes a deletion.
+  std::optional<ReturningChunk> FindReturning(const ChunkKey& chunk) const;
 
  private:
   // A range of seconds, within one hour, in which Prepare has found something for Run to do.
@@ -121,8 +131,10 @@ class BucketRestore {
 
   bool undoes() const { return request_.filter.as_of != kLatest; }
   // Whether the restore writes a saved chunk whose state in the target is `fate`: always if the
-  // chunk is missing, and if it is deleted in whole or in part, only in a point-in-time restore.
+  // chunk is missing or lost. If it is deleted in whole or in part, only in a point-in-time
+  // restore.
   bool Stores(const Fate& fate) const;
+  void FindFates(ComparedSecond* second) const;
   // Compares the backup with the target in `range`. With `is_one_page`, it stops where the first
   // page of either one's listing ends; the result's `range` says where.
   StatusOr<Compared> Compare(const Catalog& catalog, CopySide* target, const EpochRange& range,
@@ -133,6 +145,8 @@ class BucketRestore {
   Status CheckLimits(const Catalog& catalog, const std::vector<const Line*>& needed) const;
 
   Status RunStep(const Step& step, CopySide* target, ChunkOpener* opener);
+  // Repeats the commits that the restore skips, and corrects the fates of chunks that prove lost.
+  Status ConfirmListed(CopySide* target, Compared* compared) const;
   StatusOr<bool> HasDictionary(const Catalog& catalog, const Line& line, CopySide* target);
   Status OfferChunks(const Catalog& catalog, CopySide* target, Compared* compared);
   Status CopyChunks(const Compared& compared, CopySide* target);
@@ -146,7 +160,8 @@ class BucketRestore {
   std::string name_;  // of the target
   BucketProperties limits_;
   std::vector<Step> steps_;
-  std::map<ChunkKey, bool> dictionaries_;  // whether the target has them
+  std::map<ChunkKey, bool> dictionaries_;         // whether the target has them
+  std::map<ChunkKey, ReturningChunk> returning_;  // of the current step
   RestoreResult result_;
 };
 

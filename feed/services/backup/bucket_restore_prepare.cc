@@ -20,7 +20,8 @@ EpochRange Intersection(const EpochRange& a, const EpochRange& b) {
 }
 
 bool IsDeleted(const Fate& fate) {
-  return fate.kind == Fate::Kind::kDeleted || fate.kind == Fate::Kind::kPartlyDeleted;
+  return fate.kind == Fate::Kind::kDeleted || fate.kind == Fate::Kind::kPartlyDeleted ||
+         fate.kind == Fate::Kind::kLostRemainder;
 }
 
 void AddReturning(const EventsByDeletion& undone, Epoch second, RestorePreview* preview) {
@@ -58,7 +59,13 @@ BucketRestore::BucketRestore(Repository* repository, RestoreRequest request, Pro
       source_(repository, request_.bucket) {}
 
 bool BucketRestore::Stores(const Fate& fate) const {
-  return fate.kind == Fate::Kind::kMissing || (undoes() && IsDeleted(fate));
+  return fate.kind == Fate::Kind::kMissing || fate.kind == Fate::Kind::kLost ||
+         (undoes() && IsDeleted(fate));
+}
+
+void BucketRestore::FindFates(ComparedSecond* second) const {
+  second->fates = FatesOf(second->saved, second->target, HasDefinitions(request_.bucket.name));
+  FindOwnDeletions(second->target, &second->saved, &second->fates);
 }
 
 StatusOr<BucketRestore::Compared> BucketRestore::Compare(const Catalog& catalog, CopySide* target,
@@ -87,8 +94,7 @@ StatusOr<BucketRestore::Compared> BucketRestore::Compare(const Catalog& catalog,
     ComparedSecond& one = compared.seconds.emplace_back();
     one.target = std::move(there[{second.epoch, second.dc}]);
     one.saved = std::move(second);
-    one.fates = FatesOf(one.saved, one.target, HasDefinitions(request_.bucket.name));
-    FindOwnDeletions(one.target, &one.saved, &one.fates);
+    FindFates(&one);
     for (std::size_t i = 0; i < one.fates.size() && undoes(); ++i) {
       if (!IsDeleted(one.fates[i])) continue;
       compared.deletions +=
@@ -116,7 +122,8 @@ bool BucketRestore::Count(const Catalog& catalog, const ComparedSecond& second,
       continue;
     }
     const Line& line = *catalog.Find(second.saved.chunks[i].key);
-    const std::uint64_t events = line.events - std::min(line.events, fate.chunk.events);
+    const std::uint64_t kept = fate.is_lost() && Stores(fate) ? 0 : fate.chunk.events;
+    const std::uint64_t events = line.events - std::min(line.events, kept);
     if (fate.kind == Fate::Kind::kPartlyDeleted) preview->events_present += line.events - events;
     if (IsDeleted(fate) && !undoes()) {
       preview->events_staying_deleted += events;
@@ -130,6 +137,7 @@ bool BucketRestore::Count(const Catalog& catalog, const ComparedSecond& second,
     } else {
       preview->chunks += 1;
       preview->events += events;
+      if (fate.is_lost()) preview->events_lost += events;
       if (second.saved.epoch < request_.expired_before) preview->events_expired += events;
       preview->value_bytes += line.value_bytes;
       AddReturning(DeletionsUndone(catalog, line, fate), second.saved.epoch, preview);

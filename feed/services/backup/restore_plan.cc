@@ -8,6 +8,7 @@
 #include "base/model/event_origin.h"
 #include "base/model/restore_mark.h"
 #include "feed/services/backup/state.h"
+#include "feed/services/copy/difference.h"
 
 namespace carillon::backup {
 namespace {
@@ -15,6 +16,7 @@ namespace {
 struct TargetLines {
   std::map<ChunkKey, const ChunkInfo*> listed;
   std::set<ChunkKey> removed;
+  const std::set<ChunkKey>& lost;
 };
 
 // After an undo, a successor may have events that a saved remainder lacks, in the place of others.
@@ -44,6 +46,13 @@ Fate FollowChain(const ChunkInfo& saved, const TargetLines& target) {
   if (successors.empty() && free) return {.kind = Fate::Kind::kDeleted, .chunk = {.key = *free}};
   std::uint64_t events = 0;
   for (const ChunkInfo* successor : successors) events += successor->events;
+  const auto is_lost = [&](const ChunkInfo* one) { return target.lost.contains(one->key); };
+  if (std::ranges::any_of(successors, is_lost)) {
+    const ChunkInfo& lost = *successors.front();
+    if (successors.size() > 1) return {.kind = Fate::Kind::kBlocked};
+    const bool is_same = events >= saved.events && !MayHaveOtherEvents(lost, saved, target);
+    return {.kind = is_same ? Fate::Kind::kLost : Fate::Kind::kLostRemainder, .chunk = lost};
+  }
   if (!successors.empty() && events >= saved.events) {
     if (successors.size() > 1 || !MayHaveOtherEvents(*successors.front(), saved, target)) return {};
     return {.kind = Fate::Kind::kOtherBytes, .chunk = *successors.front()};
@@ -52,12 +61,29 @@ Fate FollowChain(const ChunkInfo& saved, const TargetLines& target) {
   return {.kind = Fate::Kind::kPartlyDeleted, .chunk = *successors.front()};
 }
 
+// A load takes the next key if it cannot read the bytes that a lost manifest has left under a key.
+bool IsUnderNextKey(const ChunkInfo& saved, const TargetLines& target) {
+  if (target.listed.empty()) return false;
+  ChunkKey key = saved.key;
+  key.number = NextChunkNumber(key.number);
+  const auto next = target.listed.find(key);
+  return next != target.listed.end() && next->second->raw_bytes == saved.raw_bytes &&
+         next->second->events == saved.events;
+}
+
 Fate FateOf(const ChunkInfo& saved, const TargetLines& target) {
   if (target.removed.contains(saved.key)) return FollowChain(saved, target);
   const auto found = target.listed.find(saved.key);
-  if (found == target.listed.end()) return {.kind = Fate::Kind::kMissing};
+  if (found == target.listed.end()) {
+    return IsUnderNextKey(saved, target) ? FollowChain(saved, target) : Fate{Fate::Kind::kMissing};
+  }
   const ChunkInfo& there = *found->second;
-  if (there.value_crc == saved.value_crc && there.value_bytes == saved.value_bytes) return {};
+  // The bytes differ if one of the two has lost its dictionary, or `erase` has changed the backup.
+  const bool has_events = there.raw_bytes == saved.raw_bytes && there.events >= saved.events;
+  if (target.lost.contains(there.key) && (has_events || HasSameBytes(there, saved))) {
+    return {.kind = Fate::Kind::kLost, .chunk = there};
+  }
+  if (HasSameBytes(there, saved)) return {};
   return {.kind = Fate::Kind::kOtherBytes, .chunk = there};
 }
 
@@ -75,7 +101,8 @@ const Line* SavedSuccessor(const Catalog& catalog, const Line& line) {
 }  // namespace
 
 std::vector<Fate> FatesOf(const SideSecond& saved, const SideSecond& target, bool has_documents) {
-  TargetLines lines{.listed = {}, .removed = {target.removed.begin(), target.removed.end()}};
+  TargetLines lines{
+      .listed = {}, .removed = {target.removed.begin(), target.removed.end()}, .lost = target.lost};
   lines.removed.insert(saved.removed.begin(), saved.removed.end());
   std::set<std::pair<std::string, std::string>> newer_documents;  // by type and subtype
   for (const ChunkInfo& chunk : target.chunks) {
@@ -106,6 +133,7 @@ std::vector<ChunkInfo> ListedAndRemoved(const SideSecond& saved, const SideSecon
 
 EventsByDeletion DeletionsUndone(const Catalog& catalog, const Line& line, const Fate& fate) {
   EventsByDeletion undone;
+  if (fate.kind == Fate::Kind::kLost) return DeletionsUndone(catalog, line, {Fate::Kind::kMissing});
   const std::uint64_t left = fate.chunk.events;  // in the target
   std::uint64_t events = line.events;
   const Line* at = &line;

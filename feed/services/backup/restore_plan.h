@@ -22,9 +22,13 @@ struct Fate {
     kDeleted,        // nothing of it is listed; it can return under `chunk.key`
     kPartlyDeleted,  // `chunk` is its remainder
     kBlocked,        // it has several remainders, or its chain has no free key
+    kLost,           // `chunk` is listed with its events, and on no node
+    kLostRemainder,  // `chunk` is its remainder, and on no node
   };
   Kind kind = Kind::kPresent;
   ChunkInfo chunk = {};
+
+  bool is_lost() const { return kind == Kind::kLost || kind == Kind::kLostRemainder; }
   friend bool operator==(const Fate&, const Fate&) = default;
 };
 
@@ -46,7 +50,7 @@ std::vector<ChunkInfo> ListedAndRemoved(const SideSecond& saved, const SideSecon
 using EventsByDeletion = std::map<std::uint64_t, std::uint64_t>;
 // Counts the deleted events that restoring the chunk of the catalog entry `line` would bring back,
 // by the time of their deletion. `fate`: the chunk's state in the bucket being restored. Requires:
-// it is kMissing, kDeleted, or kPartlyDeleted.
+// it is not kPresent, kOtherBytes, or kBlocked.
 EventsByDeletion DeletionsUndone(const Catalog& catalog, const Line& line, const Fate& fate);
 
 }  // namespace carillon::backup

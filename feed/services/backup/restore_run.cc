@@ -7,7 +7,7 @@
 #include "base/model/system_buckets.h"
 #include "client/read/client_bucket_store.h"
 #include "feed/documents.h"
-#include "feed/services/cluster/cluster_side.h"
+#include "feed/services/cluster/refill_target.h"
 #include "proto/replicated_dc.h"
 #include "ring/changes/bucket_change.h"
 
@@ -130,8 +130,10 @@ Status RestoreRun::ChooseBuckets() {
 }
 
 Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>& present) {
-  ClusterSide side(repository_->environment(), client_, bucket->name);
+  RefillTarget side(repository_->environment(), client_, catalog_, bucket->name, /*applies=*/{});
   const auto there = std::ranges::find(present, bucket->name, &NamedBucket::name);
+  if (there != present.end()) bucket->edges = there->edges.value_or(BucketEdges());
+  side.SetEdges(bucket->edges);
   const bool is_system = bucket->saved.is_system();
   bucket->properties = bucket->saved.properties;
   if (!is_system && choice_.ttl_seconds) bucket->properties.ttl_seconds = *choice_.ttl_seconds;
@@ -210,16 +212,34 @@ Status RestoreRun::ChangeBucket(const Bucket& bucket) {
   return status.code() == StatusCode::kAlreadyExists ? OkStatus() : status;
 }
 
+// A backup saves only readable chunks. So if this bucket's backup has saved a chunk after a
+// deletion, the deletion has examined that chunk, or is older than it. The same holds for a listed
+// chunk and a deletion that has met no loss.
+bool RestoreRun::Applies(const v1::Job& deletion, const Bucket& bucket, const ChunkKey& key) const {
+  const std::optional<ReturningChunk> chunk = bucket.events->FindReturning(key);
+  if (!chunk || deletion.created_at() > choice_.filter.as_of) return false;
+  if (!is_own_cluster_ || bucket.name != bucket.saved.life.name) return deletion.met_loss();
+  const bool is_older = deletion.finished_at() == 0 || chunk->saved_at <= deletion.finished_at();
+  return is_older && (deletion.met_loss() || !chunk->is_listed);
+}
+
 Status RestoreRun::RestoreBuckets() {
   for (const Bucket& bucket : buckets_) {
     RETURN_IF_ERROR(Annotate(ChangeBucket(bucket), "bucket " + bucket.name));
   }
-  for (const Bucket& bucket : buckets_) {
+  for (Bucket& bucket : buckets_) {
     if (bucket.events == nullptr) continue;
-    ClusterSide side(repository_->environment(), client_, bucket.name);
+    RefillTarget side(repository_->environment(), client_, catalog_, bucket.name,
+                      [&](const v1::Job& deletion, const ChunkKey& chunk) {
+                        return Applies(deletion, bucket, chunk);
+                      });
+    side.SetEdges(bucket.edges);
     ClientBucketStore store(client_);
     ChunkOpener opener(&store);
     RETURN_IF_ERROR(Annotate(bucket.events->Run(&side, &opener), "bucket " + bucket.name));
+    bucket.deleted_events = side.deleted_events();
+    const LineFilter& filter = bucket.request.filter;
+    bucket.rest = side.DescribeRest(bucket.request.range, {.dc = filter.dc, .type = filter.type});
     if (!bucket.events->result().has_stored_dictionaries) continue;
     // A deletion may have retired them. No writer must take them up again.
     v1::ReplaceDictionariesRequest request;

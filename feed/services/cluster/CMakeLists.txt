@@ -1,3 +1,3 @@
 # feed/services/cluster: a cluster as the services reach it, through a Client.
-carillon_library(client feed_services_copy)
+carillon_library(client feed_jobs feed_services_copy)
 carillon_reads_protos(feed_services_cluster)

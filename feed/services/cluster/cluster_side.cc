@@ -1,6 +1,7 @@
 #include "feed/services/cluster/cluster_side.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/model/epoch_set.h"
 #include "base/model/second_digest.h"
@@ -9,6 +10,23 @@
 #include "client/write/dictionary_store.h"
 
 namespace carillon {
+namespace {
+
+// A node leaves out a second that has only lost chunks.
+void AddLostChunks(std::vector<ChunkInfo> lost, std::vector<SideSecond>* seconds) {
+  const auto place = [](const auto& one) { return std::tie(one.epoch, one.dc); };
+  for (ChunkInfo& chunk : lost) {
+    auto second = std::ranges::lower_bound(*seconds, place(chunk.key), {}, place);
+    if (second == seconds->end() || place(*second) != place(chunk.key)) {
+      second = seconds->insert(
+          second, {.epoch = chunk.key.epoch, .dc = chunk.key.dc, .digest = DigestOfListed({}, {})});
+    }
+    second->lost.insert(chunk.key);
+    second->chunks.push_back(std::move(chunk));
+  }
+}
+
+}  // namespace
 
 Status ClusterSide::Labelled(const Status& status) const {
   return label_.empty() ? status : Annotate(status, label_);
@@ -25,6 +43,7 @@ StatusOr<NamedBucket> ClusterSide::GetBucket() {
   if (found != buckets.end()) {
     const std::uint64_t quota = found->properties.quota_bytes_per_second;
     if (quota != quota_.bytes_per_second()) quota_ = Bandwidth(quota);
+    edges_ = found->edges.value_or(BucketEdges());
     return *found;
   }
   // The list leaves out the buckets on which the user has no right. Another call names the right.
@@ -39,12 +58,13 @@ StatusOr<SideHours> ClusterSide::ListHours(const EpochRange& range) {
   return hours;
 }
 
-StatusOr<SidePage> ClusterSide::ListSeconds(const EpochRange& range, const CopyFilter& filter,
-                                            Detail detail) {
+StatusOr<SidePage> ClusterSide::List(const EpochRange& range, const CopyFilter& filter,
+                                     Detail detail, bool separate_lost) {
   const ListQuery query{.bucket = bucket_,
                         .range = range,
                         .filter = {.dc = filter.dc, .type = filter.type},
-                        .omit_chunks = detail == Detail::kDigests};
+                        .omit_chunks = detail == Detail::kDigests,
+                        .separate_lost = separate_lost};
   ASSIGN_OR_RETURN(SecondsPage listed, Labelled(store_.List(query)));
   SidePage page{.next_from = listed.next_from,
                 .watermarks = {listed.watermarks.begin(), listed.watermarks.end()},
@@ -60,6 +80,7 @@ StatusOr<SidePage> ClusterSide::ListSeconds(const EpochRange& range, const CopyF
     one.digest = query.omit_chunks ? listed.digests[i] : DigestOfListed(one.chunks, one.removed);
     page.seconds.push_back(std::move(one));
   }
+  AddLostChunks(std::move(listed.lost), &page.seconds);
   return page;
 }
 

@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,7 +21,7 @@ class Catalog;
 // `read` on the bucket, and a target `admin`. Errors are the client's, prefixed with the
 // constructor's `label`.
 // Threads: one caller at a time. Memory: kMaxBytesUnderWay as a target, and 16 MiB as a source.
-class ClusterSide final : public CopySide {
+class ClusterSide : public CopySide {
  public:
   static constexpr std::size_t kMaxBytesUnderWay = std::size_t{16} << 20;
   static constexpr std::size_t kMaxPutsUnderWay = 1024;
@@ -42,9 +43,16 @@ class ClusterSide final : public CopySide {
   StatusOr<BucketProperties> GetProperties() override;
   // The properties together with the bucket's edges.
   StatusOr<NamedBucket> GetBucket();
+  // As of the last GetBucket, GetProperties, or SetEdges. nullopt: there was none.
+  const std::optional<BucketEdges>& edges() const { return edges_; }
+  // Spares a caller that has listed the buckets a further list.
+  void SetEdges(BucketEdges edges) { edges_ = std::move(edges); }
+  std::vector<BucketLoss> losses() const override { return edges_.value_or(BucketEdges()).losses; }
   StatusOr<SideHours> ListHours(const EpochRange& range) override;
   StatusOr<SidePage> ListSeconds(const EpochRange& range, const CopyFilter& filter,
-                                 Detail detail) override;
+                                 Detail detail) override {
+    return List(range, filter, detail, /*separate_lost=*/true);
+  }
 
   Status ReadValues(const std::vector<ChunkInfo>& chunks, const TakeValue& take) override;
   StatusOr<Bytes> ReadDictionary(const ChunkKey& key) override;
@@ -57,6 +65,11 @@ class ClusterSide final : public CopySide {
   void StartPut(const ChunkInfo& chunk, SharedBytes value) override;
   std::vector<Status> FinishPuts() override { return Drain(); }
   std::vector<Status> CommitAll(const std::vector<Commit>& commits) override;
+
+ protected:
+  // `separate_lost`: it names the lost chunks of open losses, and not those of closed ones.
+  StatusOr<SidePage> List(const EpochRange& range, const CopyFilter& filter, Detail detail,
+                          bool separate_lost);
 
  private:
   Status Labelled(const Status& status) const;
@@ -77,6 +90,7 @@ class ClusterSide final : public CopySide {
   ClientBucketStore store_{client_};
   const std::string bucket_;
   const std::string label_;
+  std::optional<BucketEdges> edges_;
   Bandwidth quota_;   // the bucket's, as of the last GetProperties
   std::mutex mutex_;  // guards what follows
   std::condition_variable answered_;

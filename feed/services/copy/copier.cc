@@ -56,7 +56,8 @@ std::vector<EpochRange> RangesThatDiffer(const std::vector<SideSecond>& source,
   std::size_t equal = 0;  // since the last one that differs
   for (const SideSecond& second : source) {
     const SideSecond* const same = FindSame(target, second);
-    if (same != nullptr && same->digest == second.digest) {
+    if (same != nullptr && same->digest == second.digest && same->lost.empty() &&
+        second.lost.empty()) {
       ++equal;
       continue;
     }
@@ -184,8 +185,12 @@ StatusOr<bool> Copier::CopyCurrentHour(const HourSchedule::Task& task) {
     ASSIGN_OR_RETURN(const bool is_intact, target_->IsHourIntact(task.hour));
     if (is_intact) ranges = RangesToCompare(changes->changed, ranges.front());
   }
+  const std::uint64_t lost = totals_.lost;
   ASSIGN_OR_RETURN(const bool is_whole, CopyHour(task, ranges));
-  if (is_whole && changes.ok()) copied_up_to_ = {.hour = task.hour, .cursor = changes->cursor};
+  // A lost chunk may return with its disk, and then no change names it.
+  if (is_whole && changes.ok() && totals_.lost == lost) {
+    copied_up_to_ = {.hour = task.hour, .cursor = changes->cursor};
+  }
   return is_whole;
 }
 
@@ -202,8 +207,11 @@ Status Copier::Refresh(HourSchedule* schedule) {
         "carillon bucket set {1} --max-chunk-bytes {0}",
         from.max_chunk_bytes, target_->bucket(), to.max_chunk_bytes);
   }
-  // An hour that was cut by an old ttl may have more to copy.
-  if (source_ttl_ != from.ttl_seconds || target_ttl_ != to.ttl_seconds) {
+  // An hour that was cut by an old ttl may have more to copy. And a loss can be recorded long after
+  // the token of its hour has changed.
+  const bool has_other_losses =
+      std::exchange(target_losses_, target_->losses()) != target_->losses();
+  if (source_ttl_ != from.ttl_seconds || target_ttl_ != to.ttl_seconds || has_other_losses) {
     schedule->HandleTokens({}, {});
     copied_up_to_.reset();
   }
@@ -287,9 +295,9 @@ StatusOr<PendingCopy> Copier::Compare(const EpochRange& range) {
   // decides both what is repeated and what is skipped.
   const bool repeats = unacknowledged_.Overlaps(listed);
   ASSIGN_OR_RETURN(
-      const auto there,
+      auto there,
       ListAll(target_, listed, repeats ? CopySide::Detail::kLines : CopySide::Detail::kDigests));
-  if (repeats) RETURN_IF_ERROR(RepeatListed(page.seconds, there, &plan));
+  if (repeats) RETURN_IF_ERROR(RepeatListed(page.seconds, &there, &plan));
   unacknowledged_.Erase({.first = first, .limit = listed.limit});
   // Those that are not resolved are found again.
   totals_.conflicts.erase(totals_.conflicts.lower_bound({.epoch = listed.first}),
@@ -305,17 +313,19 @@ StatusOr<PendingCopy> Copier::Compare(const EpochRange& range) {
   return plan;
 }
 
-// `here`: the digests of the source. `there`: the lines of the target.
-Status Copier::RepeatListed(const std::vector<SideSecond>& here,
-                            const std::vector<SideSecond>& there, PendingCopy* plan) {
+// `here`: the digests of the source. `there`: the lines of the target; lost chunks get marked.
+Status Copier::RepeatListed(const std::vector<SideSecond>& here, std::vector<SideSecond>* there,
+                            PendingCopy* plan) {
   std::vector<SideSecond> repeated;
-  std::ranges::copy_if(there, std::back_inserter(repeated), [&](const SideSecond& second) {
+  std::ranges::copy_if(*there, std::back_inserter(repeated), [&](const SideSecond& second) {
     return unacknowledged_.Overlaps(OnlySecond(second.epoch)) && FindSame(here, second) != nullptr;
   });
   if (repeated.empty()) return OkStatus();
   if (options_.before_batch) RETURN_IF_ERROR(options_.before_batch(0));
   plan->has_repeated = true;
-  return RepeatCommits(repeated, target_);
+  ASSIGN_OR_RETURN(const std::set<ChunkKey> lost, RepeatCommits(repeated, target_));
+  for (SideSecond& second : *there) MarkLost(lost, &second);
+  return OkStatus();
 }
 
 // `there`: the lines of the target, at least those of `range`.
@@ -328,12 +338,17 @@ Status Copier::AddDifferences(const EpochRange& range, const std::vector<SideSec
     SecondDifference difference =
         Difference(second, same == nullptr ? empty : *same, target_->bucket());
     for (const ChunkKey& key : difference.conflicts) NoteConflict(key);
+    for (const ChunkKey& key : difference.lost) {
+      ++totals_.lost;
+      totals_.last_lost = key;
+    }
     // Only a cluster has a removal time. A backup as the source is simply older than its target.
     if (same != nullptr && options_.source_removed_at) {
       for (const ChunkKey& key : OvertakenRemainders(second, *same)) NoteConflict(key);
       ASSIGN_OR_RETURN(const auto diverged,
                        FindDivergedRemainders(source_, second, target_, *same));
       for (const ChunkKey& key : diverged) {
+        if (second.lost.contains(key)) continue;
         NoteConflict(key);
         WithholdChain(key, &difference.commits);
       }
@@ -395,7 +410,11 @@ Status Copier::CopyDictionary(const ChunkKey& chunk, std::uint32_t id, Batch* ba
   if (batch->dictionaries->contains(key)) return OkStatus();
   const StatusOr<Bytes> bytes =
       source_->ReadDictionary(DictionaryKeyOf(chunk, source_->bucket(), id));
-  const Status stored = bytes.ok() ? target_->StoreDictionary(key, *bytes) : bytes.status();
+  Status stored = bytes.ok() ? target_->StoreDictionary(key, *bytes) : bytes.status();
+  if (KeyConflictOf(stored) == KeyConflict::kRemoved && bytes.ok() &&
+      target_->TakeRemovedDictionary(chunk, *bytes)) {
+    stored = OkStatus();
+  }
   if (stored.ok()) batch->dictionaries->insert(key);
   return Annotate(stored, fmt::format("dictionary {}", id));
 }

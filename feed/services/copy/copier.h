@@ -51,6 +51,10 @@ struct CopyTotals {
   // later pass tries the chunk again.
   std::uint64_t left_out = 0;
   Status last_left_out;  // names the chunk and the reason
+  // How often a chunk was passed because the source has lost it and the target lacks it. That
+  // leaves its hour finished: the hour's token changes if the chunk returns.
+  std::uint64_t lost = 0;
+  ChunkKey last_lost;
   // How often a progress document was skipped because the source could not read its newest version.
   std::uint64_t lost_progress = 0;
   ChunkKey last_lost_progress;
@@ -81,6 +85,8 @@ bool IsSourceRemoved(const Status& status);
 // then single manifest entries. It decompresses a chunk only if both clusters may have deleted
 // events from it independently (divergence.h). It keeps no position, so any call may be interrupted
 // and repeated, and two copiers may work on one target.
+//
+// It puts back the chunks that the target has lost, and passes those that the source has lost.
 //
 // All its I/O and time come from `source`, `target`, and `clock`, so the simulator can run it.
 // Threads: one caller at a time. Memory: one page of the source's listing, and one of the target's.
@@ -127,6 +133,8 @@ class Copier {
   void RepeatFrom(Epoch first);
 
   const CopyTotals& totals() const { return totals_; }
+  // The target's open losses, as of the last Refresh. When they change, every hour is due again.
+  const std::vector<BucketLoss>& target_losses() const { return target_losses_; }
 
  private:
   struct Batch;
@@ -143,7 +151,7 @@ class Copier {
   StatusOr<bool> SourceHides(Epoch kept);
   StatusOr<std::vector<SideSecond>> ListAll(CopySide* side, EpochRange range,
                                             CopySide::Detail detail);
-  Status RepeatListed(const std::vector<SideSecond>& here, const std::vector<SideSecond>& there,
+  Status RepeatListed(const std::vector<SideSecond>& here, std::vector<SideSecond>* there,
                       PendingCopy* plan);
   Status AddDifferences(const EpochRange& range, const std::vector<SideSecond>& there,
                         PendingCopy* plan);
@@ -160,6 +168,7 @@ class Copier {
   const CopyOptions options_;
   std::uint64_t source_ttl_ = 0;  // as of the last Refresh
   std::uint64_t target_ttl_ = 0;
+  std::vector<BucketLoss> target_losses_;
   EpochSet unacknowledged_;  // the target may list a failed commit of these seconds
   std::optional<CopiedUpTo> copied_up_to_;
   CopyTotals totals_;

@@ -80,6 +80,15 @@ std::vector<LineGroup> GroupsOf(const StreamLines& stream) {
   return {std::move(all)};
 }
 
+// Takes the removals of their predecessors out of the streams of chunks that cannot be added.
+template <typename Streams>
+void KeepPredecessors(const std::vector<ChunkKey>& lost, Streams* streams) {
+  for (const ChunkKey& chunk : lost) {
+    std::erase_if((*streams)[StreamOf(chunk)].removed,
+                  [&](const ChunkKey& key) { return IsRemainderOf(chunk, key); });
+  }
+}
+
 }  // namespace
 
 SecondDifference Difference(const SideSecond& source, const SideSecond& target,
@@ -93,15 +102,19 @@ SecondDifference Difference(const SideSecond& source, const SideSecond& target,
   for (const ChunkInfo& chunk : source.chunks) {
     if (removed.contains(chunk.key)) continue;
     const auto there = listed.find(chunk.key);
-    if (there == listed.end()) {
+    bool is_lacking = there == listed.end();
+    if (!is_lacking) {
+      const bool is_same = HasSameBytes(*there->second, chunk);
+      if (!is_same) difference.conflicts.push_back(chunk.key);
+      is_lacking = is_same && target.lost.contains(chunk.key);
+      listed.erase(there);
+    }
+    if (!is_lacking) continue;
+    if (source.lost.contains(chunk.key)) {
+      difference.lost.push_back(chunk.key);
+    } else {
       streams[StreamOf(chunk.key)].added.push_back(chunk);
-      continue;
     }
-    if (there->second->value_crc != chunk.value_crc ||
-        there->second->value_bytes != chunk.value_bytes) {
-      difference.conflicts.push_back(chunk.key);
-    }
-    listed.erase(there);
   }
   for (const ChunkKey& key : source.removed) {
     if (!removed.contains(key)) streams[StreamOf(key)].removed.push_back(key);
@@ -109,6 +122,7 @@ SecondDifference Difference(const SideSecond& source, const SideSecond& target,
   }
   for (const auto& [key, chunk] : listed) streams[StreamOf(key)].unknown.push_back(chunk);
   for (auto& [name, stream] : streams) RemoveReplaced(&stream);
+  KeepPredecessors(difference.lost, &streams);
 
   std::vector<Commit>& commits = difference.commits;
   std::uint64_t bytes = 0;  // of the last commit

@@ -12,16 +12,23 @@ namespace carillon {
 // A commit is ended at this size if it can be, so that a slow link makes progress in small steps.
 inline constexpr std::uint64_t kCopyCommitBytes = std::uint64_t{4} << 20;
 
+inline bool HasSameBytes(const ChunkInfo& a, const ChunkInfo& b) {
+  return a.value_crc == b.value_crc && a.value_bytes == b.value_bytes;
+}
+
 struct SecondDifference {
   // The commits that the target lacks, to be made in any order. The chunks that they add must be
   // stored in the target first.
   std::vector<Commit> commits;
   // The target lists these keys with other bytes, and keeps its own.
   std::vector<ChunkKey> conflicts;
+  // The source has lost these chunks, and the target lacks them.
+  std::vector<ChunkKey> lost;
 };
 
 // Returns the commits that add to `target` what it lacks of `source`:
-// * A chunk is added if the target neither lists nor has removed its key.
+// * A chunk is added if the target neither lists nor has removed its key, or has lost it.
+// * A chunk that the source has lost is not added, and removes none that it has replaced.
 // * A chunk is removed only if the source lists its removal, or if its successor is added and
 //   the source has no entry for the chunk itself. A chunk that is just missing may have expired.
 // * The removals and additions of one stream (cell, type, and subtype) are in one commit, so that

@@ -7,6 +7,7 @@
 
 #include "base/model/event_origin.h"
 #include "base/model/removed_chunk.h"
+#include "base/model/restore_mark.h"
 #include "base/reason.h"
 #include "feed/services/copy/difference.h"
 
@@ -33,11 +34,29 @@ Commit TakeLines(Commit* commit, const Predicate& is_taken) {
   return taken;
 }
 
+// The refusal names only one of the missing chunks, so each chunk is tried by itself.
+void IsolateLostChunks(Commit commit, std::vector<Commit>* again, std::set<ChunkKey>* lost) {
+  std::vector<ChunkKey> added;
+  for (const ChunkInfo& line : commit.chunks) {
+    if (!IsRemoval(line.key)) added.push_back(line.key);
+  }
+  if (added.empty()) return;
+  for (const ChunkKey& key : added) again->push_back(TakeChain(key, &commit));
+  if (added.size() == 1) {
+    lost->insert(added.front());
+    again->pop_back();
+  }
+  again->push_back(std::move(commit));
+}
+
 // Appends to `again` the smaller commits that replace one which `refusal` has answered.
-Status HandleRepeatRefusal(const Status& refusal, Commit commit, std::vector<Commit>* again) {
+Status HandleRepeatRefusal(const Status& refusal, Commit commit, std::vector<Commit>* again,
+                           std::set<ChunkKey>* lost) {
   const StatusCode code = refusal.code();
   if (TakeRemovedChunk(refusal, &commit)) {
     again->push_back(std::move(commit));
+  } else if (SaysNotStored(refusal)) {
+    IsolateLostChunks(std::move(commit), again, lost);
   } else if (HasReason(refusal, ErrorReason::kRivalDeletion)) {
     // A replica refuses a new successor together with a removal that the replica already has.
     Commit older = TakeLines(&commit, [](const ChunkInfo& line, const ChunkInfo& other) {
@@ -60,8 +79,33 @@ Status HandleRepeatRefusal(const Status& refusal, Commit commit, std::vector<Com
 
 }  // namespace
 
+bool SaysNotStored(const Status& refusal) {
+  return HasReason(refusal, ErrorReason::kChunkNotStored) ||
+         HasReason(refusal, ErrorReason::kChunkDiffers);
+}
+
+void MarkLost(const std::set<ChunkKey>& lost, SideSecond* second) {
+  for (const ChunkInfo& chunk : second->chunks) {
+    if (lost.contains(chunk.key)) second->lost.insert(chunk.key);
+  }
+}
+
+Commit TakeChain(const ChunkKey& chunk, Commit* commit) {
+  const ChunkKey mark = RemovalOf(RestoreMarkOf(chunk));
+  Commit chain{.bucket = commit->bucket, .epoch = commit->epoch, .dc = commit->dc};
+  const auto is_of_chain = [&](const ChunkInfo& line) {
+    return line.key == chunk || line.key == mark ||
+           (IsRemoval(line.key) && IsRemainderOf(chunk, RemovedBy(line.key)));
+  };
+  std::ranges::copy_if(commit->chunks, std::back_inserter(chain.chunks), is_of_chain);
+  std::erase_if(commit->chunks, is_of_chain);
+  return chain;
+}
+
 // The loop ends, because each refusal leaves only smaller commits.
-Status RepeatCommits(const std::vector<SideSecond>& listed, CopySide* target) {
+StatusOr<std::set<ChunkKey>> RepeatCommits(const std::vector<SideSecond>& listed,
+                                           CopySide* target) {
+  std::set<ChunkKey> lost;
   std::vector<Commit> commits;
   for (const SideSecond& second : listed) {
     std::ranges::move(Difference(second, {}, target->bucket()).commits,
@@ -72,12 +116,12 @@ Status RepeatCommits(const std::vector<SideSecond>& listed, CopySide* target) {
     std::vector<Commit> again;
     for (std::size_t i = 0; i < results.size(); ++i) {
       if (results[i].ok()) continue;
-      RETURN_IF_ERROR(HandleRepeatRefusal(results[i], std::move(commits[i]), &again));
+      RETURN_IF_ERROR(HandleRepeatRefusal(results[i], std::move(commits[i]), &again, &lost));
     }
     std::erase_if(again, [](const Commit& commit) { return commit.chunks.empty(); });
     commits = std::move(again);
   }
-  return OkStatus();
+  return lost;
 }
 
 }  // namespace carillon

@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "base/model/bucket.h"
 #include "base/model/bucket_changes.h"
+#include "base/model/bucket_edges.h"
 #include "base/model/chunk_info.h"
 #include "base/status.h"
 
@@ -28,10 +29,11 @@ struct CopyFilter {
 struct SideSecond {
   Epoch epoch = {};
   std::string dc = {};
-  std::uint64_t digest = 0;            // DigestOfListed(chunks, removed)
+  std::uint64_t digest = 0;            // DigestOfListed(chunks that are not lost, removed)
   std::vector<ChunkInfo> chunks = {};  // in any order; none of them is in `removed`
   std::vector<ChunkKey> removed = {};  // without kRemovalBit
   RemovedCrcs removed_crcs = {};       // of `removed`; not part of the digest
+  std::set<ChunkKey> lost = {};        // those of `chunks` that no node has; never left out
 };
 
 struct SidePage {
@@ -77,6 +79,9 @@ class CopySide {
   // The copier reads the ttl and max_chunk_bytes, which is 0 while the bucket is being removed.
   // NOT_FOUND: no such bucket.
   virtual StatusOr<BucketProperties> GetProperties() = 0;
+  // The bucket's open losses, as of the last GetProperties. A list names its lost chunks only
+  // there.
+  virtual std::vector<BucketLoss> losses() const { return {}; }
   // Returns a digest of the commits of each hour that overlaps `range` (see SideTokens).
   virtual StatusOr<SideHours> ListHours(const EpochRange& range) = 0;
   // Lists one page of the seconds of `range`. The page should end with the second in which it
@@ -111,6 +116,11 @@ class CopySide {
   // Returns the keys of the compression dictionaries that the target has for bucket().
   virtual StatusOr<std::set<ChunkKey>> ListDictionaries() = 0;
   virtual Status StoreDictionary(const ChunkKey& key, const Bytes& bytes) = 0;
+  // Offers a dictionary that StoreDictionary has refused, because the target has removed it. True:
+  // StartPut now takes `chunk` and others that need it, and stores their events without it.
+  virtual bool TakeRemovedDictionary(const ChunkKey& /*chunk*/, const Bytes& /*bytes*/) {
+    return false;
+  }
   // Begins to store `value`, a chunk's compressed bytes, in the target; FinishPuts returns the
   // result. It blocks while unfinished puts hold too many bytes, which bounds the memory.
   virtual void StartPut(const ChunkInfo& chunk, SharedBytes value) = 0;

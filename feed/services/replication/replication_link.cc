@@ -38,6 +38,20 @@ ReplicationLink::ReplicationLink(Environment* environment, LinkOptions options, 
       source_{source, source_catalog, "source"},
       target_{target, target_catalog, "target"} {}
 
+RefillTarget ReplicationLink::TargetToFill(bool is_home) const {
+  const auto applies = [is_home](const v1::Job& deletion, const ChunkKey& /*chunk*/) {
+    return deletion.met_loss() && (is_home || deletion.has_where());
+  };
+  return {environment_, target_.client, target_.catalog, options_.bucket, applies, target_.label};
+}
+
+StatusOr<Epoch> ReplicationLink::FindFirstUncopied(const BucketEdges& source, Epoch since) {
+  if (!source.WasRemovedEarly({since, kEveryEpoch.limit})) return source.removed_before;
+  ASSIGN_OR_RETURN(const bool has_reached,
+                   TargetHasEvents({Epoch(source.removed_before.value() - 1), kEveryEpoch.limit}));
+  return has_reached ? source.removed_before : since;
+}
+
 StatusOr<std::optional<v1::Copy>> ReplicationLink::FindReplication(const End& end) const {
   const StatusOr<std::vector<v1::Copy>> all = end.catalog->ListCopies(options_.bucket);
   RETURN_IF_ERROR(Annotate(all.status(), end.label));
@@ -97,7 +111,8 @@ StatusOr<bool> ReplicationLink::TargetHasEvents(EpochRange range) {
     return !std::ranges::all_of(page.seconds, [](const auto& one) { return one.chunks.empty(); });
   };
   ClientBucketStore store(target_.client);
-  const auto found = AnyPage(&store, options_.bucket, range, {.dc = options_.dc}, has_events);
+  const auto found = AnyPage(&store, options_.bucket, range,
+                             {.dc = options_.dc, .lost = LostChunks::kListed}, has_events);
   return found.ok() ? found : Annotate(found.status(), target_.label);
 }
 
@@ -116,8 +131,8 @@ Status ReplicationLink::CheckRemovalIsHarmless(std::uint64_t removed_at) {
 }
 
 // The limit of the seconds in `range` in which the target has a chunk that no deletion of the
-// source reaches. Such a chunk has expired in the source, or a deletion in the target has given it
-// other bytes than the source has under its key. 0: there is none.
+// source reaches. Such a chunk has expired or is lost in the source, or a deletion in the target
+// has given it other bytes than the source has under its key. 0: there is none.
 StatusOr<Epoch> ReplicationLink::FindLimitOfUnreached(EpochRange range) {
   ClientBucketStore source(source_.client);
   ClientBucketStore target(target_.client);
@@ -277,8 +292,9 @@ Status ReplicationLink::UpdateFromSource(v1::Copy* status) {
   }
   path.Add(ToString(source_.id.value_or(Uuid())));
   *link->mutable_path() = std::move(path);
-  ASSIGN_OR_RETURN(const BucketProperties properties, SourceSide().GetProperties());
-  link->set_source_ttl_seconds(properties.ttl_seconds);
+  ASSIGN_OR_RETURN(const NamedBucket bucket, SourceSide().GetBucket());
+  link->set_source_ttl_seconds(bucket.properties.ttl_seconds);
+  source_edges_ = bucket.edges.value_or(BucketEdges());
   return OkStatus();
 }
 

@@ -9,7 +9,7 @@
 
 #include "client/admin/catalog.h"
 #include "client/client.h"
-#include "feed/services/cluster/cluster_side.h"
+#include "feed/services/cluster/refill_target.h"
 #include "feed/services/replication/replicator.h"
 
 namespace carillon {
@@ -40,6 +40,15 @@ class ReplicationLink {
   const LinkOptions& options() const { return options_; }
   ClusterSide SourceSide() const { return SideOf(source_); }
   ClusterSide TargetSide() const { return SideOf(target_); }
+  // The target as a copier writes to it. `is_home`: the dc may be written there, so the target's
+  // deletions of whole chunks also apply to the chunks that return. A service's target follows the
+  // source in that, or else it would refuse events that are loaded there again.
+  RefillTarget TargetToFill(bool is_home) const;
+  // The source's edges, as of the last UpdateFromSource.
+  const BucketEdges& source_edges() const { return source_edges_; }
+  // The first second from `since` on that the target may not have had before early removal came to
+  // it. Call it before anything is copied.
+  StatusOr<Epoch> FindFirstUncopied(const BucketEdges& source, Epoch since);
 
   // Stores the status in the target.
   Status Report(const v1::Copy& status) const { return target_.catalog->ReportCopy(status); }
@@ -96,6 +105,7 @@ class ReplicationLink {
   const LinkOptions options_;
   End source_;
   End target_;
+  BucketEdges source_edges_;
   // The results of FindLimitOfUnreached in the last search for deletions, which may be repeated.
   std::map<std::string, Epoch> missed_limits_;
 };

@@ -4,8 +4,11 @@
 #include <atomic>
 #include <mutex>
 
+#include "base/model/loss_warning.h"
+#include "base/text/units.h"
 #include "base/time/backoff.h"
 #include "feed/missed_seconds.h"
+#include "feed/services/cluster/source_losses.h"
 #include "feed/services/replication/deletions_to_repeat.h"
 
 namespace carillon {
@@ -34,7 +37,7 @@ class ReplicationWorker {
   ReplicationWorker(ReplicationLink* link, const ReplicationOptions& options)
       : environment_(link->environment()),
         source_(link->SourceSide()),
-        target_(link->TargetSide()),
+        target_(link->TargetToFill(/*is_home=*/false)),
         replicator_(&source_, &target_, environment_, options),
         thread_(environment_->Start([this] { Loop(); })) {}
   ~ReplicationWorker() { is_ending_ = true; }
@@ -75,7 +78,7 @@ class ReplicationWorker {
 
   Environment* const environment_;
   ClusterSide source_;
-  ClusterSide target_;
+  RefillTarget target_;
   Replicator replicator_;
   std::atomic<bool> is_ending_{false};
   std::atomic<bool> is_copying_{false};
@@ -102,7 +105,10 @@ class ReplicationRun {
   Status RunUpkeep();
   Status RefuseRemovedSource();
   void NoteTrouble(const Status& trouble);
+  Epoch FirstUncopied() const;
   void WarnOfMissedSeconds();
+  Status NoteSourceLosses();
+  void AnnounceRefill(const std::vector<BucketLoss>& losses);
   void Report(const ReplicationWorker::State& state);
   Instant Now() const { return link_->environment()->Now(); }
   Duration ReportPause() const {
@@ -123,6 +129,9 @@ class ReplicationRun {
   bool has_checked_ = false;
   std::string missing_dc_;  // why --dc looks mistaken
   MissedSeconds missed_;
+  SourceLosses losses_;
+  std::optional<Epoch> uncopied_;     // FirstUncopied when `losses_` last saw the source
+  std::vector<BucketLoss> refilled_;  // the target's losses that it has announced
 };
 
 Status ReplicationRun::SetUp(const std::optional<v1::Copy>& earlier) {
@@ -130,6 +139,7 @@ Status ReplicationRun::SetUp(const std::optional<v1::Copy>& earlier) {
   if (stored) {
     report_ = *stored;
     report_.clear_trouble();
+    report_.clear_losses();
   } else {
     ASSIGN_OR_RETURN(report_, link_->MakeStatus());
     RETURN_IF_ERROR(link_->UpdateFromSource(&report_));
@@ -172,6 +182,7 @@ Status ReplicationRun::Check(const Status& failure) {
     if (is_removed) return RefuseRemovedSource();
   }
   RETURN_IF_ERROR(link_->UpdateFromSource(&report_));
+  RETURN_IF_ERROR(NoteSourceLosses());
   const Deletions known = report_.replication().deletions_to_repeat();
   RETURN_IF_ERROR(link_->FindDeletionsToRepeat(&report_));
   for (const v1::Deletion& deletion : report_.replication().deletions_to_repeat()) {
@@ -214,13 +225,43 @@ void ReplicationRun::NoteTrouble(const Status& trouble) {
   report_.set_trouble(text);
 }
 
+Epoch ReplicationRun::FirstUncopied() const {
+  const v1::Replication& link = report_.replication();
+  return Epoch(std::max({report_.current_at(), link.complete_to() + 1, link.since()}));
+}
+
+// The worker may have passed removed seconds since the last call, so the progress of then counts.
+Status ReplicationRun::NoteSourceLosses() {
+  const BucketEdges& edges = link_->source_edges();
+  if (!uncopied_) {
+    ASSIGN_OR_RETURN(uncopied_,
+                     link_->FindFirstUncopied(edges, Epoch(report_.replication().since())));
+  }
+  losses_.Observe(edges, *uncopied_, link_->environment()->NowSeconds());
+  uncopied_ = std::max(FirstUncopied(), edges.removed_before);
+  const std::string note = losses_.Describe("this replication", options_.bucket);
+  if (note == (report_.losses().empty() ? "" : report_.losses(0))) return OkStatus();
+  report_.clear_losses();
+  report_at_ = earliest_report_at_;
+  if (note.empty()) return OkStatus();
+  report_.add_losses(note);
+  console_.Warn(note);
+  return OkStatus();
+}
+
+void ReplicationRun::AnnounceRefill(const std::vector<BucketLoss>& losses) {
+  if (losses.empty() || std::exchange(refilled_, losses) == losses) return;
+  console_.print(
+      fmt::format("bucket {} has a loss, and has again all events of dc {} that the source has; {}",
+                  options_.bucket, options_.dc, AdviceToCloseLoss(options_.bucket)));
+}
+
 // Before the report takes the worker's progress, which passes over expired seconds.
 void ReplicationRun::WarnOfMissedSeconds() {
   const v1::Replication& link = report_.replication();
   if (!has_checked_ || report_.current_at() == 0) return;
   const std::uint64_t now = link_->environment()->NowSeconds();
-  const Epoch oldest(std::max({report_.current_at(), link.complete_to() + 1, link.since()}));
-  missed_.Observe(oldest, link.source_ttl_seconds(), now);
+  missed_.Observe(FirstUncopied(), link.source_ttl_seconds(), now);
   if (const auto missed = missed_.TakeReport(now)) {
     console_.Warn(DescribeMissed("this replication", options_.bucket, *missed));
   }
@@ -286,8 +327,23 @@ Status ReplicationRun::Run() {
     if (!missing_dc_.empty()) trouble.Update(NotFound("{}", missing_dc_));
     NoteTrouble(trouble);
     WarnOfMissedSeconds();
+    AnnounceRefill(state.progress.refilled_losses);
     Report(state);
   } while (!console_.wait_until(Now() + kReplicationTick));
+  return OkStatus();
+}
+
+Status WarnOfSourceLosses(ReplicationLink* link, ClusterSide* source,
+                          const ReplicationService::Console& console) {
+  const LinkOptions& options = link->options();
+  ASSIGN_OR_RETURN(const NamedBucket bucket, source->GetBucket());
+  const BucketEdges edges = bucket.edges.value_or(BucketEdges());
+  ASSIGN_OR_RETURN(const Epoch oldest,
+                   link->FindFirstUncopied(edges, options.since.value_or(Epoch())));
+  SourceLosses losses;
+  losses.Observe(edges, oldest, link->environment()->NowSeconds());
+  const std::string note = losses.Describe("this replication", options.bucket);
+  if (!note.empty()) console.Warn(note);
   return OkStatus();
 }
 
@@ -333,7 +389,8 @@ StatusOr<ReplicationService::PassResult> ReplicationService::CopyOnce(Replicatio
   };
   if (options.bytes_per_second != 0) copy.batch_bytes = options.bytes_per_second / 2;
   ClusterSide source = link->SourceSide();
-  ClusterSide target = link->TargetSide();
+  RefillTarget target = link->TargetToFill(/*is_home=*/true);
+  RETURN_IF_ERROR(WarnOfSourceLosses(link, &source, console_));
   Copier copier(&source, &target, clock, copy);
   HourSchedule hours;
   RETURN_IF_ERROR(copier.RunPass(&hours));
@@ -345,8 +402,23 @@ StatusOr<ReplicationService::PassResult> ReplicationService::CopyOnce(Replicatio
   RETURN_IF_ERROR(link->FindDeletionsToRepeat(&status));
   const Deletions& to_repeat = status.replication().deletions_to_repeat();
   for (const v1::Deletion& one : to_repeat) console_.Warn(DescribeDeletionToRepeat(status, one));
-  const CopyTotals& totals = copier.totals();
-  return PassResult{totals, totals.conflicts.empty() && totals.left_out == 0 && to_repeat.empty()};
+  CopyTotals totals = copier.totals();
+  if (const std::uint64_t deleted = target.deleted_events(); deleted > 0) {
+    totals.events -= std::min(totals.events, deleted);
+    console_.print(
+        fmt::format("left out {} that bucket {} has deleted: the copy has missed that deletion",
+                    Counted(deleted, "event"), options.bucket));
+  }
+  if (totals.lost > 0) {
+    console_.Warn(
+        fmt::format("the target lacks {} that the source has lost, such as {}: refill the source, "
+                    "or run {} there",
+                    Counted(totals.lost, "chunk"), ToString(totals.last_lost),
+                    CommandToCloseLoss(options.bucket)));
+  }
+  for (const std::string& rest : target.DescribeRest(copy.range, copy.filter)) console_.Warn(rest);
+  const bool lacks_chunks = totals.left_out + totals.lost > 0;
+  return PassResult{totals, totals.conflicts.empty() && !lacks_chunks && to_repeat.empty()};
 }
 
 }  // namespace carillon

@@ -21,7 +21,7 @@ class ReplicationService {
   };
   struct PassResult {
     CopyTotals totals;
-    bool is_complete = false;  // no conflict, no chunk left out, and no deletion to repeat
+    bool is_complete = false;  // no conflict, no chunk left out or lost, no deletion to repeat
   };
 
   explicit ReplicationService(Console console) : console_(std::move(console)) {}

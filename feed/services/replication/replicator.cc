@@ -323,6 +323,8 @@ ReplicationProgress Replicator::progress() const {
   }
   if (hours_.CountIncomplete() != 0 || !resting_.empty()) {
     progress.left_out = totals().last_left_out;
+  } else if (has_tokens_ && progress.pending_hours == 0) {
+    progress.refilled_losses = copier_.target_losses();
   }
   return progress;
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/model/epoch_set.h"
 #include "feed/services/copy/bandwidth.h"
@@ -27,6 +28,8 @@ struct ReplicationProgress {
   std::uint64_t pending_hours = 0;
   std::uint64_t pending_bytes = 0;  // of the values that it knows to be missing
   Status left_out;                  // why a chunk is still missing; OK: none is
+  // The target's open losses, once it has again all that the source has of them.
+  std::vector<BucketLoss> refilled_losses = {};
 };
 
 // Keeps one dc of a bucket in a target equal to that of a source. It alternates between two tasks:

@@ -128,6 +128,11 @@ class BackupReporter {
     copy_.set_conflicts(pass.conflicts.size());
     copy_.set_first_conflict(pass.conflicts.empty() ? "" : ToString(pass.conflicts.front()));
     copy_.set_trouble(trouble);
+    constexpr int kMaxLosses = 8;  // a report has room for so many
+    if (pass.failure.ok()) copy_.clear_losses();
+    for (const std::string& loss : pass.losses) {
+      if (pass.failure.ok() && copy_.losses_size() < kMaxLosses) copy_.add_losses(loss);
+    }
     Send();
   }
 
@@ -207,7 +212,8 @@ class BackupRun {
     RETURN_IF_ERROR(pass.failure);
     RETURN_IF_ERROR(session_->out().Write(SummaryOfPass(*session_, pass)));
     const std::string trouble = TroubleOfPass(*session_, pass);
-    if (trouble.empty()) return ExitCode::kDone;
+    for (const std::string& lost : pass.lost) PrintError(lost);
+    if (trouble.empty()) return pass.lost.empty() ? ExitCode::kDone : ExitCode::kPartial;
     PrintError(trouble);
     return ExitCode::kPartial;
   }
@@ -269,6 +275,9 @@ class BackupRun {
     if (pass.warnings != std::exchange(last_warnings_, pass.warnings)) {
       for (const std::string& warning : pass.warnings) PrintWarning(warning);
     }
+    if (pass.failure.ok() && pass.losses != std::exchange(last_losses_, pass.losses)) {
+      for (const std::string& loss : pass.losses) PrintWarning(loss);
+    }
     if (pass.failure.code() != StatusCode::kCancelled) {
       // The pass may have corrected the time.
       const Epoch second(WallSeconds(clock_->WallNow() - (clock_->Now() - began)));
@@ -285,6 +294,7 @@ class BackupRun {
   BackupReporter reporter_;
   std::optional<ByteMeter> meter_;  // during a pass
   std::vector<std::string> last_warnings_;
+  std::vector<std::string> last_losses_;
   BackupPasses passes_;
 };
 

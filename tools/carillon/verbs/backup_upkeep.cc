@@ -127,7 +127,10 @@ std::string BackupStatusJson(const Uuid& cluster, const backup::SavedState& stat
   json.EndArray().Key("reports").BeginArray();
   for (const v1::Copy& report : reports) {
     json.BeginObject().Field("bucket", report.bucket()).Field("state", report.state());
-    json.Field("current_at", report.current_at()).Field("trouble", report.trouble()).EndObject();
+    json.Field("current_at", report.current_at()).Field("trouble", report.trouble());
+    json.Key("losses").BeginArray();
+    for (const std::string& loss : report.losses()) json.Text(loss);
+    json.EndArray().EndObject();
   }
   return json.EndArray().EndObject().Take() + "\n";
 }
@@ -154,6 +157,7 @@ std::string BackupStatusText(const Uuid& cluster, const backup::SavedState& stat
                     report.bucket().empty() ? "" : " of bucket " + report.bucket(), report.state(),
                     report.current_at() == 0 ? "none" : FormatTime(Epoch(report.current_at())),
                     report.trouble().empty() ? "" : "; " + report.trouble());
+    for (const std::string& loss : report.losses()) notes += loss + "\n";
   }
   if (reports.empty()) notes += "service: no report from the cluster\n";
   return fmt::format("backup of cluster {}, {} users and tenants\n{}{}", cluster,

@@ -118,6 +118,8 @@ class LoadRun {
     Status finished = writer_->Finish();  // also after an error: what was taken is kept
     if (finished.ok()) finished = repeated_->Flush();
     writer_->Leave(finished, Now());
+    for (const std::string& line : repeated_->DescribeRefill()) Report(bucket_, line, &warnings_);
+    stored_before_ -= std::min(stored_before_, repeated_->lost_events());
     EraseProgress();
     PrintSummary(loaded.ok() ? finished : loaded, /*stopped=*/MustEnd() || !finished.ok());
     RETURN_IF_ERROR(finished);
@@ -405,14 +407,16 @@ class LoadRun {
       return ReadLinesOf(key_of(place, number));
     };
     const auto restore = [this, key_of](const EventPlace& place, std::uint64_t number,
-                                        ByteSpan lines) {
-      return RestoreChunk(&*opener_, bucket_, key_of(place, number), lines, rules_.max_chunk_bytes)
-          .status();
+                                        ByteSpan lines) -> Status {
+      const ChunkKey key = key_of(place, number);
+      ASSIGN_OR_RETURN(const bool was_lost, repeated_->ReplaceIfLost(key, lines));
+      if (was_lost) return OkStatus();
+      return RestoreChunk(&*opener_, bucket_, key, lines, rules_.max_chunk_bytes).status();
     };
     const auto confirm = [this, key_of](const EventPlace& place, ChunkInfo chunk,
-                                        const std::vector<std::uint64_t>& removed) {
+                                        const std::vector<std::uint64_t>& removed, ByteSpan lines) {
       chunk.key = key_of(place, chunk.key.number);
-      return repeated_->Add(chunk, removed);
+      return repeated_->Add(chunk, removed, lines);
     };
     return {source, list, reads ? read : nullptr, restore, confirm, std::move(sink)};
   }

@@ -95,18 +95,19 @@ Status PrintCopied(Session* session, const CopyTotals& totals) {
         ToString(key)));
   }
   if (totals.left_out != 0) PrintWarning(Message(totals.last_left_out));
+  const std::uint64_t left_out = totals.left_out + totals.lost;
   if (session->json()) {
     JsonWriter json;
     json.BeginObject().Field("chunks", totals.chunks).Field("events", totals.events);
     json.Field("stored_bytes", totals.value_bytes).Field("removals", totals.removals);
-    json.Field("conflicts", totals.conflicts.size()).Field("left_out", totals.left_out);
+    json.Field("conflicts", totals.conflicts.size()).Field("left_out", left_out);
     return session->out().Write(json.EndObject().Take() + "\n");
   }
   std::string text = fmt::format("copied {} in {} ({}), and {}", Counted(totals.events, "event"),
                                  Counted(totals.chunks, "chunk"), FormatBytes(totals.value_bytes),
                                  Counted(totals.removals, "removal"));
   if (!totals.conflicts.empty()) text += "; " + Counted(totals.conflicts.size(), "conflict");
-  if (totals.left_out != 0) text += "; " + Counted(totals.left_out, "chunk") + " left out";
+  if (left_out != 0) text += "; " + Counted(left_out, "chunk") + " left out";
   return session->out().Write(text + "\n");
 }
 
@@ -157,7 +158,9 @@ std::string ReplicationJson(const v1::Copy& copy) {
   json.Field("conflicts", copy.conflicts()).Field("first_conflict", copy.first_conflict());
   json.Field("deletions_to_repeat",
              static_cast<std::uint64_t>(copy.replication().deletions_to_repeat_size()));
-  return json.Field("trouble", copy.trouble()).EndObject().Take() + "\n";
+  json.Key("losses").BeginArray();
+  for (const std::string& loss : copy.losses()) json.Text(loss);
+  return json.EndArray().Field("trouble", copy.trouble()).EndObject().Take() + "\n";
 }
 
 std::string ReplicationTable(const std::vector<v1::Copy>& copies) {
@@ -186,6 +189,9 @@ std::string ReplicationTable(const std::vector<v1::Copy>& copies) {
           copy.name(), FormatTime(Epoch(copy.reported_at())));
     }
     if (!copy.trouble().empty()) notes += fmt::format("{}: {}\n", copy.name(), copy.trouble());
+    for (const std::string& loss : copy.losses()) {
+      notes += fmt::format("{}: {}\n", copy.name(), loss);
+    }
     if (copy.conflicts() != 0) {
       notes += fmt::format("{}: first conflict: {}\n", copy.name(), copy.first_conflict());
     }

@@ -29,7 +29,8 @@ const VerbText kRestoreText = {
     .examples =
         "Without --bucket, --into, a range, or a filter, it restores all buckets and views, and\n"
         "into a new cluster also the tenants and users. The cluster may have any size, and serves\n"
-        "meanwhile. A restore adds only what is missing, so you can interrupt and repeat it.\n\n"
+        "meanwhile. A restore adds only what is missing, so you can interrupt and repeat it. That\n"
+        "includes the chunks of a lost disk.\n\n"
         "Deleted events stay deleted unless --as-of names a time before their deletion. The\n"
         "command then shows what would return, and asks; scripts need --yes.\n\n"
         "  carillon restore s3://safe/cluster1\n"
@@ -158,6 +159,10 @@ std::string NotesOfRestore(const RestoreRun::Bucket& bucket) {
     notes += fmt::format("bucket {} already has {} of the backup\n", name,
                          Counted(preview.events_present, "event"));
   }
+  if (CountOfEvents(bucket, preview.events_lost) > 0) {
+    notes += fmt::format("puts back {} of chunks that bucket {} has lost\n",
+                         Counted(preview.events_lost, "event"), name);
+  }
   if (preview.has_deleted_values && preview.events_staying_deleted == 0 &&
       bucket.request.filter.as_of == backup::kLatest && !IsSystemBucket(name)) {
     notes += fmt::format("leaves out the deleted chunks of bucket {}: see --as-of\n", name);
@@ -261,7 +266,13 @@ Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& o
   for (const RestoreRun::Bucket& bucket : run->buckets()) {
     if (bucket.events == nullptr) continue;
     const backup::RestoreResult& one = bucket.events->result();
-    done.events += CountOfEvents(bucket, one.events);
+    done.events += CountOfEvents(bucket, one.events - std::min(one.events, bucket.deleted_events));
+    if (bucket.deleted_events > 0) {
+      PrintError(
+          fmt::format("left out {} that bucket {} has deleted: the copy has missed that deletion",
+                      Counted(bucket.deleted_events, "event"), bucket.name));
+    }
+    for (const std::string& sentence : bucket.rest) PrintWarning(sentence);
     done.chunks += one.chunks;
     done.value_bytes += one.value_bytes;
     done.left_out += one.left_out;

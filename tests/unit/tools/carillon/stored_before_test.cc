@@ -41,7 +41,8 @@ class StoredBeforeTest : public ::testing::Test {
           return OkStatus();
         },
         [&](const EventPlace& /*place*/, const ChunkInfo& chunk,
-            const std::vector<std::uint64_t>& removed) {
+            const std::vector<std::uint64_t>& removed, ByteSpan lines) {
+          EXPECT_EQ(lines, lines_[chunk.key.number]);
           confirmed += chunk.events;
           confirmed_removals_.insert(confirmed_removals_.end(), removed.begin(), removed.end());
           return OkStatus();

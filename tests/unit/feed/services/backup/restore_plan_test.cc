@@ -46,6 +46,18 @@ TEST(RestorePlanTest, FindsARemainderAlsoBeyondASkippedKey) {
   EXPECT_EQ(FateOfTen({ChunkOnChain(1, 4), ChunkOnChain(2, 4)}, {0}).kind, Fate::Kind::kBlocked);
 }
 
+TEST(RestorePlanTest, ALostChunkReturnsOnlyIfTheBackupHasNoEventThatItLacked) {
+  const auto fate_of = [](const ChunkInfo& lost, std::vector<ChunkKey> removed) {
+    const SideSecond target{.chunks = {lost}, .removed = std::move(removed), .lost = {lost.key}};
+    return FatesOf({.chunks = {ChunkOnChain(0, 10)}}, target, false).at(0).kind;
+  };
+  EXPECT_EQ(fate_of(ChunkOnChain(0, 10), {}), Fate::Kind::kLost);
+  EXPECT_EQ(fate_of(ChunkOnChain(0, 12), {}), Fate::Kind::kLost);  // after `erase`
+  EXPECT_EQ(fate_of(ChunkOnChain(0, 12, 77), {}), Fate::Kind::kOtherBytes);
+  EXPECT_EQ(fate_of(ChunkOnChain(1, 10), {OnChain(0)}), Fate::Kind::kLost);
+  EXPECT_EQ(fate_of(ChunkOnChain(1, 4), {OnChain(0)}), Fate::Kind::kLostRemainder);
+}
+
 TEST(RestorePlanTest, ANewerVersionOfADocumentStays) {
   const ChunkInfo saved{.key = {Epoch(0), "1", "shop", "view", "sales", 1}};
   ChunkInfo newer = saved;

@@ -33,8 +33,9 @@ class MemorySide final : public CopySide {
   BucketProperties properties{.ttl_seconds = 0};
   std::map<ChunkKey, ChunkInfo> lines;
   std::map<ChunkKey, Bytes> values;
-  std::set<ChunkKey> expired;     // still listed
-  std::set<ChunkKey> unreadable;  // a read reports DATA_LOSS
+  std::set<ChunkKey> expired;               // still listed
+  std::set<ChunkKey> unreadable;            // a read reports DATA_LOSS
+  std::vector<BucketLoss> recorded_losses;  // in them, lists name the chunks without a value
   std::function<bool(const ChunkKey&)> reads_as_removed = [](const ChunkKey&) { return false; };
   std::map<ChunkKey, Bytes> dictionaries;
   std::map<std::string, Epoch> watermarks;
@@ -92,6 +93,7 @@ class MemorySide final : public CopySide {
     RETURN_IF_ERROR(before_call());
     return properties;
   }
+  std::vector<BucketLoss> losses() const override { return recorded_losses; }
   StatusOr<SideHours> ListHours(const EpochRange& /*range*/) override {
     RETURN_IF_ERROR(before_call());
     std::map<std::uint64_t, std::size_t> counts;
@@ -122,7 +124,13 @@ class MemorySide final : public CopySide {
     }
     for (SideSecond& one : page.seconds) {
       LeaveOutRemoved(&one.chunks, &one.removed_crcs);
-      one.digest = DigestOfListed(one.chunks, one.removed);
+      std::vector<ChunkInfo> stored = one.chunks;
+      if (BucketEdges{.losses = recorded_losses}.HasOpenLossAt(one.epoch)) {
+        std::erase_if(stored, [&](const ChunkInfo& chunk) {
+          return !values.contains(chunk.key) && one.lost.insert(chunk.key).second;
+        });
+      }
+      one.digest = DigestOfListed(stored, one.removed);
     }
     return page;
   }

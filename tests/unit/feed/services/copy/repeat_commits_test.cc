@@ -21,7 +21,7 @@ class RepeatCommitsTest : public testing::Test {
     target_.Remove(second_);
     listed_ = target_.ListSeconds(kEveryEpoch, {}, CopySide::Detail::kLines)->seconds;
   }
-  Status Repeat() { return RepeatCommits(listed_, &target_); }
+  Status Repeat() { return RepeatCommits(listed_, &target_).status(); }
   // Commits with a line of this key get `refusal`.
   void Refuse(const ChunkKey& key, const Status& refusal) {
     target_.check_commit = [=](const Commit& commit) {

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/model/epoch_set.h"
+#include "feed/services/cluster/cluster_side.h"
+
+// What a restore, a replication, and a load say at the end of a refill.
+namespace carillon {
+
+struct LostTally {
+  std::uint64_t chunks = 0;
+  std::uint64_t events = 0;
+  EpochRange seconds = {.first = kEveryEpoch.limit, .limit = Epoch()};  // the first to the last
+
+  void Add(const ChunkInfo& chunk);
+};
+
+// Returns sentences on what `bucket` still lacks in `range`, and on how to close its losses there.
+// None if it has no loss. `refused`: chunks that commits have proved lost; a list finds only those
+// of recorded losses. Cost: a list of the seconds of these losses.
+std::vector<std::string> DescribeRemainingLoss(ClusterSide* bucket, const EpochRange& range,
+                                               const CopyFilter& filter,
+                                               const std::map<ChunkKey, ChunkInfo>& refused);
+
+// "if no other backup, cluster, or file has more of them, close the loss: COMMAND".
+std::string AdviceToCloseLoss(const std::string& bucket);
+
+}  // namespace carillon

@@ -1,0 +1,294 @@
+"""A restore, a replication, and a repeated load put back what a lost disk held.
+
+Each test loses one of three nodes under buckets with `n_val` 1. Such a bucket then has seconds
+without their manifest, and manifests that list lost chunks.
+"""
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+
+from harness import cluster, support
+
+CONFIG = support.SMALL_SEGMENTS + "partitions = 8\ncolumns_percent = 0\n"
+SECONDS = 30
+TYPES = ("api", "web")
+USERS = 4  # events in each chunk
+EVENTS = SECONDS * len(TYPES) * USERS
+ALL = list(range(EVENTS))
+NOT_ERASED = [n for n in ALL if n % USERS != 0]
+CLOSE = "close the loss: carillon bucket close-loss {}"
+
+
+class RefillCase(cluster.ClusterTest):
+    config = CONFIG
+
+    def begin(self, *buckets):
+        self.home = self.make_cluster(3)[0]
+        self.far = self.make_member("far").start()
+        self.first = int(time.time()) - 900
+        self.backup = os.path.join(self.root, "backup")
+        self.file = self.write("events", ALL)
+        for bucket in buckets:
+            for member in (self.home, self.far):
+                self.do(member, bucket, "bucket", "create", bucket, "--n-val", 1)
+
+    def write(self, name, numbers, pad=lambda n: ""):
+        path = os.path.join(self.root, name)
+        with open(path, "w", encoding="utf-8") as file:
+            for n in numbers:
+                chunk, user = divmod(n, USERS)
+                second, kind = divmod(chunk, len(TYPES))
+                event = {"timestamp": self.first + second, "type": TYPES[kind], "n": n,
+                         "user": user, "pad": pad(n)}
+                print(json.dumps(event), file=file)
+        return path
+
+    def do(self, member, bucket, *arguments, code=0):
+        """Returns all that the command has printed."""
+        done = self.assert_done(member.cli("--bucket", bucket, *arguments, cwd=self.root), code)
+        return (done.stdout + done.stderr).decode()
+
+    def save(self, *flags, code=0):
+        done = self.assert_done(self.home.cli("backup", self.backup, "--once", *flags), code)
+        return (done.stdout + done.stderr).decode()
+
+    def copy(self, source, target, bucket, code=0):
+        return self.do(target, bucket, "replicate", source.grpc, "--dc", 1, "--once", code=code)
+
+    def serve(self, source, target, bucket):
+        """Starts a replication, and returns a function that reads its log."""
+        path = os.path.join(self.root, f"{bucket}.replication")
+        with open(path, "wb") as log:
+            self.spawn(support.CLI, "--endpoint", target.grpc, "--bucket", bucket, "replicate",
+                       source.grpc, "--dc", 1, "--max-lag", "60s", stderr=log,
+                       stdout=subprocess.DEVNULL)
+
+        def read():
+            with open(path, encoding="utf-8") as log:
+                return log.read()
+        return read
+
+    def numbers(self, member, bucket):
+        read = member.cli("--bucket", bucket, "read", "--from", self.first, "--partial")
+        return sorted(json.loads(line)["n"] for line in read.stdout.splitlines())
+
+    def erase(self, bucket):
+        self.do(self.home, bucket, "delete", "--from", self.first, "--to", "now", "--where",
+                "\"user\" = 0", "--yes")
+
+    def lose_disk(self):
+        victim = self.members[2]
+        victim.kill()
+        shutil.rmtree(victim.directory)
+        self.wait_until(
+            lambda: self.home.cli("ring", "readmit", victim.name, "--accept-loss").returncode == 0,
+            "the node is readmitted")
+        victim.start(join=self.home)
+        self.assert_done(self.home.cli("ring", "wait", "--for", "60s"))
+        self.wait_until(lambda: self.home.cli("seconds", "--from", self.first).returncode == 0,
+                        "lists are complete")
+
+    def count_lost(self, bucket, events=EVENTS):
+        lost = events - len(self.numbers(self.home, bucket))
+        self.assertTrue(0 < lost < events, lost)
+        return lost
+
+
+class RefillTest(RefillCase):
+    def test_each_copy_puts_back_what_was_lost_and_names_the_rest(self):
+        self.begin("saved", "copied", "followed", "loaded", "behind")
+        for bucket in ("saved", "copied", "loaded", "behind"):
+            self.do(self.home, bucket, "load", self.file)
+        self.do(self.far, "followed", "load", self.file)
+        self.copy(self.home, self.far, "copied")
+        log = self.serve(self.far, self.home, "followed")
+        self.wait_until(lambda: self.numbers(self.home, "followed") == ALL, "the first copy")
+        self.save()
+        self.do(self.home, "behind", "load", self.write("unsaved", range(EVENTS, 2 * EVENTS)))
+        self.lose_disk()
+
+        lost = self.count_lost("saved")
+        said = self.do(self.home, "saved", "restore", self.backup)
+        self.assertIn(f"restored {lost} events", said)
+        self.assertIn(f"already has {EVENTS - lost} events", said)
+        self.assertIn("lists no lost chunk", said)
+        self.assertIn(CLOSE.format("saved"), said)
+        self.assertEqual(self.numbers(self.home, "saved"), ALL)
+        self.assertIn("restored 0 events", self.do(self.home, "saved", "restore", self.backup))
+        self.do(self.home, "saved", "bucket", "close-loss", "saved")
+        self.assertNotIn("loss", self.do(self.home, "saved", "restore", self.backup))
+
+        said = self.do(self.home, "behind", "restore", self.backup)
+        self.assertEqual(self.numbers(self.home, "behind")[:EVENTS], ALL)
+        lacking = re.search(r"bucket behind still lacks \d+ events", said)
+        self.assertTrue(lacking, said)
+        self.assertIn(lacking[0], self.do(self.home, "behind", "bucket", "close-loss", "behind",
+                                          code=1))
+
+        lost = self.count_lost("copied")
+        said = self.copy(self.far, self.home, "copied")
+        self.assertIn(f"copied {lost} events", said)
+        self.assertIn(CLOSE.format("copied"), said)
+        self.assertEqual(self.numbers(self.home, "copied"), ALL)
+
+        lost = self.count_lost("loaded")
+        said = self.do(self.home, "loaded", "load", self.file)
+        self.assertIn(f"{EVENTS - lost} of them were stored before", said)
+        self.assertIn(CLOSE.format("loaded"), said)
+        self.assertEqual(self.numbers(self.home, "loaded"), ALL)
+        self.assertIn("restored 0 events", self.do(self.home, "loaded", "restore", self.backup))
+
+        self.wait_until(lambda: CLOSE.format("followed") in log(), "the service has refilled")
+        self.assertEqual(self.numbers(self.home, "followed"), ALL)
+
+    def test_no_refill_brings_back_what_was_deleted_during_the_loss(self):
+        self.begin("saved", "copied", "emptied", "erased", "stale")
+        for bucket in ("saved", "copied", "emptied", "erased", "stale"):
+            self.do(self.home, bucket, "load", self.file)
+        self.copy(self.home, self.far, "copied")
+        self.erase("erased")
+        self.save()
+        self.erase("stale")
+        self.lose_disk()
+
+        self.erase("saved")
+        self.assertIn("refill bucket stale from another copy", self.save(code=3))
+        self.assertIn("the copy has missed that deletion",
+                      self.do(self.home, "saved", "restore", self.backup))
+        self.assertEqual(self.numbers(self.home, "saved"), NOT_ERASED)
+        self.assertIn("restored 0 events", self.do(self.home, "saved", "restore", self.backup))
+        self.save("--bucket", "saved")
+        self.do(self.home, "saved", "restore", self.backup, "--into", "again")
+        self.assertEqual(self.numbers(self.home, "again"), NOT_ERASED)
+
+        self.erase("copied")
+        self.copy(self.far, self.home, "copied")
+        self.assertEqual(self.numbers(self.home, "copied"), NOT_ERASED)
+        self.copy(self.home, self.far, "copied")
+        self.assertEqual(self.numbers(self.far, "copied"), NOT_ERASED)
+
+        half = self.first + SECONDS // 2
+        self.do(self.home, "emptied", "delete", "--from", half, "--to", "now", "--yes")
+        self.do(self.home, "emptied", "restore", self.backup)
+        self.assertEqual(self.numbers(self.home, "emptied"), ALL[:EVENTS // 2])
+
+        # The lost chunks are remainders of a deletion that the backup has.
+        self.count_lost("erased", len(NOT_ERASED))
+        self.do(self.home, "erased", "restore", self.backup)
+        self.assertEqual(self.numbers(self.home, "erased"), NOT_ERASED)
+
+        # The backup has only the chunks from before the deletion. Its runs since have kept them.
+        said = self.do(self.home, "stale", "restore", self.backup, code=3)
+        self.assertIn("restore with --as-of now, and repeat the deletion", said)
+        self.assertLess(set(self.numbers(self.home, "stale")), set(NOT_ERASED))
+        self.do(self.home, "stale", "restore", self.backup, "--as-of", "now", "--yes")
+        self.erase("stale")
+        self.assertEqual(self.numbers(self.home, "stale"), NOT_ERASED)
+
+    def test_chunks_that_cannot_get_their_bytes_again_return_once(self):
+        buckets = ("kept", "loaded", "saved", "copied", "closed-loaded", "closed-saved")
+        self.begin(*buckets)
+        words = [self.random.randbytes(12).hex() for _ in range(40)]
+        many = list(range(EVENTS * 4))
+        padded = self.write("padded", many, lambda n: " ".join(self.random.sample(words, 20)))
+        for bucket in buckets:
+            self.assertNotIn('"dictionaries":0',
+                             self.do(self.home, bucket, "--format", "json", "load", padded))
+        self.copy(self.home, self.far, "copied")
+        self.save()
+        self.lose_disk()
+        for bucket in buckets:
+            with self.subTest(bucket):
+                self.count_lost(bucket, len(many))
+                if bucket != "kept":
+                    self.do(self.home, bucket, "dictionary", "remove", "--recompress", "--force")
+                if "closed" in bucket:
+                    self.do(self.home, bucket, "bucket", "close-loss", bucket, "--yes")
+                if "saved" in bucket:
+                    self.do(self.home, bucket, "restore", self.backup)
+                elif bucket == "copied":
+                    self.copy(self.far, self.home, bucket)
+                else:
+                    self.assertIn("put back", self.do(self.home, bucket, "load", padded))
+                self.assertEqual(self.numbers(self.home, bucket), many)
+                self.assertIn("restored 0 events",
+                              self.do(self.home, bucket, "restore", self.backup))
+                self.assertEqual(self.numbers(self.home, bucket), many)
+
+    def test_a_copy_passes_what_its_source_has_lost_and_gets_it_later(self):
+        self.begin("shop")
+        self.do(self.home, "shop", "load", self.file)
+        self.save()
+        self.copy(self.home, self.far, "shop")
+        more = self.write("more", range(EVENTS, 2 * EVENTS))
+        self.do(self.home, "shop", "load", more)
+        self.lose_disk()
+        expected = sorted({*ALL, *self.numbers(self.home, "shop")})
+
+        def saved(name):
+            self.do(self.far, "shop", "restore", self.backup, "--into", name)
+            return self.numbers(self.far, name)
+
+        self.assertIn("bucket close-loss shop", self.save("--max-lag", "1h", code=3))
+        status = self.do(self.home, "shop", "backup", "status", self.backup)
+        self.assertRegex(status, r"service: ok(?s:.*)this backup has passed a loss: events of shop")
+        self.assertEqual(saved("first"), expected)
+
+        self.assertIn("that the source has lost", self.copy(self.home, self.far, "shop", code=3))
+        self.serve(self.home, self.far, "shop")
+        self.wait_until(lambda: re.search(r" ok (?s:.*)this replication has passed a loss",
+                                          self.far.cli("replicate", "status").stdout.decode()),
+                        "the replication is ok, and names the loss")
+        self.assertEqual(self.numbers(self.far, "shop"), expected)
+
+        everything = list(range(2 * EVENTS))
+        self.do(self.home, "shop", "load", more)
+        self.wait_until(lambda: self.numbers(self.far, "shop") == everything, "the chunks arrive")
+        self.save()
+        self.assertEqual(saved("second"), everything)
+
+
+class OneNodeTest(RefillCase):
+    def test_a_restore_replaces_a_damaged_chunk(self):
+        home = self.home = self.make_cluster(1)[0]
+        self.first = int(time.time()) - 900
+        self.backup = os.path.join(self.root, "backup")
+        self.do(home, "events", "load", self.write("events", ALL))
+        self.save()
+        manifest = self.do(home, "events", "get", f"{self.first}-1")
+        value = home.node.output("get", re.search(r"\d+:1:[\w:]+", manifest)[0])
+        home.stop()
+        for path in pathlib.Path(home.directory).glob("segments/*.seg"):
+            path.write_bytes(path.read_bytes().replace(value, value[::-1]))
+        home.start()
+        self.assertEqual(self.count_lost("events"), USERS)
+        self.assertIn(f"restored {USERS} events", self.do(home, "events", "restore", self.backup))
+        self.assertEqual(self.numbers(home, "events"), ALL)
+
+    def test_a_copy_says_that_early_removal_has_overtaken_it(self):
+        home = self.home = self.make_cluster(1)[0]
+        far = self.make_member("far").start()
+        self.first = int(time.time()) - 3600
+        self.backup = os.path.join(self.root, "backup")
+        disk = shutil.disk_usage(self.root)
+        if disk.free > 0.88 * disk.total:
+            self.skipTest("the disk is too empty for watermark_free_percent")
+        self.save()
+        large = self.write("large", ALL, lambda n: self.random.randbytes(15_000).hex())
+        self.do(home, "events", "load", large)
+        home.stop()
+        home.config += "watermark_free_percent = 90\n"
+        home.start()
+        self.wait_until(lambda: len(self.numbers(home, "events")) < EVENTS, "events are removed")
+        removed = r"has passed a loss: events of events before \S+ may be missing: they were"
+        self.assertRegex(self.save(), removed)
+        self.assertRegex(self.copy(home, far, "events"), removed)
+
+
+if __name__ == "__main__":
+    cluster.main()
