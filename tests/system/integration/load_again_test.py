@@ -73,6 +73,24 @@ class LoadAgainTest(support.NodeTest):
         self.assertEqual(len(numbers), self.written)
         self.assertEqual(numbers.total(), self.written)
 
+    def test_ctrl_c_among_stored_lines_stores_none_of_them_again(self):
+        node = self.start(config=None)
+        self.write(100_000)
+        self.load(node)
+        loading = self.begin_load(node)
+
+        def has_read_some():
+            if loading.poll() is not None:
+                return True
+            with open(f"/proc/{loading.pid}/io", encoding="ascii") as counters:
+                return int(counters.readline().split()[1]) > 2 << 20
+
+        while not has_read_some():
+            time.sleep(0.001)
+        loading.send_signal(signal.SIGINT)
+        loading.wait(support.CLI_SECONDS)
+        self.assert_each_once(node)
+
     def test_interrupted_repeated_and_grown(self):
         node = self.start(config=None)
         self.write(EVENTS)

@@ -351,10 +351,12 @@ class LoadRun {
     Status loaded = Load(reader, rules_, sinks, &counts_);
     reader_ = nullptr;
     for (const std::string& warning : reader->Warnings()) Report(name, warning, &warnings_);
-    if (archive_ && writer_status_.ok()) writer_status_ = archive_->Flush();
+    // Ctrl-C can stop a file inside a stored chunk, whose first lines are then still buffered.
+    const bool flushes = loaded.ok() || !stop_->IsRaised() || input.size_bytes() == 0;
+    if (archive_ && flushes && writer_status_.ok()) writer_status_ = archive_->Flush();
     archive_records_ += reader->records();
     for (auto& [cell, before] : befores_) {
-      if (writer_status_.ok()) writer_status_ = before.Flush();
+      if (flushes && writer_status_.ok()) writer_status_ = before.Flush();
       stored_before_ += before.events();
     }
     if (loaded.ok()) loaded = writer_status_;
