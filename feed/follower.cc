@@ -91,13 +91,8 @@ std::string Follower::NoteMissedSeconds() {
   const std::uint64_t now = store_->NowSeconds();
   if (backlog.undelivered) missed_.Observe(Epoch(*backlog.undelivered), edges.ttl_seconds, now);
   // A loss can take whole seconds, which then are not pending.
-  const EpochRange ahead = EpochsFrom(
-      std::min({backlog.undelivered.value_or(now), backlog.position.value_or(now), now}), now + 1);
-  for (const BucketLoss& loss : edges.LossesIn(ahead)) {
-    lost_.Add({.first = std::max(loss.seconds.first, ahead.first),
-               .limit = std::min(loss.seconds.limit, ahead.limit)},
-              now);
-  }
+  const Epoch oldest(std::min(backlog.undelivered.value_or(now), backlog.position.value_or(now)));
+  lost_.ObserveLosses(oldest, edges, now);
   const std::optional<EpochRange> lost = lost_.Recent(now);
   return lost ? DescribePassedLoss(spec_.name, spec_.bucket, edges, *lost) : "";
 }

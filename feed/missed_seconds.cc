@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -19,6 +20,17 @@ constexpr std::uint64_t kLongestReportPause = 3600;
 
 void MissedSeconds::Observe(Epoch oldest, std::uint64_t ttl_seconds, std::uint64_t now) {
   Add({.first = oldest, .limit = EdgesOf({.ttl_seconds = ttl_seconds}, now).shown}, now);
+}
+
+void MissedSeconds::ObserveLosses(Epoch oldest, const BucketEdges& edges, std::uint64_t now) {
+  const EpochRange ahead{.first = oldest, .limit = Epoch(now + 1)};
+  std::vector<BucketLoss> losses = edges.LossesIn(ahead);
+  std::ranges::sort(losses, {}, [](const BucketLoss& loss) { return loss.seconds.first; });
+  for (const BucketLoss& loss : losses) {
+    Add({.first = std::max(loss.seconds.first, ahead.first),
+         .limit = std::min(loss.seconds.limit, ahead.limit)},
+        now);
+  }
 }
 
 void MissedSeconds::Add(EpochRange range, std::uint64_t now) {

@@ -22,6 +22,8 @@ class MissedSeconds {
   // `oldest` is the first second that the follower has yet to handle. If the bucket no longer shows
   // it, the seconds from there to the first one shown are missed.
   void Observe(Epoch oldest, std::uint64_t ttl_seconds, std::uint64_t now);
+  // The same for the seconds from `oldest` on that lie in a loss of the bucket.
+  void ObserveLosses(Epoch oldest, const BucketEdges& edges, std::uint64_t now);
   // Counts `range` as missed. Seconds before the end of an earlier miss are not counted again.
   void Add(EpochRange range, std::uint64_t now);
 

@@ -233,6 +233,13 @@ void Tail::CheckTtl(std::string_view bucket, std::uint64_t ttl_seconds, Epoch se
   }
 }
 
+void Tail::CheckLosses(std::string_view bucket, const BucketEdges& edges, Epoch second) {
+  lost_.ObserveLosses(OldestUnread().value_or(window_first_), edges, second.value());
+  const std::optional<EpochRange> lost = lost_.TakeReport(second.value());
+  std::string notice = lost ? DescribePassedLoss("this tail", bucket, edges, *lost) : "";
+  if (!notice.empty()) notices_.push_back(std::move(notice));
+}
+
 void Tail::AddChanges(const BucketChanges& changes) {
   cursor_ = changes.cursor;
   for (const auto& [epoch, hashes] : changes.added) {

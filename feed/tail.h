@@ -111,6 +111,8 @@ class Tail {
   std::optional<Epoch> OldestUnread() const;
   // Call it before HandleChanges. Gives a notice if that second has left the ttl of `bucket`.
   void CheckTtl(std::string_view bucket, std::uint64_t ttl_seconds, Epoch second);
+  // The same for the losses of the bucket that the tail has yet to read through.
+  void CheckLosses(std::string_view bucket, const BucketEdges& edges, Epoch second);
 
   // Whether the tail has listed all chunks that were already stored when it started.
   bool has_caught_up() const { return has_caught_up_; }
@@ -174,6 +176,7 @@ class Tail {
   std::size_t named_count_ = 0;
   Hashes unread_;  // of HandleRemoved
   MissedSeconds missed_;
+  MissedSeconds lost_;
   std::vector<std::string> notices_;
 };
 

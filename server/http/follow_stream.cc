@@ -9,6 +9,7 @@
 #include "base/text/json_writer.h"
 #include "feed/change_cursor.h"
 #include "net/http/loop_poster.h"
+#include "ring/state/bucket_ttl.h"
 
 namespace carillon {
 namespace {
@@ -134,6 +135,7 @@ void FollowStream::Take(const Answer& answer) {
     const SharedState state = context_.core->node()->state();
     if (const BucketProperties* bucket = state->FindBucket(name)) {
       tail_.CheckTtl(name, bucket->ttl_seconds, second);
+      tail_.CheckLosses(name, EdgesOf(*state, name, second.value()), second);
     }
     tail_.HandleChanges(ChangesOfBucket(*changes, name), context_.clock->Now(), second);
     if (!sent_at_ && request_.with_cursors) {

@@ -125,6 +125,8 @@ class LostDiskTest(cluster.ClusterTest):
             value, said = self.sql(columns)
             self.assertEqual(value, right)
             self.assertIn(WARNING, said)
+        tail = self.cli("tail", "--from", self.first, "--for", 3)
+        self.assertIn(b"this tail has passed a loss", tail.stderr)
         status = self.assert_done(self.node.cli("ring", "status")).stdout
         self.assertIn(b"carillon bucket close-loss one", status)
         self.assertNotIn(b"all is well", status)

@@ -131,14 +131,17 @@ class TailPrinter {
     return OkStatus();
   }
 
-  // Asks for the ttl only while the tail is behind.
+  // Asks for the ttl and the losses only at the start, and while the tail is behind.
   Status CheckTtl(Epoch second) {
-    const bool is_behind = tail_.OldestUnread().value_or(second).value() + 1 < second.value();
+    const bool is_behind = tail_.OldestUnread().value_or(Epoch()).value() + 1 < second.value();
     std::uint64_t ttl_seconds = 0;
     if (is_behind) {
       const StatusOr<NamedBucket> bucket = session_->FindBucket();
       if (IsRetryable(bucket.status())) return bucket.status();
-      if (bucket.ok()) ttl_seconds = bucket->properties.ttl_seconds;
+      if (bucket.ok()) {
+        ttl_seconds = bucket->properties.ttl_seconds;
+        tail_.CheckLosses(bucket->name, bucket->EdgesOrUnknown(second.value()), second);
+      }
     }
     tail_.CheckTtl(session_->options.bucket, ttl_seconds, second);
     return OkStatus();
