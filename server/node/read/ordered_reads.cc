@@ -6,6 +6,7 @@
 #include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
 #include "base/model/system_buckets.h"
+#include "base/reason.h"
 #include "ring/state/bucket_ttl.h"
 #include "server/node/protocol/candidates.h"
 #include "server/node/protocol/request_checks.h"
@@ -114,13 +115,14 @@ void OrderedReads::HandleMissing(Slot* slot, Outbox* out) {
   const ChunkKey& key = slot->place.key;
   const BucketEdges edges =
       EdgesOf(RecordedTtlPast(*scene.state, slot->bucket), scene.now_seconds());
+  slot->is_in_loss = edges.HasOpenLossAt(key.epoch);
   const bool is_stored_badly = !slot->damage.ok() || !slot->mismatch.ok();
   const bool may_be_lost =
       slot->doubt.ok() && slot->expired == 0 && (slot->kind != Kind::kNamed || is_stored_badly);
   if (may_be_lost && edges.ExcusesMissingChunkAt(key.epoch)) {
     // Early removal and expiry leave no bad bytes behind.
     if (!is_stored_badly || key.epoch >= edges.disputed) return GiveUp(slot, true);
-  } else if (may_be_lost && !edges.HasOpenLossAt(key.epoch) && key.epoch >= edges.ShownFor(1) &&
+  } else if (may_be_lost && !slot->is_in_loss && key.epoch >= edges.ShownFor(1) &&
              !IsSystemBucket(slot->bucket, *bucket)) {
     out->Do(SuspectLoss{.bucket = slot->bucket, .second = key.epoch});
   }
@@ -129,8 +131,8 @@ void OrderedReads::HandleMissing(Slot* slot, Outbox* out) {
     return GiveUp(slot, slot->expired > 0 && slot->expired + bucket->AcksWanted() > bucket->n_val);
   }
   if (slot->expired > 0) return GiveUp(slot, true);
-  if (slot->kind == Kind::kNamed && !edges.HasOpenLossAt(key.epoch)) return GiveUp(slot, false);
-  if (slot->kind != Kind::kNamed && edges.HasOpenLossAt(key.epoch)) {
+  if (slot->kind == Kind::kNamed && !slot->is_in_loss) return GiveUp(slot, false);
+  if (slot->kind != Kind::kNamed && slot->is_in_loss) {
     return GiveUp(slot, key.epoch < edges.ShownFor(1));
   }
   if (key.epoch < edges.ShownFor(1)) return GiveUp(slot, true);
@@ -192,6 +194,10 @@ void OrderedReads::GiveUp(Slot* slot, bool has_expired) {
   } else {
     slot->item.status =
         NotFound("no chunk {} in bucket {}", ToString(slot->place.key), slot->bucket);
+  }
+  // `ring status` names the loss and its remedy. To read there is no failure of this node.
+  if (slot->is_in_loss && slot->item.status.code() == StatusCode::kDataLoss) {
+    slot->item.status = WithReason(slot->item.status, ErrorReason::kClientsFault);
   }
 }
 

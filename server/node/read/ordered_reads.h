@@ -85,6 +85,7 @@ class OrderedReads {
     std::size_t expected_bytes = 0;
     bool ready = false;
     bool removed = false;
+    bool is_in_loss = false;  // an open one; set when no candidate has returned the chunk
     Kind kind = Kind::kNamed;
     std::string bucket;
     ChunkPlace place;
