@@ -28,6 +28,7 @@ void GroupSink::Unload(const Status& why) {
   knows_open_windows_ = false;
   postponed_ = {};
   ranges_done_.clear();
+  gathers_from_ = 0;
   late_files_ = {};
   retries_ = {};
   // After a failed write this node is likely to go on, and its members with it.
@@ -292,25 +293,21 @@ void GroupSink::FillStatus(v1::GroupStatus* status) const {
   status->set_bucket(group_.bucket);
   status->set_loss(loss_);
   status->set_position(end_ == Group::kNever ? 0 : end_);
-  const Instant now = store_->clock().Now();
   std::uint64_t bytes = 0;
   for (const auto& [start, held] : windows_) {
     if (!held.window.HasOpen(group_)) continue;
     if (status->oldest_open() == 0) status->set_oldest_open(start);
     for (const GroupBatch& batch : held.window.batches()) {
-      if (batch.done) continue;
-      bytes += batch.bytes;
-      if (!batch.postponed && held.window.IsReady(batch) &&
-          leases_.IsFree(held.window.IdOf(group_, batch), now)) {
-        status->set_waiting(status->waiting() + 1);
-      }
+      if (!batch.done) bytes += batch.bytes;
     }
   }
+  status->set_waiting(static_cast<std::uint32_t>(FreeBatches()));
   // A consumer must not pause between a probe and the batch that passes it.
   if (status->waiting() == 0 && retries_.IsProbing()) status->set_waiting(1);
   status->set_open(static_cast<std::uint32_t>(OpenBatches()));
   status->set_open_bytes(bytes);
   bool has_error = !trouble_.empty();
+  const Instant now = store_->clock().Now();
   for (const BatchLeases::MemberWork& one : leases_.Members(now)) {
     v1::GroupMember* const member = status->add_members();
     member->set_name(one.member);

@@ -164,6 +164,39 @@ bool GroupSink::IsFull() const {
   return open >= kMaxOpen + std::min(postponed, kMaxPostponedBatches);
 }
 
+std::size_t GroupSink::FreeBatches() const {
+  const Instant now = store_->clock().Now();
+  std::size_t free = 0;
+  for (const auto& [start, held] : windows_) {
+    const auto is_free = [&, &window = held.window](const GroupBatch& batch) {
+      return !batch.postponed && window.IsReady(batch) &&
+             leases_.IsFree(window.IdOf(group_, batch), now);
+    };
+    const auto count = std::ranges::count_if(held.window.batches(), is_free);
+    if (count > 0 && !IsInDoubt(start)) free += static_cast<std::size_t>(count);
+  }
+  return free;
+}
+
+// One batch is kept ready, so that a consumer need not wait until it is stored.
+bool GroupSink::LacksBatches() {
+  std::size_t wanted = 0;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const GroupCall& call : calls_) wanted += call.request.max_batches();
+  }
+  for (const Waiting& one : waiting_) wanted += one.call.request.max_batches();
+  return group_.files || FreeBatches() < std::max<std::size_t>(wanted, 1);
+}
+
+// A batch ends with its window, so nothing gathers for longer.
+void GroupSink::DecideWhatGathers(std::uint64_t limit) {
+  const bool lacks_batches = LacksBatches();
+  const std::uint64_t from = lacks_batches ? limit : group_.WindowOf(limit);
+  if (lacks_batches || from > gathers_from_) gathers_late_ = false;
+  gathers_from_ = std::clamp(gathers_from_, from, limit);
+}
+
 bool GroupSink::HasOpenIn(const EpochRange& range) const {
   return std::any_of(windows_.lower_bound(group_.WindowOf(range.first.value())),
                      windows_.lower_bound(std::max(range.first, range.limit).value()),
@@ -212,8 +245,10 @@ StatusOr<Duration> GroupSink::Follow(const Turn& turn) {
   trouble_ = more.ok() ? "" : Message(more.status());
   const std::size_t open = OpenBatches();
   const bool was_full = IsFull();
+  const std::size_t free = FreeBatches();
   ASSIGN_OR_RETURN(const Duration answer_after, Serve());
   Evict();
+  if (more.ok() && FreeBatches() < free) return Duration(0);  // what has gathered may be wanted
   if (more.ok() && OpenBatches() < open) return Duration(0);  // there is room, or a range is done
   if (more.ok() && was_full && !IsFull()) return Duration(0);
   return std::min(more.value_or(kCompareAgainAfter), answer_after);
@@ -229,6 +264,7 @@ StatusOr<Duration> GroupSink::MakeBatches(const Turn& turn) {
   const Instant until = store_->clock().Now() + kTimeSlice;
   late_files_.Resume(store_->clock().Now(), turn.pending);
   turn.pending->Erase(EpochsFrom(0, group_.since));  // a resumed window may begin before that
+  DecideWhatGathers(limit);
   while (true) {
     ASSIGN_OR_RETURN(const Duration of_postponed, CompareNextPostponed());
     ASSIGN_OR_RETURN(const Duration of_changes, group_.files
@@ -237,6 +273,7 @@ StatusOr<Duration> GroupSink::MakeBatches(const Turn& turn) {
     ASSIGN_OR_RETURN(const Duration of_ranges, CompareNextRange());
     Evict();
     const Duration next = std::min({of_postponed, of_changes, of_ranges});
+    if (next > Duration(0) && !group_.files && !IsFull()) gathers_late_ = true;
     if (next > Duration(0) || store_->clock().Now() >= until) {
       return std::min(next, late_files_.UntilDue(store_->clock().Now()));
     }
@@ -264,10 +301,26 @@ Status GroupSink::FindDeletions(EpochSet* pending) {
   return OkStatus();
 }
 
+Duration GroupSink::UntilNextWindow() const {
+  const std::uint64_t end = group_.WindowOf(gathers_from_) + group_.window;
+  return UntilSecond(end + kDeliveryDelay, store_->clock());
+}
+
+// Extends `range` by the `changed` seconds of its last window before `until`. Otherwise each second
+// without a change would end a batch.
+EpochRange GroupSink::WithRestOfWindow(EpochRange range, const EpochSet& changed,
+                                       std::uint64_t until) const {
+  const std::uint64_t end = group_.WindowOf(range.limit.value() - 1) + group_.window;
+  const auto last = changed.LastIn(EpochsFrom(range.first.value(), std::min(end, until)));
+  if (last && !group_.files) range.limit = std::max(range.limit, last->limit);
+  return range;
+}
+
 StatusOr<Duration> GroupSink::CompareNextPostponed() {
   const std::optional<EpochRange> next = postponed_.FirstIn(kEveryEpoch);
   if (!next || IsFull()) return kNoTurn;
-  ASSIGN_OR_RETURN(const Epoch reached, Compare(*next));
+  if (gathers_late_) return UntilNextWindow();
+  ASSIGN_OR_RETURN(const Epoch reached, Compare(WithRestOfWindow(*next, postponed_, kMaxEpoch)));
   postponed_.Erase({.first = next->first, .limit = reached});
   return Duration(0);
 }
@@ -276,10 +329,17 @@ StatusOr<Duration> GroupSink::CompareNextPostponed() {
 StatusOr<Duration> GroupSink::CompareNextSeconds(EpochSet* pending, std::uint64_t limit) {
   std::optional<EpochRange> next = pending->FirstIn(EpochsFrom(end_, limit));
   end_ = std::max(end_, next ? next->first.value() : limit);
-  if (!next) next = pending->FirstIn(EpochsFrom(0, std::min(end_, limit)));
+  const bool has_new = next.has_value();
+  std::uint64_t until = gathers_from_;
+  next = pending->FirstIn(EpochsFrom(end_, until));
+  if (!next) {
+    until = std::min(end_, limit);
+    next = pending->FirstIn(EpochsFrom(0, until));
+    if (next && gathers_late_) return UntilNextWindow();
+  }
   if (IsFull()) return kNoTurn;
-  if (!next) return UntilDue(*pending, store_->clock());
-  ASSIGN_OR_RETURN(const Epoch reached, Compare(*next));
+  if (!next) return has_new ? UntilNextWindow() : UntilDue(*pending, store_->clock());
+  ASSIGN_OR_RETURN(const Epoch reached, Compare(WithRestOfWindow(*next, *pending, until)));
   pending->Erase({.first = next->first, .limit = reached});
   end_ = std::max(end_, reached.value());
   return Duration(0);

@@ -27,6 +27,9 @@ struct GroupCall {
 // consumers. A batch is recorded in kGroupsBucket before its delivery. When a consumer finishes a
 // batch, that is recorded too before the node acknowledges it.
 //
+// While enough batches wait for consumers, the chunks of the current window and late chunks gather
+// until the window ends. So the batches of a slow consumer grow.
+//
 // No batch is made from a partial list. The group then waits, and reports that as its error.
 //
 // Memory: the state of the time windows that have unfinished batches, and of the newest windows.
@@ -86,6 +89,12 @@ class GroupSink final : public Sink {
   std::size_t OpenBatches() const;
   bool IsInDoubt(std::uint64_t window) const;
   bool IsFull() const;
+  // The batches that a consumer can take and that are not postponed.
+  std::size_t FreeBatches() const;
+  bool LacksBatches();
+  void DecideWhatGathers(std::uint64_t limit);
+  Duration UntilNextWindow() const;
+  EpochRange WithRestOfWindow(EpochRange range, const EpochSet& changed, std::uint64_t until) const;
   bool HasOpenIn(const EpochRange& range) const;
   Status FindDeletions(EpochSet* pending);
   // These make batches of the chunks that are in no batch yet. One call handles only some of those
@@ -128,7 +137,9 @@ class GroupSink final : public Sink {
   bool knows_open_windows_ = false;
   EpochSet postponed_;  // changed seconds of open windows, without a new deletion
   std::map<ChunkKey, Epoch> ranges_done_;  // how far they were compared
-  std::uint64_t end_ = 0;  // chunks that are added to seconds before this one are late
+  std::uint64_t end_ = 0;           // chunks that are added to seconds before this one are late
+  std::uint64_t gathers_from_ = 0;  // new seconds from this one on get no batch yet
+  bool gathers_late_ = false;       // nor do changes of seconds before end_
   LateFiles late_files_;
   BatchLeases leases_;
   BatchRetries retries_;

@@ -174,6 +174,76 @@ TEST_F(GroupSinkTest, ALateEventWaitsForRoomAndKeepsItsHourOpen) {
   EXPECT_THAT(ChunksOf(Take(1)), testing::ElementsAre(ToString(late)));
 }
 
+// A logger adds a chunk every `step` seconds, and a program needs 3 s for a batch.
+class SlowGroupTest : public GroupSinkTest {
+ protected:
+  SlowGroupTest() {
+    store_.now_seconds = kFirst + 600;
+    Start(/*files=*/false);
+  }
+  void Pass(std::uint64_t seconds, std::uint64_t step, bool with_late = false) {
+    for (std::uint64_t i = 0; i < seconds; ++i) {
+      const std::uint64_t now = ++store_.now_seconds;
+      if (now % step == 0) added_[ToString(Add(now, now))] = now;
+      if (with_late) added_[ToString(Add(kFirst + now * 7 % 60, now))] = now;
+      Take(0);
+    }
+  }
+  // Takes and finishes one batch. Returns the longest time that one of its chunks has waited.
+  std::uint64_t Consume(std::uint64_t step, bool with_late = false) {
+    const v1::TakeBatchesResponse taken = Take(1);
+    std::uint64_t waited = 0;
+    for (const std::string& key : ChunksOf(taken)) {
+      waited = std::max(waited, store_.now_seconds - added_.at(key));
+      added_.erase(key);
+    }
+    Pass(3, step, with_late);
+    Take(0, v1::READING_EVENTS, taken);
+    return waited;
+  }
+  std::uint64_t OldestAge() const {
+    std::uint64_t age = 0;
+    for (const auto& [key, at] : added_) age = std::max(age, store_.now_seconds - at);
+    return age;
+  }
+
+  std::map<std::string, std::uint64_t> added_;  // when, for each chunk that is not delivered
+};
+
+TEST_F(SlowGroupTest, BatchesGrowWithTheBacklog) {
+  for (const std::uint64_t step : {1U, 2U}) {
+    for (int i = 0; i < 60; ++i) EXPECT_LE(Consume(step), 15U);
+    EXPECT_LE(OldestAge(), 15U);
+  }
+}
+
+TEST_F(SlowGroupTest, ScatteredLateEventsShareBatches) {
+  for (int i = 0; i < 100; ++i) EXPECT_LE(Consume(1, /*with_late=*/true), 25U);
+  EXPECT_LE(OldestAge(), 25U);
+}
+
+TEST_F(SlowGroupTest, AfterAPauseThereIsABatchForEachWindow) {
+  Pass(200, 1);
+  EXPECT_EQ(Take(0).status().open(), 4);
+  for (int i = 0; i < 8; ++i) Consume(1);
+  EXPECT_LE(OldestAge(), 15U);
+}
+
+TEST_F(SlowGroupTest, ARequestForMoreBatchesGetsWhatHasGathered) {
+  Pass(20, 1);
+  EXPECT_EQ(ChunksOf(Take(10)).size(), 20 - 1 - kDeliveryDelay);
+}
+
+TEST_F(SlowGroupTest, ARetryHasTheSameChunksHoweverManyHaveGathered) {
+  Pass(5, 1);
+  const v1::TakeBatchesResponse first = Take(1);
+  Pass(35, 1);
+  const v1::TakeBatchesResponse again = Take(1);
+  ASSERT_EQ(again.batches_size(), 1);
+  EXPECT_EQ(again.batches(0).id(), first.batches(0).id());
+  EXPECT_EQ(ChunksOf(again), ChunksOf(first));
+}
+
 // Each window has one batch, and is known by its index.
 class FailingGroupTest : public GroupSinkTest {
  protected:
