@@ -153,6 +153,7 @@ class Collector {
     options.store = store_.get();
     options.max_waiting_bytes = sizing_.waiting_bytes;
     options.dictionaries = dictionaries_;
+    options.is_shared = [this] { return tenants_->Current()->table->size() > 1; };
     ASSIGN_OR_RETURN(pipeline_, Pipeline::Open(std::move(options)));
     RETURN_IF_ERROR(StartTenants());
     numbers_ = std::make_unique<PipelineNumbers>(pipeline_.get(), &metrics_);
@@ -393,7 +394,7 @@ class Collector {
   ClusterProblems EventProblems() const {
     const Status write_error = WriteError(pipeline_->stats());
     ClusterProblems problems = ProblemsOfIntake(metrics_.LastingFailures(), write_error);
-    if (auto problem = backlog_.Current()) problems.push_back(*std::move(problem));
+    for (ClusterProblem& problem : backlog_.Current()) problems.push_back(std::move(problem));
     return problems;
   }
 

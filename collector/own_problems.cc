@@ -1,5 +1,6 @@
 #include "collector/own_problems.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
 #include <utility>
@@ -27,6 +28,23 @@ ClusterProblem ProblemOfSpool(const PipelineStats& spool) {
           .next = lacks_room ? "add space, or raise the quota or limit that the message names"
                              : "fix the nodes' problems, if any; else check the bandwidth, the "
                                "MTU, and the firewalls on its path to each node"};
+}
+
+ClusterProblem ProblemOfCrowding(const std::vector<RefusedTenant>& tenants) {
+  constexpr std::size_t kMaxNamed = 5;
+  std::string names;
+  for (std::size_t i = 0; i < std::min(tenants.size(), kMaxNamed); ++i) {
+    names += fmt::format("{}{} ({})", i == 0 ? "" : ", ", EscapeControls(tenants[i].name),
+                         FormatBytes(tenants[i].held.bytes));
+  }
+  if (tenants.size() > kMaxNamed) names += fmt::format(", and {} more", tenants.size() - kMaxNamed);
+  return {
+      .kind = KnownKind("backlog"),
+      .text = fmt::format("the spool is nearly full, and refuses the {} it: {}",
+                          tenants.size() == 1 ? "tenant that fills" : "tenants that fill", names),
+      .next =
+          "raise the quota of the tenant's bucket, or fix the nodes' problems; else raise "
+          "spool_mib"};
 }
 
 ClusterProblem ProblemOfFiles(std::uint64_t bytes) {
@@ -68,14 +86,18 @@ void BacklogProblem::Sample(const Backlog& backlog, Instant now) {
   const std::lock_guard lock(mutex_);
   spool_.Sample(is_judged ? spool.overdue : 0, now);
   files_.Sample(backlog.over_quota_bytes, now);
-  problem_.reset();
-  if (files_.is_stuck()) problem_ = ProblemOfFiles(backlog.over_quota_bytes);
-  if (spool_.is_stuck()) problem_ = ProblemOfSpool(spool);
+  problems_.clear();
+  if (!spool.crowding.empty()) problems_.push_back(ProblemOfCrowding(spool.crowding));
+  if (spool_.is_stuck()) {
+    problems_.push_back(ProblemOfSpool(spool));
+  } else if (files_.is_stuck()) {
+    problems_.push_back(ProblemOfFiles(backlog.over_quota_bytes));
+  }
 }
 
-std::optional<ClusterProblem> BacklogProblem::Current() const {
+ClusterProblems BacklogProblem::Current() const {
   const std::lock_guard lock(mutex_);
-  return problem_;
+  return problems_;
 }
 
 std::vector<MetricSample> SamplesOfProblems(const ClusterProblems& problems) {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <mutex>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,7 +24,8 @@ std::string WriteErrorText(const Status& error);
 // The requests and connections that keep failing. A `write_error` takes the place of the requests.
 ClusterProblems ProblemsOfIntake(std::vector<LastingFailure> failures, const Status& write_error);
 
-// The problem that a collector or an agent does not pass its events on. Threads: any, at once.
+// The problem that a collector or an agent does not pass its events on, or refuses a tenant whose
+// events fill the spool. Threads: any, at once.
 class BacklogProblem {
  public:
   // A process whose reports have not arrived for so long is named by the cluster as silent. Its
@@ -39,13 +39,13 @@ class BacklogProblem {
   };
   // Call it about once a second.
   void Sample(const Backlog& backlog, Instant now);
-  std::optional<ClusterProblem> Current() const;
+  ClusterProblems Current() const;
 
  private:
   mutable std::mutex mutex_;  // guards what follows
   BacklogWatch spool_;
   BacklogWatch files_;
-  std::optional<ClusterProblem> problem_;
+  ClusterProblems problems_;
 };
 
 // The number of problems of each kind and severity.

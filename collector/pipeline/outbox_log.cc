@@ -9,8 +9,7 @@
 namespace carillon {
 namespace {
 
-// How many old loaded chunks Trim writes again at a time: it does not hold up new ones for long.
-constexpr std::size_t kRewritesAtOnce = 16;
+// Load reads, and Trim writes again, so many chunks at a time: new ones are not held up for long.
 constexpr std::size_t kLoadChunks = 2048;
 // Open removes finished chunks from the parked ones when it has read at least so many marks.
 constexpr std::size_t kMarksAtOnce = 100'000;
@@ -23,6 +22,10 @@ ParkedChunk ParkedOf(OutboxId id, const SpoolPlace& place, const OutboxChunk& ch
 void LogLostChunk(const Status& status) {
   LogWarning("outbox: a chunk is lost because its record in the spool is damaged: {}",
              ToString(status));
+}
+
+Status DecodeStatusOf(const StatusOr<SharedBytes>& record) {
+  return record.ok() ? DecodeOutboxRecord(record->view()).status() : record.status();
 }
 
 }  // namespace
@@ -108,7 +111,7 @@ void OutboxLog::HandleDone(const std::vector<std::uint64_t>& numbers, std::uint6
 
 void OutboxLog::RemoveFinished() {
   std::sort(finished_.begin(), finished_.end());
-  window_.RemoveIf([this](const ParkedChunk& chunk) {
+  window_.RemoveIf([this](const OutboxWindow::Lane&, const ParkedChunk& chunk) {
     if (!std::binary_search(finished_.begin(), finished_.end(), chunk.place.number)) return false;
     --waiting_;
     return true;
@@ -125,8 +128,8 @@ void OutboxLog::CountSegments(OutboxRecovery* recovery) {
   RemoveFinished();
   finished_.shrink_to_fit();
   waiting_ = 0;
-  window_.RemoveIf([this](const ParkedChunk& chunk) {
-    CountWaiting(chunk.place);
+  window_.RemoveIf([this](const OutboxWindow::Lane& lane, const ParkedChunk& chunk) {
+    CountWaiting(lane.tenant, chunk.place);
     return false;
   });
   auto& covered = recovery->covered;
@@ -143,16 +146,23 @@ OutboxLog::Usage* OutboxLog::UsageOf(std::uint64_t number) {
   return &*std::prev(usage);
 }
 
-void OutboxLog::CountWaiting(const SpoolPlace& place) {
+// This and CountGone need mutex_ held, except in Open.
+void OutboxLog::CountWaiting(const std::string& tenant, const SpoolPlace& place) {
   ++UsageOf(place.number)->waiting;
   waiting_bytes_ += place.location.record_bytes;
   ++waiting_;
+  SpoolUse& held = tenants_[tenant];
+  held.bytes += place.location.record_bytes;
+  ++held.chunks;
 }
 
-void OutboxLog::CountGone(const SpoolPlace& place) {
+void OutboxLog::CountGone(const std::string& tenant, const SpoolPlace& place) {
   --UsageOf(place.number)->waiting;
   waiting_bytes_ -= place.location.record_bytes;
   --waiting_;
+  SpoolUse& held = tenants_.at(tenant);
+  held.bytes -= place.location.record_bytes;
+  if (--held.chunks == 0) tenants_.erase(tenant);
 }
 
 // The marks that wait, then `records`; returns the places of the latter.
@@ -196,7 +206,7 @@ StatusOr<std::vector<WaitingChunk>> OutboxLog::Append(std::span<const NewChunk> 
   for (std::size_t i = 0; i < chunks.size(); ++i) {
     const SpoolPlace& place = places[drops + i];
     Usage* usage = UsageOf(place.number);
-    CountWaiting(place);
+    CountWaiting(chunks[i].chunk.tenant, place);
     if (!chunks[i].covered.empty()) {
       usage->last_request = std::max(usage->last_request, chunks[i].covered.back().request);
     }
@@ -222,6 +232,7 @@ LoadedChunks OutboxLog::Load() {
     const std::optional<OutboxWindow::Seated> seated = window_.SeatNext(now);
     if (!seated) break;
     reading_ = seated->chunks;
+    reading_bucket_ = seated->seat.lane().bucket;
     lock.unlock();
     loaded.failure = LoadSeated(*seated, &loaded);
     for (const ParkedChunk& chunk : seated->chunks) bytes += chunk.place.location.record_bytes;
@@ -253,7 +264,7 @@ Status OutboxLog::LoadSeated(const OutboxWindow::Seated& seated, LoadedChunks* l
     }
     if (chunk.status().code() == StatusCode::kDataLoss) {
       LogLostChunk(chunk.status());
-      CountGone(parked.place);
+      CountGone(seated.seat.lane().tenant, parked.place);
       done_.push_back(parked.place.number);
       lost_.push_back(id);
     } else {
@@ -290,7 +301,7 @@ void OutboxLog::Done(OutboxId id) {
   const std::lock_guard lock(mutex_);
   const auto slot = slots_.find(id);
   if (slot == slots_.end()) return;
-  CountGone(slot->second.place);
+  CountGone(slot->second.chunk->tenant, slot->second.place);
   done_.push_back(slot->second.place.number);
   window_.Release(slot->second.seat);
   slots_.erase(slot);
@@ -330,8 +341,8 @@ Status OutboxLog::Rewrite(std::span<const OutboxId> ids, std::optional<std::uint
     Slot& slot = slots_.at(ids[i]);
     Usage* after = UsageOf(places[i].number);
     after->last_request = std::max(after->last_request, UsageOf(slot.place.number)->last_request);
-    CountWaiting(places[i]);
-    CountGone(slot.place);
+    CountWaiting(slot.chunk->tenant, places[i]);
+    CountGone(slot.chunk->tenant, slot.place);
     slot.place = places[i];
     slot.chunk = std::make_shared<const OutboxChunk>(std::move(chunks[i]));
   }
@@ -343,7 +354,8 @@ Status OutboxLog::Flush() {
   return log_->Mark();
 }
 
-Status OutboxLog::Trim(std::uint64_t first_request, bool all) {
+Status OutboxLog::Trim(std::uint64_t first_request, bool all, std::uint64_t free_bytes) {
+  needs_trim_ = false;
   if (all) {
     RETURN_IF_ERROR(Flush());
     RETURN_IF_ERROR(log_->Seal());
@@ -357,37 +369,53 @@ Status OutboxLog::Trim(std::uint64_t first_request, bool all) {
   const Status status = log_->RemoveOldest(count);
   while (usage_.size() > log_->segments().size()) usage_.pop_front();
   RETURN_IF_ERROR(status);
-  return RewriteOldest();
+  return RewriteOldest(free_bytes);
 }
 
-Status OutboxLog::RewriteOldest() {
+// The finished chunks may all be behind the waiting ones. Then no space is freed until all waiting
+// chunks are written again, so in a nearly full spool the steps follow each other without a pause.
+Status OutboxLog::RewriteOldest(std::uint64_t free_bytes) {
   if (usage_.size() < 3 || usage_.front().waiting == 0) return OkStatus();
-  if (log_->bytes() <= kSpareFactor * waiting_bytes_ + 2 * log_->segment_bytes()) return OkStatus();
+  const std::uint64_t finished = log_->bytes() - std::min(log_->bytes(), waiting_bytes_);
+  const std::uint64_t usual = 2 * log_->segment_bytes();
+  const bool lacks_space = finished > std::max(free_bytes, usual);
+  if (!lacks_space && finished <= (kSpareFactor - 1) * waiting_bytes_ + usual) return OkStatus();
   const std::uint64_t last = log_->segments().front().last_number;
-  std::vector<OutboxId> ids;
-  for (const auto& [id, slot] : slots_) {
-    if (ids.size() == kRewritesAtOnce) break;
-    if (slot.place.number <= last) ids.push_back(id);
-  }
-  for (const OutboxId id : ids) {
-    const Status status = Rewrite(std::span(&id, 1), std::nullopt);
-    if (status.code() == StatusCode::kDataLoss) {
-      LogLostChunk(status);
-      ++damaged_;
-      Done(id);
-      continue;
-    }
-    RETURN_IF_ERROR(status);
-  }
-  return RewriteParked(last);
+  RETURN_IF_ERROR(RewriteLoaded(last));
+  RETURN_IF_ERROR(RewriteParked(last));
+  needs_trim_ = lacks_space;
+  return OkStatus();
 }
 
-// Loads one block for as long as it takes to write its chunks again.
+Status OutboxLog::RewriteLoaded(std::uint64_t last_number) {
+  std::vector<OutboxId> ids;
+  std::uint64_t bytes = 0;
+  for (const auto& [id, slot] : slots_) {
+    if (ids.size() == kLoadChunks || bytes >= kLoadBytes) break;
+    if (slot.place.number > last_number) continue;
+    ids.push_back(id);
+    bytes += slot.place.location.record_bytes;
+  }
+  Status status = ids.empty() ? OkStatus() : Rewrite(ids, std::nullopt);
+  if (status.code() != StatusCode::kDataLoss) return status;
+  // The next Trim writes the chunks that are not damaged.
+  for (const OutboxId id : ids) {
+    const Status read = DecodeStatusOf(Read(id));
+    if (read.code() != StatusCode::kDataLoss) continue;
+    LogLostChunk(read);
+    ++damaged_;
+    Done(id);
+  }
+  return OkStatus();
+}
+
+// Loads the old chunks of one block for as long as it takes to write them again.
 Status OutboxLog::RewriteParked(std::uint64_t last_number) {
   std::unique_lock lock(mutex_);
   const std::optional<OutboxWindow::Seated> seated = window_.SeatBlockUpTo(last_number);
   if (!seated) return OkStatus();
   reading_ = seated->chunks;
+  reading_bucket_ = seated->seat.lane().bucket;
   lock.unlock();
   LoadedChunks loaded;
   Status status = LoadSeated(*seated, &loaded);
@@ -422,18 +450,36 @@ std::uint64_t OutboxLog::last_number() const {
   return log_->segments().empty() ? 0 : log_->segments().back().last_number;
 }
 
-std::optional<Epoch> OutboxLog::WaitingAfter(Epoch epoch, OutboxId last) const {
-  std::optional<Epoch> first;
+std::map<std::string, Epoch> OutboxLog::FirstWaiting(
+    const std::function<After(const std::string&)>& after) const {
+  std::map<std::string, Epoch> firsts;
+  const auto add = [&](const std::string& bucket, Epoch second) {
+    Epoch& first = firsts.try_emplace(bucket, second).first->second;
+    first = std::min(first, second);
+  };
   const std::lock_guard lock(mutex_);
   for (const auto& [id, slot] : slots_) {
     const Epoch second = slot.chunk->info.key.epoch;
-    if (!slot.committed && second > epoch && id <= last) KeepLeast(second, &first);
+    const After wanted = after(slot.chunk->bucket);
+    if (!slot.committed && second > wanted.epoch && id <= wanted.last) {
+      add(slot.chunk->bucket, second);
+    }
   }
   for (const ParkedChunk& chunk : reading_) {
-    if (chunk.epoch > epoch) KeepLeast(chunk.epoch, &first);
+    if (chunk.epoch > after(reading_bucket_).epoch) add(reading_bucket_, chunk.epoch);
   }
-  window_.FindFirstSecond(Epoch(epoch.value() + 1), &first);
-  return first;
+  window_.ForEachLane([&](const OutboxWindow::Lane& lane, const ParkedChunks& parked) {
+    std::optional<Epoch> first;
+    parked.FindFirstSecond(Epoch(after(lane.bucket).epoch.value() + 1), &first);
+    if (first) add(lane.bucket, *first);
+  });
+  return firsts;
+}
+
+SpoolUse OutboxLog::WaitingOf(std::string_view tenant) const {
+  const std::lock_guard lock(mutex_);
+  const auto held = tenants_.find(tenant);
+  return held == tenants_.end() ? SpoolUse() : held->second;
 }
 
 std::size_t OutboxLog::CountCreatedUpTo(std::uint64_t created) const {
@@ -452,7 +498,9 @@ std::optional<std::uint64_t> OutboxLog::OldestCreated() const {
     if (!slot.committed) KeepLeast(slot.chunk->created, &oldest);
   }
   for (const ParkedChunk& chunk : reading_) KeepLeast(chunk.created, &oldest);
-  window_.FindOldestCreated(&oldest);
+  window_.ForEachLane([&](const OutboxWindow::Lane&, const ParkedChunks& parked) {
+    parked.FindOldestCreated(&oldest);
+  });
   return oldest;
 }
 

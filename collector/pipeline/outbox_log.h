@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <limits>
 #include <map>
 #include <memory>
@@ -11,6 +12,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
@@ -18,6 +20,7 @@
 #include "base/status.h"
 #include "collector/pipeline/outbox_window.h"
 #include "collector/pipeline/spool_log.h"
+#include "collector/pipeline/spool_shares.h"
 
 namespace carillon {
 
@@ -62,7 +65,8 @@ struct OutboxRecovery {
 // else they would be batched again. So a segment stays for that, too. Since segments go oldest
 // first, a chunk that waits for long would keep all that came after it: while more than
 // kSpareFactor times of what waits is on the disk, waiting chunks of the oldest segment are written
-// once more at the end.
+// once more at the end. In a nearly full spool that begins sooner, when finished chunks take more
+// space than is free.
 //
 // A waiting chunk is loaded or parked, as OutboxWindow decides. Functions that take an OutboxId
 // know only loaded chunks.
@@ -106,16 +110,27 @@ class OutboxLog {
   bool needs_flush() const { return !done_.empty(); }
   // Removes what may go, now that the intake has no request below `first_request`; writes old
   // waiting chunks again when it is time. Seals the active segment when `all`.
-  Status Trim(std::uint64_t first_request, bool all);
+  // `free_bytes`: of the spool, if finished chunks must not fill it.
+  Status Trim(std::uint64_t first_request, bool all,
+              std::uint64_t free_bytes = std::numeric_limits<std::uint64_t>::max());
+  // The last Trim has written chunks again to free space, and the next one should follow at once.
+  bool needs_trim() const { return needs_trim_; }
 
   // Any thread: the whole record. DATA_LOSS: damaged. NOT_FOUND: it does not wait any more.
   StatusOr<SharedBytes> Read(OutboxId id) const;
   // Any thread: the chunk's value. Errors: as Read.
   StatusOr<SharedBytes> ReadValue(OutboxId id) const;
-  // Any thread: the first second after `epoch` with a chunk that is not committed. Loaded chunks
-  // that came after `last` are left out.
-  std::optional<Epoch> WaitingAfter(
-      Epoch epoch, OutboxId last = OutboxId(std::numeric_limits<std::uint64_t>::max())) const;
+  // Selects the chunks of seconds after `epoch`, but no loaded chunk that came after `last`.
+  struct After {
+    Epoch epoch;
+    OutboxId last = OutboxId(std::numeric_limits<std::uint64_t>::max());
+  };
+  // Any thread: for each bucket, the first second with a selected chunk that is not committed.
+  // `after` is called with a bucket, under a lock.
+  std::map<std::string, Epoch> FirstWaiting(
+      const std::function<After(const std::string&)>& after) const;
+  // Any thread: the records of a tenant's waiting chunks.
+  SpoolUse WaitingOf(std::string_view tenant) const;
   // Any thread: no chunk has a greater id so far.
   OutboxId last_chunk() const { return OutboxId(last_chunk_); }
   // Any thread: how many chunks wait that were made up to this second, or are parked.
@@ -156,12 +171,13 @@ class OutboxLog {
   void CountSegments(OutboxRecovery* recovery);
   Usage* UsageOf(std::uint64_t number);
   StatusOr<std::vector<SpoolPlace>> Write(std::vector<SpoolAppend> records);
-  void CountWaiting(const SpoolPlace& place);
-  void CountGone(const SpoolPlace& place);
+  void CountWaiting(const std::string& tenant, const SpoolPlace& place);
+  void CountGone(const std::string& tenant, const SpoolPlace& place);
   Status LoadSeated(const OutboxWindow::Seated& seated, LoadedChunks* loaded);
   void Park(Slots::iterator slot, bool postponed);
   Status Rewrite(std::span<const OutboxId> ids, std::optional<std::uint64_t> number);
-  Status RewriteOldest();
+  Status RewriteOldest(std::uint64_t free_bytes);
+  Status RewriteLoaded(std::uint64_t last_number);
   Status RewriteParked(std::uint64_t last_number);
 
   const Clock* const clock_;
@@ -173,6 +189,7 @@ class OutboxLog {
   std::atomic<std::uint64_t> last_chunk_{0};
   std::uint64_t waiting_bytes_ = 0;
   std::uint64_t damaged_ = 0;
+  bool needs_trim_ = false;
   // While it is opened.
   std::map<SegmentId, std::uint64_t> last_requests_;
   std::vector<std::uint64_t> finished_;  // numbers of records that are done, and still parked
@@ -180,7 +197,9 @@ class OutboxLog {
   mutable std::mutex mutex_;  // guards what follows: read by any thread
   Slots slots_;               // the loaded chunks
   OutboxWindow window_;
-  ParkedChunks::Chunks reading_;  // seated, and not in slots_ yet
+  ParkedChunks::Chunks reading_;                          // seated, and not in slots_ yet
+  std::string reading_bucket_;                            // of those
+  std::map<std::string, SpoolUse, std::less<>> tenants_;  // those with a waiting chunk
 };
 
 }  // namespace carillon

@@ -80,17 +80,17 @@ std::optional<OutboxWindow::Seated> OutboxWindow::SeatBlockUpTo(std::uint64_t nu
   return std::nullopt;
 }
 
-void OutboxWindow::RemoveIf(const std::function<bool(const ParkedChunk&)>& removes) {
-  for (auto& [lane, use] : lanes_) use.parked.RemoveIf(removes);
+void OutboxWindow::RemoveIf(const std::function<bool(const Lane&, const ParkedChunk&)>& removes) {
+  for (auto& lane : lanes_) {
+    lane.second.parked.RemoveIf(
+        [&](const ParkedChunk& chunk) { return removes(lane.first, chunk); });
+  }
   std::erase_if(lanes_, [](const auto& lane) { return IsIdle(lane.second); });
 }
 
-void OutboxWindow::FindFirstSecond(Epoch from, std::optional<Epoch>* first) const {
-  for (const auto& [lane, use] : lanes_) use.parked.FindFirstSecond(from, first);
-}
-
-void OutboxWindow::FindOldestCreated(std::optional<std::uint64_t>* oldest) const {
-  for (const auto& [lane, use] : lanes_) use.parked.FindOldestCreated(oldest);
+void OutboxWindow::ForEachLane(
+    const std::function<void(const Lane&, const ParkedChunks&)>& visit) const {
+  for (const auto& [lane, use] : lanes_) visit(lane, use.parked);
 }
 
 }  // namespace carillon

@@ -70,12 +70,11 @@ class OutboxWindow {
 
   // Seats up to one block of parked chunks. The lanes take turns. nullopt: no lane has room.
   std::optional<Seated> SeatNext(std::uint64_t now);
-  // Seats a block that has a record up to `number`, with or without room. nullopt: there is none.
+  // Seats one block's records up to `number`, with or without room. nullopt: there is none.
   std::optional<Seated> SeatBlockUpTo(std::uint64_t number);
-  // As the functions of ParkedChunks, for all lanes.
-  void RemoveIf(const std::function<bool(const ParkedChunk&)>& removes);
-  void FindFirstSecond(Epoch from, std::optional<Epoch>* first) const;
-  void FindOldestCreated(std::optional<std::uint64_t>* oldest) const;
+  // As ParkedChunks::RemoveIf, for all lanes.
+  void RemoveIf(const std::function<bool(const Lane&, const ParkedChunk&)>& removes);
+  void ForEachLane(const std::function<void(const Lane&, const ParkedChunks&)>& visit) const;
 
   std::size_t loaded() const { return loaded_; }
 

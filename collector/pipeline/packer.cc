@@ -412,7 +412,9 @@ void Packer::Upkeep() {
   upkeep_at_ = now + kUpkeepEvery;
   const Status flushed = parts_.outbox->Flush();
   // Also when nothing can be written: removing segments is what makes room.
-  Status status = parts_.outbox->Trim(parts_.intake->first_number(), all && flushed.ok());
+  Status status = parts_.outbox->Trim(parts_.intake->first_number(), all && flushed.ok(),
+                                      options_.free_bytes());
+  if (parts_.outbox->needs_trim()) upkeep_at_ = now;
   if (status.ok()) status = flushed;
   if (!status.ok() && parts_.outbox->broken()) Fail(status);
   if (!status.ok())

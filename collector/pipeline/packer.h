@@ -39,6 +39,7 @@ struct PackerOptions {
   const Clock* clock = nullptr;
   ChunkBatcherLimits batcher;
   ChunkEncoderOptions encoder;
+  std::function<std::uint64_t()> free_bytes;  // for OutboxLog::Trim
 };
 
 // What the packer works on. All of it outlives the packer; the outbox, the numbers, and the dead

@@ -97,7 +97,14 @@ ParkedChunks::Chunks ParkedChunks::TakeFrom(const std::deque<Block>::iterator& b
 ParkedChunks::Chunks ParkedChunks::TakeBlockUpTo(std::uint64_t number) {
   const auto block = std::ranges::find_if(
       blocks_, [number](const Block& one) { return one.first_number <= number; });
-  return block == blocks_.end() ? Chunks() : TakeFrom(block, kBlockChunks);
+  Chunks taken;
+  if (block == blocks_.end()) return taken;
+  Filter(&*block, [&](const ParkedChunk& chunk) {
+    if (chunk.place.number <= number) taken.push_back(chunk);
+    return chunk.place.number <= number;
+  });
+  if (block->chunks == 0) blocks_.erase(block);
+  return taken;
 }
 
 ParkedChunks::Chunks ParkedChunks::TakeSeconds(const EpochRange& range) {

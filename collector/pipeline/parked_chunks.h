@@ -40,7 +40,7 @@ class ParkedChunks {
   // last one. Requires: !empty().
   Chunks TakeFromFirstBlock(std::size_t most) { return TakeFrom(blocks_.begin(), most); }
   Chunks TakeFromLastBlock(std::size_t most) { return TakeFrom(blocks_.end() - 1, most); }
-  // Removes and returns the first block that has a record up to `number`. Empty: there is none.
+  // Removes and returns the records up to `number` of the first block that has any.
   Chunks TakeBlockUpTo(std::uint64_t number);
   // Removes and returns the chunks of these seconds.
   Chunks TakeSeconds(const EpochRange& range);

@@ -81,12 +81,15 @@ class SpoolPipeline final : public Pipeline {
   Status ReserveAck(AckLevel level, std::size_t events);
   void UnreserveAck(AckLevel level, std::size_t events);
   void HandleKept(const PendingRequest& request, const Status& kept, std::uint64_t number);
-  Status CheckSpace(std::uint64_t bytes);
+  SpoolUse Used() const;
+  std::uint64_t SharedFreeBytes() const;
+  Status CheckSpace(std::string_view tenant, std::uint64_t bytes);
   Status AdmitChunk(const PackedChunk& chunk);
 
   const PipelineOptions options_;
   std::unique_ptr<FileLock> lock_;
   TenantCounts counts_;
+  SpoolShares shares_{{.bytes = options_.max_spool_bytes, .chunks = kMaxBacklogChunks}};
   // One log may still fit into the space that it has allocated while the other one fails.
   WriteErrors intake_errors_{options_.files, options_.directory};
   WriteErrors outbox_errors_{options_.files, options_.directory};
@@ -267,7 +270,8 @@ void SpoolPipeline::MakeParts(IntakeRecovery recovery) {
                       .dc = options_.dc,
                       .cell = options_.cell,
                       .max_chunk_bytes = options_.max_chunk_bytes,
-                      .dictionaries = options_.dictionaries}},
+                      .dictionaries = options_.dictionaries},
+          .free_bytes = [this] { return SharedFreeBytes(); }},
       PackerParts{.intake = intake_.get(),
                   .outbox = outbox_.get(),
                   .numbers = numbers_.get(),
@@ -311,23 +315,39 @@ Status SpoolPipeline::Recover() {
   return OkStatus();
 }
 
-// What would not fit is refused before anything is copied.
-Status SpoolPipeline::CheckSpace(std::uint64_t bytes) {
+SpoolUse SpoolPipeline::Used() const {
   const std::uint64_t archived = options_.archive == nullptr ? 0 : options_.archive->bytes();
-  const std::uint64_t used =
-      intake_->bytes() + outbox_->bytes() + dead_letters_->bytes() + archived + unwritten_;
-  const bool fits =
-      used + bytes <= options_.max_spool_bytes && outbox_->waiting() < kMaxBacklogChunks;
-  full_ = !fits;
-  if (fits) return OkStatus();
-  return ResourceExhausted("the spool is full: {} bytes, {} chunks", used, outbox_->waiting());
+  const std::uint64_t logs = intake_->bytes() + outbox_->bytes() + dead_letters_->bytes();
+  return {.bytes = logs + archived + unwritten_, .chunks = outbox_->waiting()};
+}
+
+// A single tenant's finished chunks are in no other tenant's way.
+std::uint64_t SpoolPipeline::SharedFreeBytes() const {
+  if (!options_.is_shared()) return std::numeric_limits<std::uint64_t>::max();
+  return options_.max_spool_bytes - std::min(options_.max_spool_bytes, Used().bytes);
+}
+
+// What would not fit is refused before anything is copied.
+Status SpoolPipeline::CheckSpace(std::string_view tenant, std::uint64_t bytes) {
+  const SpoolUse used = Used();
+  Status status;
+  if (shares_.IsNearlyFull(used) && options_.is_shared()) {
+    SpoolUse held = outbox_->WaitingOf(tenant);
+    held.bytes += counts_.WaitingOf(tenant);
+    status = shares_.Admit(tenant, held, used, options_.clock->Now());
+  }
+  if (used.bytes + bytes > options_.max_spool_bytes || used.chunks >= kMaxBacklogChunks) {
+    status = ResourceExhausted("the spool is full: {} bytes, {} chunks", used.bytes, used.chunks);
+  }
+  full_ = !status.ok();
+  return status;
 }
 
 Status SpoolPipeline::Admit(const IntakeRequest& request) {
   if (draining_) return Unavailable("the collector is stopping");
   RETURN_IF_ERROR(packer_->failure());
   RETURN_IF_ERROR(CheckRequest(request, options_.max_chunk_bytes));
-  return CheckSpace(0);
+  return CheckSpace(request.tenant, 0);
 }
 
 void SpoolPipeline::Keep(const IntakeRequest& request, std::function<void(Status)> done) {
@@ -340,7 +360,7 @@ void SpoolPipeline::Keep(const IntakeRequest& request, std::function<void(Status
                                value.size(), kMaxRecordValueBytes);
     }
   }
-  if (status.ok()) status = CheckSpace(value.size());
+  if (status.ok()) status = CheckSpace(request.tenant, value.size());
   if (!status.ok()) {
     counts_.CountRefused(request.tenant);
     return done(status);
@@ -448,7 +468,7 @@ Status SpoolPipeline::AdmitChunk(const PackedChunk& chunk) {
     return InvalidArgument("cannot accept a chunk of {} bytes, at most {} are allowed",
                            chunk.value.size(), options_.max_chunk_bytes);
   }
-  RETURN_IF_ERROR(CheckSpace(chunk.value.size()));
+  RETURN_IF_ERROR(CheckSpace(chunk.tenant, chunk.value.size()));
   RETURN_IF_ERROR(counts_.Reserve(chunk.tenant, chunk.value.size(), MaxWaitingBytes()));
   const Status reserved = ReserveAck(chunk.ack.level, 1);
   if (!reserved.ok()) counts_.Release(chunk.tenant, chunk.value.size());
@@ -525,6 +545,7 @@ PipelineStats SpoolPipeline::stats() const {
   stats.write_error.Update(outbox_errors_.Current(options_.clock->Now()));
   stats.is_full =
       stats.spool_bytes() >= options_.max_spool_bytes || stats.chunks_waiting >= kMaxBacklogChunks;
+  stats.crowding = shares_.Refused(options_.clock->Now());
   stats.live_chunks_sent = sent.live_chunks;
   stats.live_bytes_sent = sent.live_bytes;
   stats.stale_chunks_sent = sent.stale_chunks;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/chunk/dictionary_maker.h"
 #include "base/status.h"
@@ -17,6 +18,7 @@
 #include "collector/pipeline/deduplicator.h"
 #include "collector/pipeline/intake.h"
 #include "collector/pipeline/outbox_window.h"
+#include "collector/pipeline/spool_shares.h"
 #include "storage/file_system.h"
 
 namespace carillon {
@@ -32,6 +34,8 @@ struct PipelineOptions {
   // Intake, outbox, dead letters, and archive together. Requests that would go beyond it are
   // refused; the outbox may pass it by what the accepted ones compress to. At least kMinSpoolBytes.
   std::uint64_t max_spool_bytes = std::uint64_t{8} << 30;
+  // Whether there are several tenants, so that SpoolShares applies. Called on any thread.
+  std::function<bool()> is_shared = [] { return false; };
   // Of accepted requests that wait in memory to be packed. One tenant gets half.
   std::uint64_t max_waiting_bytes = std::uint64_t{256} << 20;
   WindowLimits window;  // how many of the waiting chunks are in memory
@@ -86,6 +90,8 @@ struct PipelineStats {
   std::uint64_t writer = 0;    // Seal::number; 0: it does not seal
   bool is_full = false;        // the spool takes no more requests
   Status write_error;          // why the spool cannot be written now (WriteErrors); OK: it can
+
+  std::vector<RefusedTenant> crowding;  // SpoolShares::Refused
 
   TenantIntake accepted;  // of all tenants
   // At most kMaxTenantStats names; those that came later are together under kOtherTenants.
@@ -152,9 +158,9 @@ struct PipelineStats {
 // letters: a log in the same directory, kept until somebody removes it, at most an eighth of
 // max_spool_bytes (beyond it chunks stay in the outbox).
 //
-// A second is sealed when what came before its lateness had passed is committed. A late event may
-// come at any time: its second is then committed once more. A pipeline that stops with punctual
-// events in its spool does not sign off: the next one on that spool does so for it.
+// A second of a bucket is sealed when what came before its lateness had passed is committed. A late
+// event may come at any time: its second is then committed once more. A pipeline that stops with
+// punctual events in its spool does not sign off: the next one on that spool does so for it.
 //
 // With dictionaries: training and the ring's part in it have a thread of their own. While the ring
 // is away, chunks are encoded without, or with what is known to be in it.

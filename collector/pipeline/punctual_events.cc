@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
@@ -16,31 +17,39 @@ Epoch PunctualEvents::LastClosed(std::int64_t wall_us, Duration lateness) {
 PunctualEvents::Runs PunctualEvents::Find(const IntakeRequest& request, Epoch closed,
                                           std::span<const EventFate> fates) {
   Runs runs;
+  std::map<std::string_view, std::shared_ptr<const std::string>> buckets;
   for (std::uint32_t place = 0; place < request.events.size(); ++place) {
-    const Epoch epoch(static_cast<std::uint64_t>(request.events[place].time_us) / 1'000'000);
+    const PreparedEvent& event = request.events[place];
+    const Epoch epoch(static_cast<std::uint64_t>(event.time_us) / 1'000'000);
     if (epoch <= closed || (!fates.empty() && fates[place] == EventFate::kCovered)) continue;
-    if (!runs.empty() && runs.back().epoch == epoch && runs.back().limit == place) {
+    if (!runs.empty() && runs.back().epoch == epoch && runs.back().limit == place &&
+        *runs.back().bucket == event.bucket) {
       ++runs.back().limit;
-    } else {
-      runs.push_back({.epoch = epoch, .first = place, .limit = place + 1});
+      continue;
     }
+    std::shared_ptr<const std::string>& bucket = buckets[event.bucket];
+    if (bucket == nullptr) bucket = std::make_shared<const std::string>(event.bucket);
+    runs.push_back({.bucket = bucket, .epoch = epoch, .first = place, .limit = place + 1});
   }
   return runs;
 }
 
 void PunctualEvents::Add(const Runs& runs) {
-  for (const Run& run : runs) events_[run.epoch] += run.limit - run.first;
+  for (const Run& run : runs) events_[*run.bucket][run.epoch] += run.limit - run.first;
 }
 
 void PunctualEvents::Remove(const Runs& runs) {
-  for (const Run& run : runs) Subtract(run.epoch, run.limit - run.first);
+  for (const Run& run : runs) Subtract(run, run.limit - run.first);
 }
 
-void PunctualEvents::Subtract(Epoch epoch, std::uint64_t events) {
-  const auto second = events_.find(epoch);
-  CHECK(second != events_.end() && second->second >= events);
+void PunctualEvents::Subtract(const Run& run, std::uint64_t events) {
+  const auto bucket = events_.find(*run.bucket);
+  CHECK(bucket != events_.end());
+  const auto second = bucket->second.find(run.epoch);
+  CHECK(second != bucket->second.end() && second->second >= events);
   second->second -= events;
-  if (second->second == 0) events_.erase(second);
+  if (second->second == 0) bucket->second.erase(second);
+  if (bucket->second.empty()) events_.erase(bucket);
 }
 
 void PunctualEvents::HandleKept(Runs runs, std::uint64_t request) {
@@ -59,14 +68,15 @@ void PunctualEvents::HandleWritten(std::span<const CoveredEvent> events) {
     const Runs& runs = request->second.runs;
     const auto run = std::ranges::upper_bound(runs, event.place, {}, &Run::limit);
     if (run == runs.end() || event.place < run->first) continue;
-    Subtract(run->epoch, 1);
+    Subtract(*run, 1);
     if (--request->second.left == 0) request = requests_.erase(request);
   }
 }
 
-std::optional<Epoch> PunctualEvents::oldest() const {
-  if (events_.empty()) return std::nullopt;
-  return events_.begin()->first;
+std::map<std::string, Epoch> PunctualEvents::Oldest() const {
+  std::map<std::string, Epoch> oldest;
+  for (const auto& [bucket, seconds] : events_) oldest.emplace(bucket, seconds.begin()->first);
+  return oldest;
 }
 
 }  // namespace carillon

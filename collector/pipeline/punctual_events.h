@@ -2,8 +2,9 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
+#include <memory>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
@@ -14,20 +15,22 @@
 
 namespace carillon {
 
-// Counts, by second, the punctual events that a collector has taken and that are in no record of
-// its outbox yet. It does not matter where they wait: for the disk, a copy, claims, or in a batch.
-// An event is punctual if it arrives no later than the lateness after the end of its second. Late
-// events are not counted, so no stream of them holds back a seal.
+// Counts, by bucket and second, the punctual events that a collector has taken and that are in no
+// record of its outbox yet. It does not matter where they wait: for the disk, a copy, claims, or in
+// a batch. An event is punctual if it arrives no later than the lateness after the end of its
+// second. Late events are not counted, so no stream of them holds back a seal.
 //
 //   Find --> Add --HandleKept--> HandleWritten, for each event
 //             \--> Remove
 //
-// Pure. One caller at a time. Memory: about 120 bytes for each request that waits, and 16 for each
-// change of the second within it.
+// Pure. One caller at a time. Memory: about 180 bytes for each request that waits, and 32 for each
+// change of the second or the bucket within it.
 class PunctualEvents {
  public:
-  // The events of a request from `first` to before `limit`, all punctual and of one second.
+  // The events of a request from `first` to before `limit`, all punctual, and of one second and
+  // bucket.
   struct Run {
+    std::shared_ptr<const std::string> bucket;
     Epoch epoch;
     std::uint32_t first = 0;
     std::uint32_t limit = 1;
@@ -49,18 +52,18 @@ class PunctualEvents {
   // that were not counted are ignored.
   void HandleWritten(std::span<const CoveredEvent> events);
 
-  // The first second with a counted event.
-  std::optional<Epoch> oldest() const;
+  // For each bucket with a counted event, the first second that has one.
+  std::map<std::string, Epoch> Oldest() const;
 
  private:
   struct Request {
     Runs runs;
     std::size_t left = 0;  // events
   };
-  void Subtract(Epoch epoch, std::uint64_t events);
+  void Subtract(const Run& run, std::uint64_t events);
 
-  std::map<Epoch, std::uint64_t> events_;      // none is 0
-  std::map<std::uint64_t, Request> requests_;  // by number
+  std::map<std::string, std::map<Epoch, std::uint64_t>> events_;  // none is empty, or 0
+  std::map<std::uint64_t, Request> requests_;                     // by number
 };
 
 }  // namespace carillon

@@ -27,21 +27,27 @@ void SealSchedule::Renumber(std::uint64_t number) {
   number_ = number;
   is_live_ = false;
   announcing_ = 0;
+  raising_ = 0;
+  raises_.clear();
   for (auto& [name, bucket] : buckets_) {
     bucket.state = State::kDue;
     bucket.is_inherited = true;
+    bucket.is_raising = false;
+    bucket.raised = {};
   }
 }
 
-std::vector<SealToSend> SealSchedule::Tick(Epoch sealed, bool is_beat, Instant now) {
+std::vector<SealToSend> SealSchedule::Tick(const BucketSeals& sealed, bool is_beat, Instant now) {
   std::vector<SealToSend> seals;
   has_ticked_ = true;
   if (is_beat) PrepareRetries(now);
   Announce(sealed, &seals);
+  if (is_beat) QueueRaises(sealed);
+  Raise(sealed, &seals);
   const std::string* const carrier = is_beat ? FindCarrier() : nullptr;
   if (carrier == nullptr) return seals;
   // Also when there is nothing new: it says that the collector lives.
-  seals.push_back({*carrier, {.writer = number_ | Seal::kOfAllBuckets, .epoch = sealed}});
+  seals.push_back({*carrier, {.writer = number_ | Seal::kOfAllBuckets, .epoch = sealed.OfAll()}});
   const bool has_taken_over = std::ranges::all_of(buckets_, [](const auto& one) {
     const Bucket& bucket = one.second;
     return !bucket.is_inherited || bucket.state == State::kAnnounced || bucket.is_refused;
@@ -56,7 +62,7 @@ std::vector<SealToSend> SealSchedule::Tick(Epoch sealed, bool is_beat, Instant n
 void SealSchedule::PrepareRetries(Instant now) {
   std::erase_if(buckets_, [now](const auto& one) {
     const Bucket& bucket = one.second;
-    return bucket.state == State::kFailed && bucket.is_refused &&
+    return bucket.state == State::kFailed && bucket.is_refused && !bucket.is_raising &&
            now - bucket.used_at > kRefusedKept;
   });
   const bool may_be_given_up = now - heard_at_ > kAnnounceAgainAfter;
@@ -67,13 +73,32 @@ void SealSchedule::PrepareRetries(Instant now) {
   }
 }
 
-void SealSchedule::Announce(Epoch sealed, std::vector<SealToSend>* seals) {
+void SealSchedule::Announce(const BucketSeals& sealed, std::vector<SealToSend>* seals) {
   for (auto& [name, bucket] : buckets_) {
     if (bucket.state != State::kDue || announcing_ == kMaxAnnouncements) continue;
     bucket.state = State::kSent;
     ++announcing_;
     is_live_ = true;
-    seals->push_back({name, {.writer = number_, .epoch = sealed}});
+    seals->push_back({name, {.writer = number_, .epoch = sealed.Of(name)}});
+  }
+}
+
+void SealSchedule::QueueRaises(const BucketSeals& sealed) {
+  const Epoch usual(sealed.OfAll().value() + kUsualLagSeconds);
+  for (auto& [name, bucket] : buckets_) {
+    if (bucket.state != State::kAnnounced || bucket.is_raising) continue;
+    if (sealed.Of(name) <= std::max(usual, bucket.raised)) continue;
+    bucket.is_raising = true;
+    raises_.push_back(name);
+  }
+}
+
+void SealSchedule::Raise(const BucketSeals& sealed, std::vector<SealToSend>* seals) {
+  for (; !raises_.empty() && raising_ < kMaxRaises; raises_.pop_front()) {
+    const std::string& name = raises_.front();
+    ++raising_;
+    seals->push_back(
+        {.bucket = name, .seal = {.writer = number_, .epoch = sealed.Of(name)}, .is_raise = true});
   }
 }
 
@@ -89,6 +114,7 @@ const std::string* SealSchedule::FindCarrier() const {
 
 void SealSchedule::Handle(const SealToSend& sent, const Status& status, Instant now) {
   const bool is_own = sent.seal.number() == number_;
+  if (sent.seal.leaves() && !sent.seal.of_all_buckets()) return;
   if (status.ok() && sent.seal.leaves()) {
     std::erase(former_, sent.seal.number());
     if (is_own) is_live_ = false;
@@ -97,8 +123,15 @@ void SealSchedule::Handle(const SealToSend& sent, const Status& status, Instant 
   if (!is_own || found == buckets_.end()) return;
   if (status.ok()) heard_at_ = now;
   Bucket& bucket = found->second;
-  if (!sent.seal.of_all_buckets()) return HandleAnnouncement(status, &bucket);
-  if (!status.ok()) failed_carrier_ = sent.bucket;
+  if (sent.is_raise) {
+    --raising_;
+    bucket.is_raising = false;
+    if (status.ok()) bucket.raised = sent.seal.epoch;
+  } else if (!sent.seal.of_all_buckets()) {
+    return HandleAnnouncement(status, &bucket);
+  } else if (!status.ok()) {
+    failed_carrier_ = sent.bucket;
+  }
   // The bucket was removed. If it is created again, it needs another announcement.
   if (status.code() == StatusCode::kNotFound && bucket.state == State::kAnnounced) {
     bucket.state = State::kFailed;
@@ -115,16 +148,24 @@ void SealSchedule::HandleAnnouncement(const Status& status, Bucket* bucket) {
   bucket->carries_beats = status.ok() || (bucket->carries_beats && !bucket->is_refused);
 }
 
-std::vector<SealToSend> SealSchedule::Leave(Epoch sealed) {
+std::vector<SealToSend> SealSchedule::Leave(const BucketSeals& sealed,
+                                            const std::set<std::string>& uncommitted) {
+  std::vector<SealToSend> seals;
+  if (!uncommitted.empty()) {
+    for (const auto& [name, bucket] : buckets_) {
+      if (bucket.is_refused || uncommitted.contains(name)) continue;
+      seals.push_back({name, {.writer = number_ | Seal::kLeaves, .epoch = sealed.Of(name)}});
+    }
+    return seals;
+  }
   const std::string* carrier = FindCarrier();
   // An announcement may have arrived although its answer has not.
   for (const auto& [name, bucket] : buckets_) {
     if (carrier == nullptr && !bucket.is_refused) carrier = &name;
   }
-  std::vector<SealToSend> seals;
   if (carrier == nullptr) return seals;
   for (const std::uint64_t number : Unfinished()) {
-    seals.push_back(SignOff(*carrier, number, number == number_ ? sealed : Seal::kNothing));
+    seals.push_back(SignOff(*carrier, number, number == number_ ? sealed.OfAll() : Seal::kNothing));
   }
   return seals;
 }

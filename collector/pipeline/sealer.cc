@@ -1,7 +1,9 @@
 #include "collector/pipeline/sealer.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "base/random.h"
@@ -14,11 +16,6 @@ constexpr Duration kBeatEvery = std::chrono::seconds(1);
 // Below 2^53, so that every reader of JSON keeps it exact.
 std::uint64_t RandomSealNumber() {
   return RandomSeed() % (std::uint64_t{1} << 52) + 1;
-}
-
-// The lesser of `epoch` and the second before `open`.
-Epoch StopBefore(std::optional<Epoch> open, Epoch epoch) {
-  return open && *open <= epoch ? Epoch(std::max<std::uint64_t>(open->value(), 1) - 1) : epoch;
 }
 
 }  // namespace
@@ -45,7 +42,7 @@ std::vector<std::uint64_t> Sealer::Stop() {
   ReleaseAnswers(/*all=*/true);
   if (was_running) {
     Advance();
-    if (!HasUncommitted()) SayGoodbye();
+    SayGoodbye();
   }
   const std::lock_guard lock(mutex_);
   return schedule_.Unfinished();
@@ -106,7 +103,9 @@ Sealer::Arrival Sealer::Begin(const PackedChunk& chunk) {
   const std::lock_guard lock(mutex_);
   Arrival arrival;
   const Epoch epoch = chunk.info.key.epoch;
-  if (epoch > PunctualEvents::LastClosed(NowUs(), lateness_)) arrival.runs = {{.epoch = epoch}};
+  if (epoch > PunctualEvents::LastClosed(NowUs(), lateness_)) {
+    arrival.runs = {{.bucket = std::make_shared<const std::string>(chunk.bucket), .epoch = epoch}};
+  }
   punctual_.Add(arrival.runs);
   return arrival;
 }
@@ -172,34 +171,21 @@ Duration Sealer::ReleaseAnswers(bool all) {
   return kBeatEvery;
 }
 
-// Computes the seal. It looks at the clock, the counted events, and the outbox in the order of an
+// Computes the seals. It looks at the clock, the counted events, and the outbox in the order of an
 // event's way, so an event that moves on meanwhile is seen in the next place.
 void Sealer::Advance() {
   const std::int64_t now_us = NowUs();
-  Barrier newest;
-  {
-    const std::lock_guard lock(mutex_);
-    // The clock was set back, so that new events would be late. A writer's seal never goes back.
-    if (sealed_.value() >= static_cast<std::uint64_t>(now_us / 1'000'000)) {
-      schedule_.Renumber(RandomSealNumber());
-      sealed_ = Seal::kNothing;
-      barrier_ = {};
-    }
-    const Epoch closed = PunctualEvents::LastClosed(now_us, lateness_);
-    newest.epoch = StopBefore(unreplayed_, StopBefore(punctual_.oldest(), closed));
+  std::unique_lock lock(mutex_);
+  // The clock was set back, so that new events would be late. A writer's seal never goes back.
+  if (sealed_.newest().value() >= static_cast<std::uint64_t>(now_us / 1'000'000)) {
+    schedule_.Renumber(RandomSealNumber());
+    sealed_ = BucketSeals();
   }
-  newest.last_chunk = outbox_->last_chunk();
-  // The outbox does not know which chunks are late, and may always have one of a second after the
-  // seal. The older barrier ignores the chunks that came after it, so it is reached.
-  barrier_.epoch = std::min(barrier_.epoch, newest.epoch);  // the clock may have been set back
-  AdvanceTo(barrier_);
-  AdvanceTo(newest);
-  if (sealed_ >= barrier_.epoch) barrier_ = newest;
-}
-
-void Sealer::AdvanceTo(const Barrier& barrier) {
-  if (barrier.epoch <= sealed_) return;
-  sealed_ = StopBefore(outbox_->WaitingAfter(sealed_, barrier.last_chunk), barrier.epoch);
+  Epoch closed = PunctualEvents::LastClosed(now_us, lateness_);
+  if (unreplayed_) closed = StopBefore(*unreplayed_, closed);
+  const std::map<std::string, Epoch> unwritten = punctual_.Oldest();
+  lock.unlock();
+  sealed_.Advance(closed, unwritten, *outbox_);
 }
 
 void Sealer::Loop() {
@@ -238,17 +224,22 @@ void Sealer::Send(const SealToSend& seal, const std::shared_ptr<Mailbox<Message>
 }
 
 // A chunk from a clock that was far ahead may wait for days, and no reader waits for its second.
-bool Sealer::HasUncommitted() const {
-  const std::optional<Epoch> waiting = outbox_->WaitingAfter(sealed_);
+std::vector<SealToSend> Sealer::Leave() {
+  const std::map<std::string, Epoch> waiting = outbox_->FirstWaiting(
+      [this](const std::string& bucket) { return OutboxLog::After{.epoch = sealed_.Of(bucket)}; });
   const std::uint64_t now = WallSeconds(options_.clock->WallNow());
+  std::set<std::string> uncommitted;
+  for (const auto& [bucket, second] : waiting) {
+    if (!IsFromFuture(second.value(), now)) uncommitted.insert(bucket);
+  }
   const std::lock_guard lock(mutex_);
-  return unreplayed_ || punctual_.oldest() || (waiting && !IsFromFuture(waiting->value(), now));
+  if (unreplayed_) return {};
+  for (const auto& [bucket, second] : punctual_.Oldest()) uncommitted.insert(bucket);
+  return schedule_.Leave(sealed_, uncommitted);
 }
 
 void Sealer::SayGoodbye() {
-  std::unique_lock lock(mutex_);
-  const std::vector<SealToSend> seals = schedule_.Leave(sealed_);
-  lock.unlock();
+  const std::vector<SealToSend> seals = Leave();
   const auto mailbox = std::make_shared<Mailbox<Message>>();
   for (const SealToSend& seal : seals) Send(seal, mailbox);
   const Instant until = SystemClock().Now() + kGoodbyeTime;

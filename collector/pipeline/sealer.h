@@ -12,6 +12,7 @@
 
 #include "base/process/mailbox_thread.h"
 #include "base/time/clock.h"
+#include "collector/pipeline/bucket_seals.h"
 #include "collector/pipeline/chunk_store.h"
 #include "collector/pipeline/outbox_log.h"
 #include "collector/pipeline/punctual_events.h"
@@ -29,10 +30,10 @@ struct SealerOptions {
 
 // Tells the cluster which seconds this collector has committed, so that they become complete.
 //
-// The seal is the last second whose lateness has passed, but at most the second before the oldest
-// punctual event that is not committed. Such an event is in one of two places: PunctualEvents
-// counts it from its arrival until it is in the outbox, and the outbox has it until its commit.
-// SealSchedule decides when and where the seal is sent.
+// A punctual event that is not committed holds back the seal of its bucket (BucketSeals). Such an
+// event is in one of two places: PunctualEvents counts it from its arrival until it is in the
+// outbox, and the outbox has it until its commit. SealSchedule decides when and where seals are
+// sent.
 //
 // Threads: any, at once; one of its own. What the options point to, and the outbox, outlive it.
 class Sealer {
@@ -57,8 +58,8 @@ class Sealer {
   // until HandleReplayed has seen all such requests, and FinishReplay is called.
   void HandleFound(const IntakeRequest& request);
   void Start(const OutboxLog* outbox);
-  // Signs off, unless a punctual event is not committed. Call it after the sender has stopped.
-  // Returns the writers for which the cluster may still wait.
+  // Signs off in the buckets whose punctual events are all committed. Call it after the sender has
+  // stopped. Returns the writers for which the cluster may still wait.
   std::vector<std::uint64_t> Stop();
 
   // Announces the collector in a bucket for which it has events.
@@ -87,11 +88,6 @@ class Sealer {
   std::uint64_t writer() const;
 
  private:
-  // Every punctual event up to `epoch` was in a chunk of the outbox up to `last_chunk`.
-  struct Barrier {
-    Epoch epoch;
-    OutboxId last_chunk;
-  };
   struct Answer {
     SealToSend sent;
     Status status;
@@ -100,10 +96,9 @@ class Sealer {
 
   void Loop();
   void Advance();
-  void AdvanceTo(const Barrier& barrier);
   Duration ReleaseAnswers(bool all);
   void Send(const SealToSend& seal, const std::shared_ptr<Mailbox<Message>>& answers);
-  bool HasUncommitted() const;
+  std::vector<SealToSend> Leave();
   void SayGoodbye();
   std::int64_t NowUs() const;
   // These need mutex_ held.
@@ -113,9 +108,7 @@ class Sealer {
 
   const SealerOptions options_;
   const OutboxLog* outbox_ = nullptr;
-  // The thread's own.
-  Epoch sealed_ = Seal::kNothing;
-  Barrier barrier_;
+  BucketSeals sealed_;  // the thread's own
 
   mutable std::mutex mutex_;  // guards what follows
   Duration lateness_;

@@ -311,16 +311,22 @@ void SendSchedule::StartPuts(const SendTime& time, SendEffects* effects) {
   }
 }
 
-// Of the next tenant after the one whose turn it was last, that has something and may send it.
+// Of the next tenant after the one whose turn it was last, that has something and may send it. A
+// tenant that yields gets the turn only if no other one does.
 std::optional<OutboxId> SendSchedule::Pick(Queues* queues) {
-  auto tenant = queues->tenants.upper_bound(queues->last);
-  for (std::size_t looked = 0; looked < queues->tenants.size(); ++looked, ++tenant) {
-    if (tenant == queues->tenants.end()) tenant = queues->tenants.begin();
-    if (!MayPut(tenants_.at(*tenant))) continue;
-    queues->last = *tenant;
-    return Pop(queues, queues->last);
+  const std::string* chosen = nullptr;
+  auto name = queues->tenants.upper_bound(queues->last);
+  for (std::size_t looked = 0; looked < queues->tenants.size(); ++looked, ++name) {
+    if (name == queues->tenants.end()) name = queues->tenants.begin();
+    const Tenant& tenant = tenants_.at(*name);
+    if (!MayPut(tenant)) continue;
+    const bool yields = queues == &backlog_ && stale_bytes_ < tenant.yields_until;
+    if (chosen == nullptr || !yields) chosen = &*name;
+    if (!yields) break;
   }
-  return std::nullopt;
+  if (chosen == nullptr) return std::nullopt;
+  queues->last = *chosen;
+  return Pop(queues, queues->last);
 }
 
 void SendSchedule::StartPut(OutboxId id, bool live, SendEffects* effects) {
@@ -337,6 +343,7 @@ void SendSchedule::StartPut(OutboxId id, bool live, SendEffects* effects) {
     budget_.SpendLive(chunk.what.bytes);
   } else {
     budget_.SpendStale(chunk.what.bytes);
+    stale_bytes_ += chunk.what.bytes;
   }
   effects->puts.push_back({id, live});
 }
@@ -347,6 +354,7 @@ void SendSchedule::EndPut(const Chunk& chunk, bool ok) {
   Tenant& tenant = tenants_.at(chunk.what.tenant);
   --tenant.puts;
   tenant.failing = !ok;
+  if (!ok && chunk.stale_put) tenant.yields_until = stale_bytes_ + chunk.what.bytes;
   if (ok) ForgetTenantIfIdle(chunk.what.tenant);
 }
 

@@ -91,7 +91,8 @@ struct SendEffects {
 // Live chunks (StaleBudget) go before stale ones, which get their share; within each the tenants
 // take turns, and each tenant's go in order of arrival. While there is more than one tenant, none
 // has more than half of the puts; one whose last put failed has one at a time, so that a store that
-// refuses one tenant does not hold up the others.
+// refuses one tenant does not hold up the others. After a failed put of a stale chunk, the other
+// tenants may send as many stale bytes before that tenant's next turn.
 //
 // Chunks of one (bucket, epoch) that are stored are committed together: when none of it is being
 // put, or after commit_patience. What is not refused for good is tried for ever, with a delay that
@@ -143,6 +144,7 @@ class SendSchedule {
     std::deque<OutboxId> stale;
     std::size_t puts = 0;
     bool failing = false;
+    std::uint64_t yields_until = 0;  // a value of stale_bytes_
   };
   // Nothing of this second or a later one is put until then: the store called it the future.
   struct Hold {
@@ -203,6 +205,7 @@ class SendSchedule {
   std::set<std::pair<Instant, OutboxId>> delayed_;
   std::size_t puts_ = 0;
   std::size_t stale_puts_ = 0;
+  std::uint64_t stale_bytes_ = 0;  // of all stale puts so far
   std::map<SecondName, Second> seconds_;
   std::set<std::pair<Instant, SecondName>> commits_due_;
   std::map<CommitId, CommitToSend> commits_;

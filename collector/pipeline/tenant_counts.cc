@@ -49,6 +49,12 @@ void TenantCounts::Release(std::string_view tenant, std::uint64_t bytes) {
   released_.notify_all();
 }
 
+std::uint64_t TenantCounts::WaitingOf(std::string_view tenant) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = waiting_.find(tenant);
+  return found == waiting_.end() ? 0 : found->second;
+}
+
 void TenantCounts::AwaitAtMost(std::string_view tenant, std::uint64_t bytes, Duration timeout) {
   std::unique_lock lock(mutex_);
   released_.wait_for(lock, timeout, [&] {

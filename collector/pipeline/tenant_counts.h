@@ -23,6 +23,7 @@ class TenantCounts {
   // RESOURCE_EXHAUSTED: too much waits; counted as refused.
   Status Reserve(std::string_view tenant, std::uint64_t bytes, std::uint64_t max_bytes);
   void Release(std::string_view tenant, std::uint64_t bytes);
+  std::uint64_t WaitingOf(std::string_view tenant) const;
   // Returns when at most `bytes` of the tenant wait, or after `timeout`.
   void AwaitAtMost(std::string_view tenant, std::uint64_t bytes, Duration timeout);
 

@@ -102,6 +102,31 @@ class CollectorSealsTest(WithCollector):
         self.seal_as_logger(last)
         self.read_until_complete(last)
 
+    def test_a_tenant_that_fills_the_spool_blocks_only_itself(self):
+        self.node.output("bucket", "create", "noisy", "--quota", "1KB")
+        (calm, calm_lines), (noisy, noisy_lines) = self.make_key("calm"), self.make_key("noisy")
+        edge = self.start_collector(
+            *self.configured("spool_mib = 32"), open_=None,
+            tenants=f"[tenants.calm]\n{calm_lines}[tenants.noisy]\nbucket = 'noisy'\n{noisy_lines}")
+
+        def post(key, count):
+            events = [{"pad": self.random.randbytes(2000).hex()} for _ in range(count)]
+            return edge.post(events, X_Write_Key=key)
+
+        self.wait_until(lambda: b"full for tenant noisy" in post(noisy, 150).body, edge.log, 120)
+        for _ in range(20):
+            post(noisy, 20)
+            self.assertEqual(post(calm, 20).status, 200)
+        self.assertEqual(sum(self.read_until_complete(int(time.time())).values()), 400)
+        with edge.client() as client:
+            self.assertEqual(client.get("/readyz").status, 200)
+        status = self.assert_done(self.node.cli("collector", "status", edge.http), 3)
+        self.assertIn(b"refuses the tenant that fills it: noisy (", status.stdout)
+
+        self.node.output("bucket", "set", "noisy", "--quota", "1GB")
+        self.wait_until(lambda: edge.metric("chunks_waiting") == 0, edge.log, 120)
+        self.wait_until(lambda: post(noisy, 1).status == 200, edge.log)
+
     def test_seconds_wait_for_the_chunks_of_an_agent(self):
         key, lines = self.make_key("acme")
         edge = self.start_collector(*self.configured("lateness_ms = 3000"), open_=None,

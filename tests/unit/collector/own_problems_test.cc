@@ -16,11 +16,11 @@ class BacklogProblemTest : public testing::Test {
           std::max<std::int64_t>(static_cast<std::int64_t>(spool_.overdue) + change, 0));
       problem_.Sample({.spool = spool_, .unheard = unheard_, .over_quota_bytes = unread_},
                       now_ += std::chrono::seconds(1));
-      if (problem_.Current()) ++raised;
+      if (!problem_.Current().empty()) ++raised;
     }
     return raised;
   }
-  std::string Text() const { return problem_.Current() ? ToString(*problem_.Current()) : ""; }
+  std::string Text() const { return ProblemLines(problem_.Current()); }
 
   PipelineStats spool_;
   Duration unheard_{0};
@@ -78,6 +78,17 @@ TEST_F(BacklogProblemTest, FilesThatAQuotaHoldsBackAreOne) {
   Pass(31, 0);
   EXPECT_THAT(Text(), testing::HasSubstr("raise the tenant's quota"));
   unread_ = 0;
+  EXPECT_EQ(Pass(1, 0), 0);
+}
+
+TEST_F(BacklogProblemTest, ARefusedTenantIsNamedAtOnce) {
+  spool_.crowding = {{.name = "noisy", .held = {.bytes = 5000}}};
+  EXPECT_EQ(Pass(1, 0), 1);
+  EXPECT_THAT(Text(), testing::HasSubstr("the tenant that fills it: noisy ("));
+  spool_.crowding.resize(7, spool_.crowding.front());
+  Pass(1, 0);
+  EXPECT_THAT(Text(), testing::HasSubstr("and 2 more"));
+  spool_.crowding.clear();
   EXPECT_EQ(Pass(1, 0), 0);
 }
 

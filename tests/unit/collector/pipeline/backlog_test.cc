@@ -116,5 +116,98 @@ TEST_F(BacklogTest, SealsGoOnWhenTheirBucketIsRemoved) {
   EXPECT_TRUE(PassUntil([&] { return *beats > 0; }));
 }
 
+// The store takes nothing of a bucket whose name begins with "stuck". A tenant has one bucket.
+class SharedSpoolTest : public BacklogTest {
+ protected:
+  static constexpr std::uint64_t kSpoolBytes = 2 * kMinSpoolBytes;
+
+  SharedSpoolTest() {
+    store.BeforePut([](const std::string& bucket, const ChunkKey&) {
+      return bucket.starts_with("stuck") ? ResourceExhausted("quota") : OkStatus();
+    });
+  }
+  Status OpenShared(bool is_shared = true) {
+    pipeline.reset();
+    PipelineOptions with = options();
+    with.max_spool_bytes = kSpoolBytes;
+    with.window = window_;
+    with.is_shared = [is_shared] { return is_shared; };
+    return OpenWith(with);
+  }
+  // Sends 16 KB that no compression shrinks, and waits until the outbox has them.
+  Status Send(const std::string& tenant) {
+    Bytes value;
+    while (value.size() < 16'000) value += static_cast<char>(random_.Next());
+    const ChunkKey key{Epoch(clock.wall_seconds()), "1", "cell0", "WEB", "", ++chunks_};
+    const ChunkInfo info{.key = key,
+                         .events = 1,
+                         .raw_bytes = value.size(),
+                         .value_bytes = static_cast<std::uint32_t>(value.size()),
+                         .value_crc = Crc32c(value)};
+    std::promise<Status> answer;
+    pipeline->KeepChunk(
+        {.tenant = tenant, .bucket = tenant, .info = info, .value = SharedBytes(std::move(value))},
+        [&](const Status& status) { answer.set_value(status); });
+    return answer.get_future().get();
+  }
+  // Returns the bytes that were accepted before the first refusal.
+  std::uint64_t Fill(const std::string& tenant) {
+    std::uint64_t bytes = 0;
+    while (bytes < 2 * kSpoolBytes && Send(tenant).ok()) bytes += 16'000;
+    return bytes;
+  }
+
+  Random random_{1};
+  std::uint64_t chunks_ = 0;
+};
+
+TEST_F(SharedSpoolTest, ASingleTenantGetsTheWholeSpool) {
+  ASSERT_TRUE(OpenShared(/*is_shared=*/false).ok());
+  EXPECT_GT(Fill("stuck"), kSpoolBytes * 9 / 10);
+  EXPECT_THAT(pipeline->stats().crowding, testing::IsEmpty());
+}
+
+TEST_F(SharedSpoolTest, EachTenantThatFillsItLeavesRoomAlsoAfterARestart) {
+  ASSERT_TRUE(OpenShared().ok());
+  EXPECT_GT(Fill("stuck1"), kSpoolBytes * 2 / 3);
+  EXPECT_GT(Fill("stuck2"), kSpoolBytes / 20);
+  ASSERT_TRUE(OpenShared().ok());
+  EXPECT_THAT(Send("stuck2"), HasCode(StatusCode::kResourceExhausted));
+  EXPECT_THAT(Send("stuck1"), HasCode(StatusCode::kResourceExhausted));
+  EXPECT_EQ(Send("calm"), OkStatus());
+  const PipelineStats stats = pipeline->stats();
+  EXPECT_FALSE(stats.is_full);
+  EXPECT_THAT(stats.crowding, testing::ElementsAre(testing::Field(&RefusedTenant::name, "stuck1"),
+                                                   testing::Field(&RefusedTenant::name, "stuck2")));
+  store.BeforePut(nullptr);
+  EXPECT_TRUE(PassUntil([&] { return pipeline->stats().crowding.empty(); }));
+  EXPECT_TRUE(PassUntil([&] { return pipeline->stats().spool_bytes() < kSpoolBytes / 2; }));
+  EXPECT_EQ(Send("stuck1"), OkStatus());
+}
+
+// The finished chunks are in the segments after those of the stuck tenant.
+TEST_F(SharedSpoolTest, AnotherTenantSendsMoreThanTheSpoolHolds) {
+  ASSERT_TRUE(OpenShared().ok());
+  const std::uint64_t stuck = Fill("stuck") / 16'000;
+  for (int i = 0; i < 150; ++i) {
+    ASSERT_EQ(Send("calm"), OkStatus()) << i;
+    ASSERT_TRUE(PassUntil([&] {
+      const PipelineStats stats = pipeline->stats();
+      return stats.chunks_waiting == stuck && stats.spool_bytes() < kSpoolBytes * 15 / 16;
+    })) << i;
+  }
+  store.BeforePut(nullptr);
+  ASSERT_TRUE(OpenShared().ok());
+  EXPECT_TRUE(PassUntil([&] { return store.committed_events() == stuck + 150; }));
+}
+
+TEST(SpoolSharesTest, ChunksCountLikeBytes) {
+  SpoolShares shares({.bytes = 1'000'000, .chunks = 100});
+  EXPECT_EQ(shares.Admit("a", {.chunks = 75}, {.chunks = 75}, Instant()), OkStatus());
+  EXPECT_FALSE(shares.Admit("a", {.chunks = 76}, {.chunks = 76}, Instant()).ok());
+  EXPECT_EQ(shares.Admit("b", {.chunks = 8}, {.chunks = 84}, Instant()), OkStatus());
+  EXPECT_FALSE(shares.Admit("b", {.chunks = 9}, {.chunks = 85}, Instant()).ok());
+}
+
 }  // namespace
 }  // namespace carillon

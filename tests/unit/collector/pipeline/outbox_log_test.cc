@@ -182,9 +182,13 @@ TEST_F(SmallWindowTest, ParkedChunksCountAndComeInOrderAfterARestart) {
   outbox_->Done(first);
   outbox_->HandleCommitted(second);
   EXPECT_EQ(outbox_->waiting(), 5U);
-  EXPECT_EQ(outbox_->WaitingAfter(Epoch(0)), Epoch(1003));
-  EXPECT_EQ(outbox_->WaitingAfter(Epoch(1004)), Epoch(1005));
-  EXPECT_EQ(outbox_->WaitingAfter(Epoch(1006)), std::nullopt);
+  const auto first_after = [this](std::uint64_t second) {
+    return outbox_->FirstWaiting(
+        [second](const std::string&) { return OutboxLog::After{.epoch = Epoch(second)}; });
+  };
+  EXPECT_THAT(first_after(0), ElementsAre(testing::Pair("events", Epoch(1003))));
+  EXPECT_THAT(first_after(1004), ElementsAre(testing::Pair("events", Epoch(1005))));
+  EXPECT_THAT(first_after(1006), IsEmpty());
   EXPECT_EQ(outbox_->OldestCreated(), 2003U);
   ASSERT_TRUE(outbox_->Flush().ok());
   ASSERT_TRUE(Open().ok());

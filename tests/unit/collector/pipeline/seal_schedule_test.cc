@@ -22,7 +22,7 @@ class SealScheduleTest : public testing::Test {
   }
   Lines Beat(int seconds = 1) {
     now_ += std::chrono::seconds(seconds);
-    return Answer(schedule_.Tick(Epoch(100), /*is_beat=*/true, now_));
+    return Answer(schedule_.Tick(BucketSeals(Epoch(100)), /*is_beat=*/true, now_));
   }
 
   Instant now_{std::chrono::seconds(1000)};
@@ -36,12 +36,12 @@ TEST_F(SealScheduleTest, TheFormerWriterLeavesAfterAllAnnouncements) {
   failures_["b"] = Unavailable("down");
   EXPECT_EQ(Beat(), (Lines{"announce 2 in a", "announce 2 in b"}));
   EXPECT_FALSE(schedule_.Use("b", now_));
-  EXPECT_TRUE(schedule_.Tick(Epoch(100), /*is_beat=*/false, now_).empty());
+  EXPECT_TRUE(schedule_.Tick(BucketSeals(Epoch(100)), /*is_beat=*/false, now_).empty());
   failures_.clear();
   EXPECT_EQ(Beat(), (Lines{"announce 2 in b", "beat 2 in a"}));
   EXPECT_EQ(Beat(), (Lines{"beat 2 in a", "leave 1 in a"}));
   EXPECT_EQ(Beat(), Lines{"beat 2 in a"});
-  EXPECT_EQ(Answer(schedule_.Leave(Epoch(100))), Lines{"leave 2 in a"});
+  EXPECT_EQ(Answer(schedule_.Leave(BucketSeals(Epoch(100)))), Lines{"leave 2 in a"});
   EXPECT_TRUE(schedule_.Unfinished().empty());
 }
 
@@ -79,12 +79,12 @@ TEST_F(SealScheduleTest, ItAnnouncesItselfAgainAfterALongOutage) {
 
 TEST_F(SealScheduleTest, AnnouncementsUnderWayAreLimited) {
   for (int i = 0; i < 100; ++i) schedule_.Use(std::to_string(i), now_);
-  const auto first = schedule_.Tick(Epoch(100), /*is_beat=*/false, now_);
+  const auto first = schedule_.Tick(BucketSeals(Epoch(100)), /*is_beat=*/false, now_);
   EXPECT_EQ(first.size(), SealSchedule::kMaxAnnouncements);
-  EXPECT_TRUE(schedule_.Tick(Epoch(100), /*is_beat=*/false, now_).empty());
+  EXPECT_TRUE(schedule_.Tick(BucketSeals(Epoch(100)), /*is_beat=*/false, now_).empty());
   Answer(first);
   EXPECT_TRUE(schedule_.HasNewBuckets());
-  Answer(schedule_.Tick(Epoch(100), /*is_beat=*/false, now_));
+  Answer(schedule_.Tick(BucketSeals(Epoch(100)), /*is_beat=*/false, now_));
   EXPECT_FALSE(schedule_.HasNewBuckets());
 }
 
@@ -95,7 +95,7 @@ TEST_F(SealScheduleTest, UnheardWritersAreRememberedUpToALimit) {
     schedule_.Renumber(number);
     Beat();
   }
-  Answer(schedule_.Leave(Epoch(100)));
+  Answer(schedule_.Leave(BucketSeals(Epoch(100))));
   EXPECT_EQ(schedule_.Unfinished().size(), SealSchedule::kMaxFormerWriters);
   EXPECT_EQ(schedule_.Unfinished().back(), 39U);
 }

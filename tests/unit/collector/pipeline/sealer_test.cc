@@ -14,8 +14,9 @@ class SealerTest : public PipelineTest {
  protected:
   SealerTest() {
     store.BeforeCommit([this](const Commit& commit) { return Hear(commit); });
-    store.BeforePut([this](const std::string&, const ChunkKey& key) {
-      return key.epoch.value() >= stuck_from_ ? Unavailable("stuck") : OkStatus();
+    store.BeforePut([this](const std::string& bucket, const ChunkKey& key) {
+      const bool is_stuck = key.epoch.value() >= stuck_from_ || bucket.starts_with("stuck");
+      return is_stuck ? Unavailable("stuck") : OkStatus();
     });
   }
   ~SealerTest() override { pipeline.reset(); }
@@ -65,21 +66,19 @@ class SealerTest : public PipelineTest {
     return BeatUntil([&] { return Watermark() >= second; });
   }
 
-  // Of the bucket "events", as the nodes compute it.
-  std::uint64_t Watermark() const {
-    const std::lock_guard lock(mutex_);
+  // As the nodes compute it.
+  std::uint64_t Watermark(const std::string& bucket = "events") const {
     std::optional<Epoch> least;
     Epoch greatest;
-    for (const std::uint64_t number : announced_) {
-      greatest = std::max(greatest, sealed_.at(number));
-      if (!left_.contains(number)) KeepLeast(sealed_.at(number), &least);
+    for (const Writer& writer : WritersOf(bucket)) {
+      greatest = std::max(greatest, writer.sealed);
+      if (!writer.has_left) KeepLeast(writer.sealed, &least);
     }
     return least.value_or(greatest).value();
   }
-  std::size_t LiveWriters() const {
-    const std::lock_guard lock(mutex_);
-    return static_cast<std::size_t>(std::ranges::count_if(
-        announced_, [this](std::uint64_t number) { return !left_.contains(number); }));
+  std::size_t LiveWriters(const std::string& bucket = "events") const {
+    return static_cast<std::size_t>(
+        std::ranges::count(WritersOf(bucket), false, &Writer::has_left));
   }
 
   std::atomic<std::uint64_t> stuck_from_{kMaxEpoch};  // puts of these seconds fail
@@ -87,13 +86,28 @@ class SealerTest : public PipelineTest {
   std::atomic<bool> had_no_writer_{false};            // the last live writer has left
 
  private:
+  struct Writer {
+    Epoch sealed;
+    bool has_left = false;
+  };
+
+  std::vector<Writer> WritersOf(const std::string& bucket) const {
+    const std::lock_guard lock(mutex_);
+    std::vector<Writer> writers;
+    for (const auto& [key, own] : writers_) {
+      if (key.first != bucket) continue;
+      const auto found = writers_.find({"", key.second});
+      const Writer of_all = found == writers_.end() ? Writer() : found->second;
+      writers.push_back({std::max(own.sealed, of_all.sealed), own.has_left || of_all.has_left});
+    }
+    return writers;
+  }
   Status Hear(const Commit& commit) {
     if (commit.seal && !is_down_) {
       const std::lock_guard lock(mutex_);
       const Seal& seal = *commit.seal;
-      sealed_[seal.number()] = std::max(sealed_[seal.number()], seal.epoch);
-      if (seal.leaves()) left_.insert(seal.number());
-      if (commit.bucket == "events" && seal.writer == seal.number()) announced_.insert(seal.writer);
+      Writer& writer = writers_[{seal.of_all_buckets() ? "" : commit.bucket, seal.number()}];
+      writer = {std::max(writer.sealed, seal.epoch), writer.has_left || seal.leaves()};
     }
     if (commit.seal && commit.seal->of_all_buckets()) {
       if (LiveWriters() == 0) had_no_writer_ = true;
@@ -105,9 +119,8 @@ class SealerTest : public PipelineTest {
   int events_ = 0;
   std::atomic<int> beats_{0};
   mutable std::mutex mutex_;
-  std::map<std::uint64_t, Epoch> sealed_;  // by writer
-  std::set<std::uint64_t> announced_;
-  std::set<std::uint64_t> left_;
+  // By bucket and number. The empty name stands for all buckets.
+  std::map<std::pair<std::string, std::uint64_t>, Writer> writers_;
 };
 
 TEST_F(SealerTest, TheFirstEventOfABucketIsAnnouncedBeforeItIsPacked) {
@@ -240,6 +253,38 @@ TEST_F(SealerTest, ASecondWaitsForTheChunksOfAgents) {
   while (LiveWriters() == 0) std::this_thread::yield();
   ASSERT_TRUE(SealsUpTo(kNow));
   EXPECT_GE(clock.wall_seconds(), kNow + 5);
+}
+
+// More buckets than raises may be under way.
+TEST_F(SealerTest, AStuckBucketHoldsOnlyItsOwnSeal) {
+  OpenSealing();
+  ASSERT_TRUE(Post(0, "", "stuck").ok());
+  for (int i = 0; i < 100; ++i) pipeline->ExpectChunks(fmt::format("quiet{}", i));
+  ASSERT_TRUE(Post().ok());
+  EXPECT_TRUE(SealsUpTo(kNow + 5));
+  EXPECT_TRUE(store.Events().contains(Event(2)));
+  EXPECT_TRUE(BeatUntil([&] { return Watermark("quiet99") >= kNow + 5; }));
+  EXPECT_LT(Watermark("stuck"), kNow);
+
+  stuck_from_ = clock.wall_seconds();
+  ASSERT_TRUE(Post().ok());
+  EXPECT_TRUE(BeatUntil([&] { return Watermark("quiet0") >= stuck_from_ + 3; }));
+  EXPECT_EQ(Watermark(), stuck_from_ - 1);
+}
+
+TEST_F(SealerTest, AStopWithAStuckBucketSignsOffInTheOthers) {
+  OpenSealing();
+  ASSERT_TRUE(Post(0, "", "stuck").ok());
+  ASSERT_TRUE(Post().ok());
+  ASSERT_TRUE(SealsUpTo(kNow));
+  pipeline.reset();
+  EXPECT_EQ(LiveWriters(), 0U);
+  EXPECT_EQ(LiveWriters("stuck"), 1U);
+  OpenSealing();
+  Beats(4);
+  EXPECT_TRUE(SealsUpTo(clock.wall_seconds()));
+  EXPECT_TRUE(BeatUntil([&] { return LiveWriters("stuck") == 1; }));
+  EXPECT_LT(Watermark("stuck"), kNow);
 }
 
 }  // namespace

@@ -505,5 +505,23 @@ TEST_F(SendScheduleTest, ALargeSecondIsCommittedInParts) {
   EXPECT_THAT(second.commits[0].chunks, SizeIs(10));
 }
 
+TEST_F(SendScheduleTest, RefusedLargeChunksDoNotTakeTheBacklogsShareFromAnotherTenant) {
+  for (std::uint64_t id = 1; id <= 50; ++id) Add(id, "stuck", 600, 500'000);
+  for (const std::uint64_t id : Puts()) Put(id, ResourceExhausted("quota"));
+  for (std::uint64_t id = 101; id <= 200; ++id) Add(id, "calm", 600, 1000);
+  std::size_t calm = 0;
+  for (std::uint64_t step = 0; step < 60; ++step) {
+    PassTo(now_ + 100ms);
+    if (step % 10 == 0) Add(1000 + step, "live", 0, 100);
+    for (auto ids = Puts(); !ids.empty(); ids = Puts()) {
+      for (const std::uint64_t id : ids) {
+        Put(id, id <= 50 ? ResourceExhausted("quota") : OkStatus());
+        calm += id > 100 && id <= 200 ? 1 : 0;
+      }
+    }
+  }
+  EXPECT_EQ(calm, 100U);
+}
+
 }  // namespace
 }  // namespace carillon
