@@ -49,6 +49,7 @@
 #include "server/query/run/matching_seconds.h"
 #include "server/shell/rights_watch.h"
 #include "server/shell/server_core.h"
+#include "server/start_wait.h"
 #include "server/start_warnings.h"
 #include "server/writer_monitor.h"
 
@@ -425,12 +426,16 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
 
 Status Run(const ServerConfig& config, const ReadConfig& read_again) {
   const sigset_t signals = BlockSignals();
+  std::vector<std::string> directories = config.data;
+  if (!config.certs.empty()) directories.push_back(config.certs);
+  RETURN_IF_ERROR(AwaitMounts(directories, [&] { return IsStopped(signals); }));
   WarnIfUnreachable(config);
   ASSIGN_OR_RETURN(const auto certificates, NodeCertificates::Open(config));
   const auto is_stopped = [&] {
     certificates->Poll();  // the wait may outlast them
     return IsStopped(signals);
   };
+  RETURN_IF_ERROR(AwaitAddresses({config.listen, config.http}, is_stopped));
   ASSIGN_OR_RETURN(
       const std::vector<std::string> seeds,
       FindSeeds(config, CoreOptions(config).directories, certificates->door(), is_stopped));

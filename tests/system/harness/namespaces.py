@@ -14,7 +14,7 @@ import subprocess
 from harness import support
 
 LIBC = ctypes.CDLL(None, use_errno=True)
-CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
+CLONE_NEWNS, CLONE_NEWUSER, CLONE_NEWNET = 0x20000, 0x10000000, 0x40000000
 SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 PREFIX = "192.0.2."
 TEST_HOST = 250
@@ -56,6 +56,14 @@ def enter_own_network():
         return False
     with socket.socket(type=socket.SOCK_DGRAM) as any_socket:
         fcntl.ioctl(any_socket, SIOCSIFFLAGS, struct.pack("16sh14x", b"lo", IFF_UP))
+    return True
+
+
+def enter_own_mounts():
+    """No other process sees the mounts that this one makes from now on. False: not allowed."""
+    if LIBC.unshare(CLONE_NEWNS) != 0:
+        return False
+    run("mount", "--make-rprivate", "/")
     return True
 
 
