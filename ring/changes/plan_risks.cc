@@ -110,6 +110,31 @@ void AddDegraded(const ClusterState& state, const ChangePlan& plan,
   }
 }
 
+// A node without `rack` is in kDefaultRack.
+void AddUnnamedRack(const ClusterState& state, std::vector<std::string>* risks) {
+  const std::vector<Member> members = MembersWhenCommitted(state);
+  std::vector<std::string> joining;
+  bool has_named = false;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const bool is_new = state.members[i].role == MemberRole::kJoining;
+    const bool stays = members[i].role == MemberRole::kNormal;
+    if (members[i].rack != kDefaultRack) {
+      has_named = has_named || stays;
+    } else if (!is_new) {
+      return;
+    } else if (stays && state.members[i].rack == kDefaultRack) {
+      joining.push_back(members[i].name);
+    }
+  }
+  if (!has_named) return;
+  for (const std::string& name : joining) {
+    risks->push_back(fmt::format(
+        "{0} makes the new rack {1}, as a node without `rack` does; if it shares a rack with "
+        "other nodes, run `carillon ring rack {0} RACK`, and plan again",
+        name, kDefaultRack));
+  }
+}
+
 void AddMembers(const ClusterState& state, const PlanFacts& facts, const ChangePlan& plan,
                 std::vector<std::string>* risks) {
   const std::vector<bool> sources = Sources(state, facts);
@@ -199,6 +224,7 @@ std::vector<std::string> RisksOf(const ClusterState& state, const PlanFacts& fac
     risks.push_back("data may be lost: " + TextOf(shortage));
   }
   AddDegraded(state, plan, &risks);
+  AddUnnamedRack(state, &risks);
   AddMembers(state, facts, plan, &risks);
   if (plan.copies.moved > 0 && facts.partition_bytes.empty()) {
     risks.push_back("the sizes of the partitions are unknown: disks were not checked");

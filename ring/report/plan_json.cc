@@ -35,7 +35,7 @@ void WritePlannedMembers(const PlannedChange& planned, JsonWriter* json) {
     json->Field("bytes_gained", member.bytes_gained).Field("bytes_lost", member.bytes_lost);
     json->Field("peak_bytes", member.peak_bytes);
     if (member.free_bytes) json->Field("free_bytes", *member.free_bytes);
-    json->EndObject();
+    json->Field("rack", planned.members[i].rack).EndObject();
   }
   json->EndArray();
 }

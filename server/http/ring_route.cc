@@ -119,9 +119,9 @@ void HandleRingPlan(const RouteContext& context, HttpRequest request, Reply repl
   AdminOf(context, request).Plan(id, *accept_loss, [=](const Answer& answer) {
     if (!answer.status.ok()) return reply(Problem(answer.status));
     const auto& ring = std::get<RingAnswer>(answer.value);
-    reply(TextResponse(
-        kJsonType,
-        PlanJson({.id = ToString(id), .members = ring.state->members, .plan = *ring.plan})));
+    reply(TextResponse(kJsonType, PlanJson({.id = ToString(id),
+                                            .members = MembersWhenCommitted(*ring.state),
+                                            .plan = *ring.plan})));
   });
 }
 

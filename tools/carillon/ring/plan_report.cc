@@ -87,6 +87,22 @@ std::string MovesTable(const PlannedChange& planned, bool bytes_known, bool for_
   return table.Render();
 }
 
+// The nodes that own partitions after the plan. Empty: they are all in one rack.
+std::string RacksLine(const PlannedChange& planned) {
+  std::map<std::string, std::string> racks;
+  for (std::size_t i = 0; i < planned.members.size(); ++i) {
+    if (planned.plan.members[i].copies_after == 0) continue;
+    std::string& names = racks[planned.members[i].rack];
+    names += (names.empty() ? "" : " ") + planned.members[i].name;
+  }
+  if (racks.size() < 2) return "";
+  std::string text;
+  for (const auto& [rack, names] : racks) {
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", rack, names);
+  }
+  return fmt::format("racks: {}\n", text);
+}
+
 }  // namespace
 
 std::string FormatPartitions(const std::vector<PartitionId>& partitions) {
@@ -118,6 +134,7 @@ std::string PlanText(const PlannedChange& planned, bool for_terminal) {
                         bytes_known ? FormatBytes(plan.bytes_moved) : "not known",
                         bytes_known ? FormatBytes(plan.bytes_least) : "not known", TimeText(plan));
   }
+  text += RacksLine(planned);
   for (const std::string& risk : plan.risks) text += fmt::format("risk: {}\n", risk);
   if (planned.id.empty()) return text + "preview only: the plan is not saved\n";
   return text + fmt::format("plan {} is saved; carry it out with:\n  carillon ring commit {}\n",

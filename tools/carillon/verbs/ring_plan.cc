@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <memory>
 
 #include "ring/changes/staged_order.h"
@@ -22,7 +23,7 @@ struct CommitOptions {
 Outcome RunPlan(Session* session, const PlanOptions& options) {
   ASSIGN_OR_RETURN(ClusterAdmin* const admin, session->admin());
   ASSIGN_OR_RETURN(const ClusterView view, admin->View());
-  const auto planned = admin->Plan(options.look, options.accept_loss);
+  auto planned = admin->Plan(options.look, options.accept_loss);
   if (planned.status().code() == StatusCode::kFailedPrecondition && view.state->staged.empty()) {
     return FailedPrecondition(
         "{}; stage a change first, such as carillon ring leave NODE, or carillon ring rebalance (a "
@@ -30,6 +31,12 @@ Outcome RunPlan(Session* session, const PlanOptions& options) {
         Message(planned.status()));
   }
   RETURN_IF_ERROR(planned.status());
+  // The node sends the present racks.
+  for (const StagedChange& change : view.state->staged) {
+    const auto member = std::ranges::find(planned->members, change.node, &Member::node);
+    if (change.kind != StagedChange::Kind::kRack || member == planned->members.end()) continue;
+    member->rack = change.rack;
+  }
   return session->out().Write(session->json() ? PlanJson(*planned)
                                               : PlanText(*planned, IsTerminal(1)));
 }
