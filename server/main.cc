@@ -47,6 +47,7 @@
 #include "server/query/counts/count_keeper.h"
 #include "server/query/query_service.h"
 #include "server/query/run/matching_seconds.h"
+#include "server/restart_record.h"
 #include "server/shell/rights_watch.h"
 #include "server/shell/server_core.h"
 #include "server/start_wait.h"
@@ -399,6 +400,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),
                                                       &queries, &groups, &members, door, &catalog));
   network.LearnAddresses(core->View());
+  RecordStart(core.get(), core_options.directories.front());
   core->node()->Start();
   rights.Start();
   SayReady(config, core.get(), *grpc, http.get());
@@ -415,6 +417,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();
   collectors.Save();
+  RecordCleanStop(core_options.directories.front());
   stop.Drain(std::chrono::seconds(config.drain_seconds), http.get(), grpc.get(), kStopGrace);
   StopAll(formation, catalog, followers, dictionaries, copies, writers, queries, members);
   stop.AwaitPorts();

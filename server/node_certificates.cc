@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/model/problem_table.h"
+#include "net/tls/handshake_watch.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {
@@ -25,6 +26,20 @@ ClusterProblem GossipKeyProblem(const std::string& node) {
                               "id, which is no secret: give all nodes the same gossip.key",
                               node),
           .next = "copy it from a node that has one, or else: openssl rand -hex 32 > gossip.key"};
+}
+
+ClusterProblem HandshakeProblem(const std::string& node,
+                                const std::vector<HandshakeWatch::Failing>& failing) {
+  const HandshakeWatch::Failing& first = failing.front();
+  return {.kind = KnownKind("handshakes_fail"),
+          .node = node,
+          .text = fmt::format(
+              "TLS handshakes from {} to port {} of {} keep failing: {}{}", first.client.first,
+              first.client.second, node, first.error,
+              failing.size() == 1 ? "" : fmt::format("; so do {} more", failing.size() - 1)),
+          .next =
+              "give both sides the authority of the other's certificate, and check the names "
+              "and dates in both certificates"};
 }
 
 }  // namespace
@@ -66,6 +81,8 @@ void NodeCertificates::Register(ServerCore* core) const {
     if (watch_ && !has_gossip_key_ && core->node()->state()->members.size() > 1) {
       problems.push_back(GossipKeyProblem(node));
     }
+    const auto failing = AcceptedHandshakes().Lasting(SystemClock().Now());
+    if (!failing.empty()) problems.push_back(HandshakeProblem(node, failing));
     return problems;
   });
   core->metrics()->AddGauges(

@@ -8,6 +8,7 @@
 #include <cstdlib>
 
 #include "net/tls/alpn.h"
+#include "net/tls/handshake_watch.h"
 #include "net/tls/quiet_socket.h"
 #include "net/tls/system_authorities.h"
 #include "net/tls/x509.h"
@@ -129,7 +130,9 @@ ssl_st* TlsContext::New(int descriptor) const {
 
 ssl_st* TlsContext::Accept(int descriptor) const {
   SSL* ssl = New(descriptor);
-  if (ssl != nullptr) ::SSL_set_accept_state(ssl);
+  if (ssl == nullptr) return nullptr;
+  ::SSL_set_accept_state(ssl);
+  WatchHandshake(ssl, descriptor);
   return ssl;
 }
 

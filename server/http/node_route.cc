@@ -19,16 +19,20 @@ void HandleLive(const RouteContext& context, HttpRequest request, Reply reply) {
 
 void HandleReady(const RouteContext& context, HttpRequest request, Reply reply) {
   const Caller& caller = *request.visit.caller;
-  if (const Status ready = context.core->Readiness(); !ready.ok()) {
-    const bool may_know = context.core->gate()->CheckNeed(caller, Need::kLogin, {}).ok();
-    return reply(Problem(may_know ? ready : Unavailable("not ready; log in to see the reason")));
-  }
-  std::string text = "ready\n";
-  if (context.members != nullptr &&
-      context.core->gate()->CheckNeed(caller, Need::kReadAll, {}).ok()) {
-    text += ProblemLines(context.members->KnownProblems());
-  }
-  reply(TextResponse("text/plain; charset=utf-8", std::move(text)));
+  const bool may_know = context.core->gate()->CheckNeed(caller, Need::kLogin, {}).ok();
+  const bool sees_problems = context.members != nullptr &&
+                             context.core->gate()->CheckNeed(caller, Need::kReadAll, {}).ok();
+  auto answer = [may_know, members = sees_problems ? context.members : nullptr,
+                 reply = std::move(reply)](const Status& ready) {
+    if (!ready.ok()) {
+      return reply(Problem(may_know ? ready : Unavailable("not ready; log in to see the reason")));
+    }
+    const std::string problems = members == nullptr ? "" : ProblemLines(members->KnownProblems());
+    reply(TextResponse("text/plain; charset=utf-8", "ready\n" + problems));
+  };
+  const Status ready = context.core->Readiness();
+  if (!ready.ok() || context.members == nullptr) return answer(ready);
+  context.members->AskIsUsed(std::move(answer));
 }
 
 }  // namespace carillon

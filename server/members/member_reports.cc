@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include <fmt/ranges.h>
 #include <simdjson.h>
 
 #include "base/loopback.h"
@@ -16,6 +17,7 @@
 #include "server/members/problem_reports.h"
 #include "server/members/writer_reports.h"
 #include "server/node/node.h"
+#include "server/node/node_view.h"
 #include "server/shell/core_problems.h"
 
 namespace carillon {
@@ -154,6 +156,7 @@ std::string MemberReports::NodeJson() {
     json.Null();
   }
   WriteReportedProblems(core_->OwnProblems(), &json);
+  WriteSeenProblems(core_->View(), &json);
   return json.EndObject().Take();
 }
 
@@ -341,6 +344,37 @@ ClusterProblems MemberReports::KnownProblems() {
   lock.unlock();
   if (is_due) AskProblems(std::nullopt, nullptr);
   return WithOwnProblems(std::move(of_others));
+}
+
+void MemberReports::AskIsUsed(std::function<void(const Status&)> done) {
+  constexpr Duration kUseWithin = std::chrono::milliseconds(500);  // a probe often waits only 1 s
+  std::unique_lock lock(mutex_);
+  if (is_used_ || SystemClock().Now() - started_ >= kMaxUnused) {
+    lock.unlock();
+    return done(OkStatus());
+  }
+  awaiting_use_.push_back(std::move(done));
+  if (awaiting_use_.size() > 1) return;
+  lock.unlock();
+  const ClusterView view = core_->View();
+  AskWithin(*view.state, kNode, kUseWithin,
+            [this, view](const Reports& reports) { HandleUse(view, reports); });
+}
+
+void MemberReports::HandleUse(const ClusterView& view, const Reports& reports) {
+  std::set<NodeId> heard;
+  core_->node()->Look([&heard](const Node& node) { heard = RunningMembersOf(node); });
+  const std::vector<std::string> names =
+      NodesThatAvoidViewer(view, heard, reports, SystemClock().Now() - started_);
+  const Status status = names.empty()
+                            ? OkStatus()
+                            : Unavailable("{} has started, and is not yet used by {}",
+                                          NameOf(*view.state, view.viewer), fmt::join(names, ", "));
+  std::unique_lock lock(mutex_);
+  is_used_ = status.ok();
+  const auto waiting = std::exchange(awaiting_use_, {});
+  lock.unlock();
+  for (const auto& done : waiting) done(status);
 }
 
 void MemberReports::Stop() {

@@ -93,6 +93,12 @@ class MemberReports {
   // the affected data. Call it every few seconds.
   void Poll() { damage_->Poll(); }
 
+  // Passes OK to `done` once the running nodes have been seen to send requests to this one, and
+  // until then asks them, for half a second at most. After kMaxUnused the result is always OK, so
+  // that one sick node cannot keep all others unready. UNAVAILABLE names the nodes.
+  static constexpr Duration kMaxUnused = std::chrono::minutes(1);
+  void AskIsUsed(std::function<void(const Status&)> done);
+
   // Cancels the requests in progress.
   void Stop();
 
@@ -106,6 +112,7 @@ class MemberReports {
   void AskWithin(const ClusterState& state, std::string_view subject, Duration timeout,
                  std::function<void(const Reports&)> done);
   ClusterProblems WithOwnProblems(ClusterProblems of_others);
+  void HandleUse(const ClusterView& view, const Reports& reports);
   std::string NodeJson();
   std::string TransfersJson();
   std::shared_ptr<const StoreSizes> MeasurePartitions() const;
@@ -113,11 +120,14 @@ class MemberReports {
 
   ServerCore* const core_;
   const std::vector<std::string> directories_;
+  const Instant started_ = SystemClock().Now();
   std::mutex mutex_;
   std::string http_address_;
   HttpAddresses http_addresses_;
   Instant http_addresses_at_;
   Heard heard_;
+  bool is_used_ = false;
+  std::vector<std::function<void(const Status&)>> awaiting_use_;  // share one round of requests
   CollectorReports collectors_;
   GrowthRate cpu_;
   GrowthRate pulled_;

@@ -1,10 +1,12 @@
 #include "server/members/problem_reports.h"
 
 #include <algorithm>
+#include <optional>
 
 #include <simdjson.h>
 
 #include "base/model/problem_table.h"
+#include "ring/report/cluster_problems.h"
 #include "ring/report/member_problems.h"
 #include "ring/report/ring_json.h"
 #include "ring/report/ring_summary.h"
@@ -38,7 +40,12 @@ ClusterProblem ProblemFrom(const simdjson::dom::element& object) {
   return problem;
 }
 
-StatusOr<ClusterProblems> ProblemsInReport(const StatusOr<std::string>& report) {
+struct ReportedProblems {
+  ClusterProblems own;
+  std::optional<ClusterProblems> seen;  // nullopt: the node is older than version 0.9
+};
+
+StatusOr<ReportedProblems> ProblemsInReport(const StatusOr<std::string>& report) {
   RETURN_IF_ERROR(report.status());
   simdjson::dom::parser parser;
   simdjson::dom::element json;
@@ -47,14 +54,66 @@ StatusOr<ClusterProblems> ProblemsInReport(const StatusOr<std::string>& report) 
       json["problems"].get(list) != simdjson::SUCCESS) {
     return DataLoss("its report is malformed");
   }
-  ClusterProblems problems;
-  for (const simdjson::dom::element one : list) problems.push_back(ProblemFrom(one));
+  ReportedProblems problems;
+  for (const simdjson::dom::element one : list) problems.own.push_back(ProblemFrom(one));
+  if (json["seen"].get(list) == simdjson::SUCCESS) {
+    problems.seen.emplace();
+    for (const simdjson::dom::element one : list) problems.seen->push_back(ProblemFrom(one));
+  }
   if (json["advice"].get(list) != simdjson::SUCCESS) return problems;
   for (const simdjson::dom::element one : list) {
-    ClusterProblem& advice = problems.emplace_back(ProblemFrom(one));
+    ClusterProblem& advice = problems.own.emplace_back(ProblemFrom(one));
     advice.kind = ReceivedKind(advice.kind.name(), HealthVerdict::kAllWell);
   }
   return problems;
+}
+
+bool IsAboutHealth(const ClusterProblem& problem) {
+  return problem.kind == "suspect" || problem.kind == "degraded";
+}
+
+// Another node shows such a problem only if it reaches both, so the text blames their connection.
+ClusterProblem UnreachedProblem(const Member& viewer, const Member& member, Health health) {
+  return {.kind = health == Health::kSuspect ? KnownKind("suspect") : KnownKind("degraded"),
+          .node = member.name,
+          .text = fmt::format("{} does not reach {} (it is {} there): stop no other node; read "
+                              "their logs, and check their certificates and the path to {}",
+                              viewer.name, member.name, ToString(health), member.address),
+          .next = fmt::format("carillon --endpoint {} ring status", viewer.address)};
+}
+
+ClusterProblems SeenProblems(const ClusterView& view) {
+  const Member* const viewer = view.state->FindMember(view.viewer);
+  // No node answers a node that is refused, which reports that itself.
+  if (viewer == nullptr || !view.refusal.empty()) return {};
+  ClusterProblems seen = ProblemsOf(view);
+  std::erase_if(seen, [](const ClusterProblem& problem) {
+    return problem.kind != "duplicate" && problem.kind != "frozen";
+  });
+  for (const std::size_t i : ByName(*view.state)) {
+    const Member& member = view.state->members[i];
+    if (member.node == view.viewer || IsWell(view.HealthOf(i))) continue;
+    seen.push_back(UnreachedProblem(*viewer, member, view.HealthOf(i).health));
+  }
+  return seen;
+}
+
+// Of `seen`, the first problem of each subject that `view` does not show.
+ClusterProblems UnseenProblems(const ClusterView& view, const ClusterProblems& seen) {
+  ClusterProblems unseen;
+  if (seen.empty()) return unseen;
+  ClusterProblems known = SeenProblems(view);
+  for (const ClusterProblem& problem : seen) {
+    const auto is_same = [&](const ClusterProblem& other) {
+      return other.node == problem.node &&
+             (other.kind == problem.kind || (IsAboutHealth(other) && IsAboutHealth(problem)));
+    };
+    const bool has_left = !problem.node.empty() && !FindMemberNamed(*view.state, problem.node).ok();
+    if (has_left || std::ranges::any_of(known, is_same)) continue;
+    known.push_back(problem);
+    unseen.push_back(problem);
+  }
+  return unseen;
 }
 
 }  // namespace
@@ -64,7 +123,8 @@ StatusOr<ClusterProblems> ProblemsInReport(const StatusOr<std::string>& report) 
 void WriteReportedProblems(ClusterProblems problems, JsonWriter* json) {
   const auto newer =
       std::stable_partition(problems.begin(), problems.end(), [](const ClusterProblem& problem) {
-        return problem.kind != "watermark_stands" && problem.kind != "writer_behind";
+        return problem.kind != "handshakes_fail" && problem.kind != "restarting" &&
+               problem.kind != "watermark_stands" && problem.kind != "writer_behind";
       });
   const ClusterProblems advice(newer, problems.end());
   problems.erase(newer, problems.end());
@@ -74,25 +134,59 @@ void WriteReportedProblems(ClusterProblems problems, JsonWriter* json) {
   WriteProblems(advice, json);
 }
 
+void WriteSeenProblems(const ClusterView& view, JsonWriter* json) {
+  json->Key("seen");
+  WriteProblems(SeenProblems(view), json);
+}
+
 ClusterProblems ProblemsInReports(const ClusterView& view,
                                   const std::vector<StatusOr<std::string>>& reports) {
   ClusterProblems problems;
+  ClusterProblems seen;
   for (const std::size_t i : ByName(*view.state)) {
     const Member& member = view.state->members[i];
     if (member.node == view.viewer) continue;
-    const StatusOr<ClusterProblems> own = ProblemsInReport(reports[i]);
-    if (own.ok()) {
-      problems.insert(problems.end(), own->begin(), own->end());
+    const StatusOr<ReportedProblems> report = ProblemsInReport(reports[i]);
+    if (report.ok()) {
+      problems.insert(problems.end(), report->own.begin(), report->own.end());
+      if (report->seen) seen.insert(seen.end(), report->seen->begin(), report->seen->end());
     } else if (IsWell(view.HealthOf(i)) && view.HealthOf(i).level > kLevel1) {
       problems.push_back(
           {.kind = KnownKind("unreported"),
            .node = member.name,
            .text = fmt::format("{} has not reported its status: {}", member.name,
-                               Message(own.status())),
+                               Message(report.status())),
            .next = fmt::format("carillon --endpoint {} ring status", member.address)});
     }
   }
+  for (ClusterProblem& problem : UnseenProblems(view, seen)) problems.push_back(std::move(problem));
   return problems;
+}
+
+std::vector<std::string> NodesThatAvoidViewer(const ClusterView& view,
+                                              const std::set<NodeId>& heard,
+                                              const std::vector<StatusOr<std::string>>& reports,
+                                              Duration uptime) {
+  // An older node does not report its view. Gossip takes about a second.
+  constexpr Duration kGossipTime = std::chrono::seconds(3);
+  const std::string viewer = NameOf(*view.state, view.viewer);
+  const auto is_about_viewer = [&](const ClusterProblem& problem) {
+    return problem.node == viewer && IsAboutHealth(problem);
+  };
+  std::vector<std::string> names;
+  for (const std::size_t i : ByName(*view.state)) {
+    const Member& member = view.state->members[i];
+    if (member.node == view.viewer) continue;
+    const StatusOr<ReportedProblems> report = ProblemsInReport(reports[i]);
+    bool avoids = uptime < kGossipTime;
+    if (!report.ok()) {
+      avoids = heard.contains(member.node) || report.status().code() != StatusCode::kUnavailable;
+    } else if (report->seen) {
+      avoids = std::ranges::any_of(*report->seen, is_about_viewer);
+    }
+    if (avoids) names.push_back(member.name);
+  }
+  return names;
 }
 
 }  // namespace carillon

@@ -159,7 +159,7 @@ class World:
         def matters(problem):
             if problem["severity"] == "info":
                 return problem["kind"] in ("catching_up", "moves")
-            return problem["kind"] not in PROBLEMS_OF_COPIES
+            return problem["kind"] not in (*PROBLEMS_OF_COPIES, "restarting")  # its own kills
 
         self.heal()
         self.await_none(lambda: list(filter(matters, self.problems())))

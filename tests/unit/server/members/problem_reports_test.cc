@@ -49,5 +49,66 @@ TEST(ProblemReportsTest, ALiveMemberWithoutAReportIsNotTakenForWell) {
   EXPECT_THAT(ProblemsOfSecond(Unimplemented("no"), Health::kAlive, kLevel1), testing::IsEmpty());
 }
 
+// Three nodes, each with a view of its own.
+class SeenProblemsTest : public testing::Test {
+ protected:
+  SeenProblemsTest() {
+    const auto state = std::make_shared<const ClusterState>(RingOf(3));
+    for (const Member& member : state->members) {
+      ClusterView& view = views_.emplace_back();
+      view.state = state;
+      view.viewer = member.node;
+      view.health.resize(3);
+    }
+  }
+  std::vector<StatusOr<std::string>> Reports() const {
+    std::vector<StatusOr<std::string>> reports;
+    for (const ClusterView& view : views_) {
+      JsonWriter json;
+      WriteReportedProblems({}, &json.BeginObject());
+      WriteSeenProblems(view, &json);
+      reports.emplace_back(json.EndObject().Take());
+    }
+    return reports;
+  }
+  ClusterProblems ProblemsOn(std::size_t node) const {
+    return ProblemsInReports(views_[node], Reports());
+  }
+
+  std::vector<ClusterView> views_;
+};
+
+TEST_F(SeenProblemsTest, AProblemThatAnotherNodeSeesCountsOnce) {
+  EXPECT_THAT(ProblemsOn(0), testing::IsEmpty());
+  views_[1].health[2].health = Health::kDead;
+  ASSERT_THAT(ProblemsOn(0), IsOneOfKind("degraded"));
+  EXPECT_THAT(ProblemsOn(0)[0].text, testing::StartsWith("n20 does not reach n30"));
+  views_[0].health[2].health = Health::kSuspect;
+  EXPECT_THAT(ProblemsOn(0), testing::IsEmpty());  // its own view shows the node
+  EXPECT_THAT(ProblemsOn(2), IsOneOfKind("suspect"));
+  views_[2].health[1].duplicate = std::chrono::seconds(1);
+  EXPECT_THAT(ProblemsOn(0), IsOneOfKind("duplicate"));
+}
+
+TEST_F(SeenProblemsTest, AStartedNodeWaitsOnlyForRunningNodes) {
+  std::vector<StatusOr<std::string>> reports = Reports();
+  const auto avoiding = [&](const std::set<NodeId>& heard = {}, int uptime = 0) {
+    return NodesThatAvoidViewer(views_[0], heard, reports, std::chrono::seconds(uptime));
+  };
+  EXPECT_THAT(avoiding(), testing::IsEmpty());
+  views_[1].health[0].health = Health::kLeft;
+  views_[2].health[1].health = Health::kDead;
+  reports = Reports();
+  EXPECT_THAT(avoiding(), testing::ElementsAre("n20"));
+  reports[1] = Unavailable("connection refused");
+  EXPECT_THAT(avoiding(), testing::IsEmpty());
+  EXPECT_THAT(avoiding({views_[1].viewer}), testing::ElementsAre("n20"));
+  reports[1] = DeadlineExceeded("busy");
+  EXPECT_THAT(avoiding(), testing::ElementsAre("n20"));
+  reports[1] = std::string(R"({"problems":[]})");
+  EXPECT_THAT(avoiding(), testing::ElementsAre("n20"));
+  EXPECT_THAT(avoiding({}, 3), testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace carillon
