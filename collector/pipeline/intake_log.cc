@@ -94,6 +94,13 @@ void IntakeLog::Cover(const std::vector<CoveredEvent>& covered) {
   }
 }
 
+void IntakeLog::Release(std::uint64_t number) {
+  const std::lock_guard lock(mutex_);
+  released_ = std::max(released_, number);
+  trim_wanted_ = true;
+  wake_.notify_one();
+}
+
 void IntakeLog::Stop() {
   {
     const std::lock_guard lock(mutex_);
@@ -161,7 +168,10 @@ void IntakeLog::Loop() {
       WriteBatch(std::move(batch));
       marked = false;
     }
-    if (trim) Trim();
+    if (trim) {
+      SealIfReleased();
+      Trim();
+    }
     if (stop) return;
   }
 }
@@ -247,6 +257,15 @@ std::size_t IntakeLog::CountCoveredSegments() {
   const auto needed = std::find_if(usage_.begin(), usage_.end(),
                                    [](const Usage& usage) { return usage.uncovered > 0; });
   return static_cast<std::size_t>(needed - usage_.begin());
+}
+
+void IntakeLog::SealIfReleased() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (usage_.empty() || usage_.back().first_number > released_) return;
+  }
+  if (!log_->IsActive(log_->segments().back().id)) return;
+  if (const Status status = log_->Seal(); !status.ok()) Refuse({}, status);
 }
 
 void IntakeLog::Trim() {

@@ -71,6 +71,8 @@ class IntakeLog {
 
   // These events, ascending, are on the disk elsewhere. Each is told once.
   void Cover(const std::vector<CoveredEvent>& covered);
+  // Lets the segment with this request go as soon as it is covered, although it is not full.
+  void Release(std::uint64_t number);
   // No request below this number is on the disk any more, nor comes back after a crash.
   std::uint64_t first_number() const { return first_number_.load(); }
 
@@ -118,6 +120,7 @@ class IntakeLog {
   void CountBatch(const std::vector<KeptRequest>& kept);
   void Refuse(std::vector<Waiting> batch, const Status& status);
   std::size_t CountCoveredSegments();
+  void SealIfReleased();
   void Trim();
 
   const std::unique_ptr<SpoolLog> log_;  // the thread's, but for bytes
@@ -134,6 +137,7 @@ class IntakeLog {
   std::deque<Usage> usage_;  // parallel to the log's segments
   std::size_t held_ = 0;     // segments of an earlier process, each counted as one uncovered event
   bool trim_wanted_ = false;
+  std::uint64_t released_ = 0;  // the greatest number that Release was given
   bool stopping_ = false;
   Status failure_;
   std::thread thread_;

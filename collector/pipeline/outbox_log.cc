@@ -372,6 +372,11 @@ Status OutboxLog::Trim(std::uint64_t first_request, bool all, std::uint64_t free
   return RewriteOldest(free_bytes);
 }
 
+std::optional<std::uint64_t> OutboxLog::HoldingRequest() const {
+  if (usage_.size() < 2 || usage_.front().waiting > 0) return std::nullopt;
+  return usage_.front().last_request;
+}
+
 // The finished chunks may all be behind the waiting ones. Then no space is freed until all waiting
 // chunks are written again, so in a nearly full spool the steps follow each other without a pause.
 Status OutboxLog::RewriteOldest(std::uint64_t free_bytes) {

@@ -115,6 +115,8 @@ class OutboxLog {
               std::uint64_t free_bytes = std::numeric_limits<std::uint64_t>::max());
   // The last Trim has written chunks again to free space, and the next one should follow at once.
   bool needs_trim() const { return needs_trim_; }
+  // The request of the intake for which alone the oldest segment stays, after a Trim.
+  std::optional<std::uint64_t> HoldingRequest() const;
 
   // Any thread: the whole record. DATA_LOSS: damaged. NOT_FOUND: it does not wait any more.
   StatusOr<SharedBytes> Read(OutboxId id) const;

@@ -415,6 +415,8 @@ void Packer::Upkeep() {
   Status status = parts_.outbox->Trim(parts_.intake->first_number(), all && flushed.ok(),
                                       options_.free_bytes());
   if (parts_.outbox->needs_trim()) upkeep_at_ = now;
+  // Packed chunks bypass the intake, so they never fill its segment.
+  if (const auto request = parts_.outbox->HoldingRequest()) parts_.intake->Release(*request);
   if (status.ok()) status = flushed;
   if (!status.ok() && parts_.outbox->broken()) Fail(status);
   if (!status.ok())

@@ -201,6 +201,19 @@ TEST_F(SharedSpoolTest, AnotherTenantSendsMoreThanTheSpoolHolds) {
   EXPECT_TRUE(PassUntil([&] { return store.committed_events() == stuck + 150; }));
 }
 
+TEST_F(SharedSpoolTest, AnEventBeforePackedChunksDoesNotKeepThem) {
+  ASSERT_TRUE(OpenShared().ok());
+  ASSERT_TRUE(Keep("calm", {Event(1)}).ok());
+  ASSERT_TRUE(AwaitWaiting(0));
+  for (int i = 0; i < 50; ++i) ASSERT_EQ(Send("calm"), OkStatus());
+  ASSERT_TRUE(PassUntil([&] { return pipeline->stats().spool_bytes() < kSpoolBytes / 10; }));
+  ASSERT_TRUE(Keep("calm", {Event(2)}).ok());
+  ASSERT_TRUE(OpenShared().ok());
+  EXPECT_TRUE(PassUntil([&] { return store.committed_events() >= 52; }));
+  ASSERT_TRUE(AwaitWaiting(0));
+  EXPECT_EQ(store.committed_events(), 52U);
+}
+
 TEST(SpoolSharesTest, ChunksCountLikeBytes) {
   SpoolShares shares({.bytes = 1'000'000, .chunks = 100});
   EXPECT_EQ(shares.Admit("a", {.chunks = 75}, {.chunks = 75}, Instant()), OkStatus());
