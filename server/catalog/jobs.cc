@@ -114,7 +114,7 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(CatalogHost* host,
     warnings.push_back(
         DescribeLoss(request.bucket, loss) +
         "; the deletion passes what is missing. carillon restore and replicate apply "
-        "it to the events that they put back; repeat it after any other refill");
+        "it to the events that they put back; repeat it after a refill of another kind");
   }
   const Epoch whole = edges.whole;
   const bool has_expired =

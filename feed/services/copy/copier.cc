@@ -146,6 +146,12 @@ Copier::Copier(CopySide* source, CopySide* target, const Clock* clock, CopyOptio
 void Copier::RepeatFrom(Epoch first) {
   unacknowledged_ = {};
   unacknowledged_.Add({.first = first, .limit = kEveryEpoch.limit});
+  RepeatLosses();
+}
+
+// A list keeps a lost chunk if a node does not answer in time. Only a commit proves it stored.
+void Copier::RepeatLosses() {
+  for (const BucketLoss& loss : target_losses_) unacknowledged_.Add(loss.seconds);
 }
 
 Status Copier::RunPass(HourSchedule* schedule) {
@@ -215,6 +221,7 @@ Status Copier::Refresh(HourSchedule* schedule) {
     schedule->HandleTokens({}, {});
     copied_up_to_.reset();
   }
+  if (has_other_losses) RepeatLosses();
   source_ttl_ = from.ttl_seconds;
   target_ttl_ = to.ttl_seconds;
 

@@ -147,6 +147,7 @@ class Copier {
   // False: a chunk could not be copied, and was skipped.
   StatusOr<bool> CopyHour(const HourSchedule::Task& task, const std::vector<EpochRange>& ranges);
   StatusOr<bool> CopyCurrentHour(const HourSchedule::Task& task);
+  void RepeatLosses();
   Status CheckSource();
   StatusOr<bool> SourceHides(Epoch kept);
   StatusOr<std::vector<SideSecond>> ListAll(CopySide* side, EpochRange range,

@@ -58,6 +58,15 @@ TEST_F(LostChunksTest, ALossThatIsRecordedAfterTheComparisonIsRefilled) {
   EXPECT_EQ(copier_.totals().chunks, 1);
 }
 
+TEST_F(LostChunksTest, InALossOnlyACommitProvesAChunkStored) {
+  ASSERT_EQ(Pass(), OkStatus());
+  target_.values.erase(keys_[2]);
+  target_.recorded_losses = {BucketLoss()};
+  target_.names_lost = false;
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(target_.values, source_.values);
+}
+
 TEST_F(LostChunksTest, ALostChunkWithOtherBytesIsAConflict) {
   target_.values.erase(target_.Add(kSecond, 2, "other"));
   target_.recorded_losses = {BucketLoss()};

@@ -36,6 +36,7 @@ class MemorySide final : public CopySide {
   std::set<ChunkKey> expired;               // still listed
   std::set<ChunkKey> unreadable;            // a read reports DATA_LOSS
   std::vector<BucketLoss> recorded_losses;  // in them, lists name the chunks without a value
+  bool names_lost = true;                   // false: as when a node does not answer
   std::function<bool(const ChunkKey&)> reads_as_removed = [](const ChunkKey&) { return false; };
   std::map<ChunkKey, Bytes> dictionaries;
   std::map<std::string, Epoch> watermarks;
@@ -125,7 +126,7 @@ class MemorySide final : public CopySide {
     for (SideSecond& one : page.seconds) {
       LeaveOutRemoved(&one.chunks, &one.removed_crcs);
       std::vector<ChunkInfo> stored = one.chunks;
-      if (BucketEdges{.losses = recorded_losses}.HasOpenLossAt(one.epoch)) {
+      if (names_lost && BucketEdges{.losses = recorded_losses}.HasOpenLossAt(one.epoch)) {
         std::erase_if(stored, [&](const ChunkInfo& chunk) {
           return !values.contains(chunk.key) && one.lost.insert(chunk.key).second;
         });
