@@ -208,8 +208,10 @@ def export(reading):
 def backup(reading):
     done = reading.cli("backup", reading.path("backup"), "--once", "--bucket", "events")
     if done.returncode == 0:
+        said = done.stderr
         done = reading.cli("sql", "--backup", reading.path("backup"), "--format", "csv",
                            f"SELECT n FROM events {reading.where}")
+        done.stderr += said
     return of_command(done, column_of)
 
 
@@ -218,7 +220,9 @@ def replicate(reading):
     target = reading.test.start(reading.path("target"))
     done = reading.cli("replicate", reading.node.grpc, "--dc", "1", "--once", node=target)
     if done.returncode == 0:
+        said = done.stderr
         done = target.cli("read", *reading.range)
+        done.stderr += said
     return of_command(done, numbers_in)
 
 
