@@ -3,3 +3,4 @@
 carillon_library(base RocksDB::rocksdb-shared)
 carillon_touches_events(storage)
 target_compile_definitions(storage PRIVATE $<$<NOT:$<CONFIG:Release>>:CARILLON_INVARIANTS>)
+target_compile_options(storage PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)

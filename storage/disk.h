@@ -16,14 +16,11 @@
 #include "storage/ended_damage.h"
 #include "storage/index.h"
 #include "storage/log_stream.h"
-#include "storage/merge_plan.h"
+#include "storage/reclaimer.h"
 #include "storage/replay.h"
-#include "storage/retention.h"
-#include "storage/segment_keys.h"
 #include "storage/segment_scanner.h"
 #include "storage/segment_table.h"
 #include "storage/space_guard.h"
-#include "storage/space_survey.h"
 #include "storage/store.h"
 
 namespace carillon {
@@ -49,8 +46,8 @@ class Disk {
   std::vector<WriteOutcome> Write(std::span<const WriteRequest> requests);
   void SetTtlChanges(std::shared_ptr<const TtlChanges> changes);
   void Maintain();
-  bool Expire();
-  bool IsMerging() const;
+  bool Expire() { return reclaimer_.Step(); }
+  bool IsMerging() const { return reclaimer_.IsMerging(); }
   bool TallyHours();
   enum class IfExpired : std::uint8_t { kRefuse, kRead };
   StatusOr<StoredChunk> ReadChunk(const ChunkRef& ref,
@@ -93,6 +90,48 @@ class Disk {
   StoreStats stats() const;
   Status Close();
 
+  // For the Reclaimer. A function that takes a `version` returns ABORTED, and does nothing, if the
+  // index has another one or takes no changes.
+  // Runs `read` on the index; when the index proves damaged, rebuilds it and runs `read` once more.
+  template <typename Read>
+  auto WithIndex(Read read) const -> decltype(read(std::declval<const Index&>()));
+  std::optional<IndexVersion> WritableVersion() const;  // nullopt: the disk takes no changes now
+  // Runs `change` between two writes.
+  Status ChangeIndex(const IndexVersion& version, const std::function<Status(Index*)>& change);
+  // These two keep the index from being replaced while `work` runs. Writes go on.
+  Status AfterFlush(const IndexVersion& version, const std::function<Status()>& work);
+  void WhileIndexIs(const IndexVersion& version, const std::function<void()>& work) const;
+  Status MarkDoomed(const IndexVersion& version, SegmentEntry entry);
+  Status MarkEmptied(const IndexVersion& version, SegmentEntry entry, bool has_file);
+  // Writes those of `requests` whose entries still point into `from`, and returns their bytes.
+  StatusOr<std::uint64_t> WriteAgain(const IndexVersion& version,
+                                     std::vector<WriteRequest> requests, SegmentId from);
+  bool PunchStep();  // false: no dropped chunk waits for its hole
+  bool HasUnpunched() const;
+  void NoteDeadChunks(std::set<SegmentId> segments);
+  std::shared_ptr<const TtlChanges> ttl_changes() const;
+  std::uint64_t appended_bytes() const { return appended_bytes_; }
+  bool MergesProgress() const;
+  bool MergesDeadBytes() const;
+
+  struct DamageQuery {
+    std::uint32_t partition_bits = 0;
+    std::uint64_t expired_to = 0;  // records that expire by then are not needed
+    bool may_merge = false;        // false: only damage that ends without a merge is found
+  };
+  struct RepairedDamage {
+    std::vector<QuarantineEntry> ranges;   // empty: the segment is missing
+    std::optional<SegmentEntry> to_merge;  // before the damage ends
+  };
+  // The first segment from `from` on that is missing or has a quarantined range.
+  std::optional<SegmentId> NextDamaged(SegmentId from) const;
+  // nullopt: the segment has no damage, or records in it are still needed.
+  StatusOr<std::optional<RepairedDamage>> FindRepaired(SegmentId id,
+                                                       const DamageQuery& query) const;
+  Status EndDamage(const IndexVersion& version, const std::vector<QuarantineEntry>& ranges);
+  // Sets `with_losses` and `repaired`.
+  void ListDamage(MergeRules* rules) const;
+
  private:
   struct PlannedItem;   // planned_write.h
   struct PlannedWrite;  // likewise
@@ -120,9 +159,6 @@ class Disk {
                                                           const SegmentReplay& replay);
   Status LoadQuarantine();
   Status ReadSuspects();
-  // Runs `read` on the index; when the index proves damaged, rebuilds it and runs `read` once more.
-  template <typename Read>
-  auto WithIndex(Read read) const -> decltype(read(std::declval<const Index&>()));
   Status RebuildIndex(std::uint64_t generation);
   // Shared. Lets SetPartitionBits go first: readers that overlap could keep it out for ever.
   std::shared_lock<std::shared_mutex> LockIndex() const;
@@ -188,101 +224,22 @@ class Disk {
   void NoteWhole(const RecordLocation& location) const;
   bool IsQuarantined(const RecordLocation& location) const;
 
-  // Expiry (disk_expire.cc).
-  struct Doomed {
-    SegmentEntry entry;
-    DropReason reason = DropReason::kExpired;
-    bool forgets_progress = false;  // as in MergePlan
-    bool has_file = true;
-    std::shared_ptr<SegmentReader> reader = {};
-    std::optional<SegmentKeyScanner> heads = {};  // while they are being read
-    std::uint32_t partitions_left = 0;            // to be searched for entries that no head named
-    SegmentKeys keys = {};                        // found, and still in the index
-    bool is_saving = false;                       // the search for the records to save has begun
-    bool is_saved = false;                        // its extended or live records are written again
-    bool begun = false;                           // its entries are being removed
-    // Of an early removal: a first pass finds the edges, and decides on the segment.
-    enum class Stage : std::uint8_t { kFindsEdges, kGoes, kStays, kPostponed };
-    Stage stage = Stage::kGoes;
-    std::map<std::string, Epoch> edges = {};
-    // Not empty: the segment stays. Its records, except chunks, are saved, and then this damage
-    // ends.
-    std::vector<QuarantineEntry> ends = {};
-  };
-  // Which index, and which keys: work that was begun for another is void.
-  using IndexVersion = std::pair<std::uint64_t, std::uint32_t>;
-  struct ExpiryRound {
-    IndexVersion version;
-    std::uint64_t planned_at = 0;  // seconds since 1970; 0: the clock has not settled
-    std::deque<Doomed> waiting;
-    std::vector<Doomed> emptied;
-  };
+  // Beside the Reclaimer (disk_reclaim.cc).
   IndexVersion index_version() const { return {index_generation_, partition_bits_}; }
   std::unique_lock<std::mutex> LockWrites();
   Status CheckVersion(const IndexVersion& version) const;
-  Status ChangeIndex(const IndexVersion& version, const std::function<Status()>& change);
-  bool PlanExpiry(bool knows_time);  // false: the disk takes no changes now
-  Status BeginToFindKeys(Doomed* doomed);
-  std::size_t KeysPerStep(const Doomed& doomed) const;
-  Status SaveStep(Doomed* doomed);
-  StatusOr<bool> EmptyStep(Doomed* doomed);
-  StatusOr<bool> FindKeys(Doomed* doomed);
-  Status RemoveKeys(const SegmentKeys& keys, SegmentId segment);
-  Status MarkDoomed(SegmentEntry entry);
-  Status MarkEmptied(const Doomed& doomed);
-  Status RemoveEmptied();
-  bool RemoveFileOf(Doomed* doomed);
-  void AbandonExpiry(const Status& status);
-
-  // Records that outlive their segment (disk_extend.cc).
-  std::shared_ptr<const TtlChanges> ttl_changes() const;
   bool HasChunkExpired(const ChunkRef& ref, const ChunkEntry& entry) const;
-  Status SaveRecords(const SegmentKeys& keys, const Doomed& doomed);
-  Status WriteAgain(std::vector<WriteRequest> requests, SegmentId from);
   // Whether an entry that a reader has just found is whole. Its segment may have been removed
   // since.
   bool IsHereOrJustRemoved(SegmentId segment) const;
 
-  // Merging (disk_merge.cc).
-  struct Merging {
-    IndexVersion version = {};  // of the index that the rules are taken from
-    std::uint32_t unmeasured_partitions = 0;
-    MergeRules rules = {};
-    SurveySchedule schedule = {};
-    std::optional<SpaceSurvey> survey = {};  // under way
-    Instant plan_at = {};                    // until then, nothing calls for a look at all segments
-    Instant retry_at = {};                   // of rules.postponed
-    std::uint64_t seals_checked_at = 0;
-    Instant examine_at = {};      // the damaged segments
-    SegmentId examine_from = {};  // in this round
-    Duration examined_for = {};   // likewise
-  };
-  bool MergesProgress() const;
-  bool MergesDeadBytes() const;
-  std::uint64_t StoredBytesOfAll() const;
-  std::uint64_t DiedBytesToSurvey() const;
-  std::uint64_t SurelyExpiredTo() const;
-  bool SurveyStep();
-  void PublishWaste();
-  MergePlan ChooseMerge();
-  void BeginMerge(Doomed doomed);
-  std::uint64_t MergeTime() const;
+  // The progress of followers (disk_progress.cc).
   std::uint32_t ClassWithoutTtl(const WriteRequest& request, const PlannedItem& item) const;
   // Whether a listing for other nodes leaves an entry out, because it is about to be forgotten.
   bool IsWithheld(const ParsedIndexKey& key, const ChunkEntry& entry) const;
   StatusOr<bool> IsWithheld(const Index& index, const ParsedIndexKey& key,
                             const ManifestEntry& entry) const;
   bool OffersRemovalsOf(SegmentId segment) const;
-  bool MeasureOldProgress();
-  // Adds a merge to an empty round. True: call Expire again at once.
-  bool PlanMerging(bool knows_time);
-  void ForgetSealsIfDue(std::uint64_t now);
-
-  // Early removal (disk_watermark.cc).
-  Status FindEdgesStep(Doomed* doomed);
-  // Takes a step's keys, returns those whose records must stay, and adds the others to the edges.
-  StatusOr<SegmentKeys> TakeKeptKeys(Doomed* doomed);
-  Doomed::Stage ConfirmRemoval(const Doomed& doomed);
 
   // Sizes (disk_sizes.cc).
   StatusOr<bool> TallyPartition(PartitionId partition, const IndexVersion& version);
@@ -331,17 +288,12 @@ class Disk {
                                                const EntryFilter& filter) const;
 
   // The end of damage (disk_damage.cc).
-  bool DamageStep();
-  std::optional<SegmentId> NextDamaged(SegmentId from) const;
-  Status ExamineDamage(SegmentId id);
   static EntryFilter EntriesIn(SegmentId segment);
-  StatusOr<bool> IsNeeded(const SegmentEntry& segment,
-                          const std::vector<QuarantineEntry>& ranges) const;
-  Status EndDamage(const std::vector<QuarantineEntry>& ranges);
+  StatusOr<bool> IsNeeded(const SegmentEntry& segment, const std::vector<QuarantineEntry>& ranges,
+                          const DamageQuery& query) const;
   void EndDamage(QuarantineEntry range, IndexUpdate* update);
   void EndDamageOfRecord(const RecordLocation& replaced, IndexUpdate* update);
   Status KeepLossesOf(PartitionId partition, const std::string& bucket);
-  void PublishDamage();
 
   // Of index_mutex_, shared at least: keys as the index has them now.
   Bytes KeyAt(std::uint16_t position, std::string_view bucket, const ChunkKey& key) const {
@@ -359,6 +311,7 @@ class Disk {
   LogShared log_;
   std::map<std::uint32_t, std::unique_ptr<LogStream>> streams_;  // by ttl class
   SpaceGuard space_;
+  Reclaimer reclaimer_;
 
   std::mutex write_turn_mutex_;            // held while waiting for write_mutex_ (LockWrites)
   std::mutex write_mutex_;                 // before index_mutex_
@@ -401,23 +354,7 @@ class Disk {
   mutable std::mutex ttl_changes_mutex_;
   std::shared_ptr<const TtlChanges> ttl_changes_ = std::make_shared<const TtlChanges>();
 
-  ExpiryRound expiry_;             // of the caller of Expire, as is unsaved_
-  std::set<SegmentId> unsaved_;    // for RetentionRules, since the last plan
-  std::set<SegmentId> eventless_;  // for RetentionRules
-  // Of index_mutex_, or of the caller of Expire with it shared: expired segments without a file,
-  // whose entries are still in the index.
-  std::vector<SegmentEntry> fileless_;
   std::uint32_t tally_at_ = 0;  // the partition that was tallied last
-
-  Merging merging_;                                // of the caller of Expire
-  std::atomic<std::uint64_t> segment_to_seal_{0};  // asks Maintain to seal it, if it is open
-  std::atomic<std::uint64_t> died_bytes_{0};       // since the last survey began; an estimate
-  std::atomic<std::uint64_t> dead_bytes_{0}, hole_bytes_{0};  // the sums of MergeRules::waste
-  std::atomic<bool> merge_pending_{true};
-  mutable std::mutex just_removed_mutex_;
-  std::deque<SegmentId> just_removed_;  // the last segments that were emptied, newest first
-  mutable std::mutex merge_clock_mutex_;
-  MergeClock merge_clock_;
 
   mutable std::mutex unpunched_mutex_;
   std::deque<RecordLocation> unpunched_;       // dropped and removed chunks
@@ -435,9 +372,8 @@ class Disk {
 
   std::atomic<bool> failed_{false};  // until a restart
   std::atomic<bool> open_{false};    // index and log; for those that must not wait for index_mutex_
-  std::atomic<std::uint64_t> recovered_{0}, torn_{0}, rebuilds_{0}, expired_{0}, for_space_{0},
-      repaired_{0}, batches_{0}, syncs_{0}, appended_bytes_{0}, punched_bytes_{0}, merged_{0},
-      merged_bytes_{0};
+  std::atomic<std::uint64_t> recovered_{0}, torn_{0}, rebuilds_{0}, repaired_{0}, batches_{0},
+      syncs_{0}, appended_bytes_{0}, punched_bytes_{0};
 };
 
 template <typename Read>

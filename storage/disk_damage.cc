@@ -17,9 +17,6 @@
 namespace carillon {
 namespace {
 
-constexpr auto kExamineDamageEvery = std::chrono::seconds(5);
-constexpr int kRestPerExamination = 10;
-
 // nullopt: the range is not known to hold just one chunk.
 std::optional<Epoch> SecondOfChunk(const QuarantineEntry& range) {
   const auto parts = SplitRecordKey(range.record_key);
@@ -55,15 +52,14 @@ void Disk::EndDamageOfRecord(const RecordLocation& replaced, IndexUpdate* update
   if (range.limit <= replaced.offset + replaced.record_bytes) EndDamage(std::move(range), update);
 }
 
-Status Disk::EndDamage(const std::vector<QuarantineEntry>& ranges) {
-  RETURN_IF_ERROR(ChangeIndex(expiry_.version, [&] {
-    IndexUpdate update(index_.get());
+Status Disk::EndDamage(const IndexVersion& version, const std::vector<QuarantineEntry>& ranges) {
+  RETURN_IF_ERROR(ChangeIndex(version, [&](Index* index) {
+    IndexUpdate update(index);
     for (const QuarantineEntry& range : ranges) EndDamage(range, &update);
-    return index_->Apply(&update);
+    return index->Apply(&update);
   }));
   LogInfo("segment {}: no record is needed from its damaged bytes any more",
           ranges.front().segment);
-  merging_.plan_at = {};
   return OkStatus();
 }
 
@@ -100,10 +96,11 @@ Disk::EntryFilter Disk::EntriesIn(SegmentId segment) {
 
 // Whether a live entry points into `ranges` of a segment, or anywhere into a missing one.
 StatusOr<bool> Disk::IsNeeded(const SegmentEntry& segment,
-                              const std::vector<QuarantineEntry>& ranges) const {
+                              const std::vector<QuarantineEntry>& ranges,
+                              const DamageQuery& query) const {
   std::vector<EpochRange> seconds = {SecondsOf(segment)};
   EntryFilter filter = EntriesIn(segment.id);
-  filter.expired_to = SurelyExpiredTo();
+  filter.expired_to = query.expired_to;
   if (!segments_.IsMissing(segment.id)) {
     filter.line = [](const ManifestEntry&) { return false; };
     filter.chunk = [&](const ChunkEntry& entry) {
@@ -112,7 +109,7 @@ StatusOr<bool> Disk::IsNeeded(const SegmentEntry& segment,
                return range.offset < at.offset + at.record_bytes && at.offset < range.limit;
              });
     };
-    if (!segment.sealed) {  // ExamineDamage has passed only ranges of chunks
+    if (!segment.sealed) {  // FindRepaired has passed only ranges of chunks
       seconds.clear();
       for (const QuarantineEntry& range : ranges) {
         const Epoch second = SecondOfChunk(range).value_or(Epoch(0));
@@ -120,7 +117,7 @@ StatusOr<bool> Disk::IsNeeded(const SegmentEntry& segment,
       }
     }
   }
-  for (std::uint32_t p = 0; p < 1U << expiry_.version.second; ++p) {
+  for (std::uint32_t p = 0; p < 1U << query.partition_bits; ++p) {
     const PartitionId partition(static_cast<std::uint16_t>(p));
     ASSIGN_OR_RETURN(const auto needed, WithIndex([&](const Index& index) {
                        return ListSeconds(index, partition, /*bucket=*/{}, seconds, 1, filter);
@@ -130,8 +127,9 @@ StatusOr<bool> Disk::IsNeeded(const SegmentEntry& segment,
   return false;
 }
 
-// Ends the damage of a segment if it is repaired, or adds the work for that to the round.
-Status Disk::ExamineDamage(SegmentId id) {
+StatusOr<std::optional<Disk::RepairedDamage>> Disk::FindRepaired(SegmentId id,
+                                                                 const DamageQuery& query) const {
+  std::optional<RepairedDamage> repaired;
   std::vector<QuarantineEntry> ranges;
   {
     const std::scoped_lock lock(quarantine_mutex_);
@@ -140,31 +138,28 @@ Status Disk::ExamineDamage(SegmentId id) {
       ranges.push_back(it->second);
     }
   }
-  if (std::ranges::any_of(ranges, IsUnindexed)) return OkStatus();
+  if (std::ranges::any_of(ranges, IsUnindexed)) return repaired;
   const std::optional<SegmentEntry> segment = segments_.Find(id);
   const bool is_missing = segments_.IsMissing(id);
-  if (!is_missing && ranges.empty()) return OkStatus();
-  if (!segment) return EndDamage(ranges);  // it was removed, or its loss was accepted
+  if (!is_missing && ranges.empty()) return repaired;
+  if (!segment) {  // it was removed, or its loss was accepted
+    repaired.emplace().ranges = std::move(ranges);
+    return repaired;
+  }
   const bool has_only_chunks = !is_missing && std::ranges::all_of(ranges, [](const auto& range) {
     return SecondOfChunk(range).has_value();
   });
-  if (!has_only_chunks && (!segment->sealed || merging_.rules.postponed.contains(id))) {
-    return OkStatus();
+  if (!has_only_chunks && (!segment->sealed || !query.may_merge)) {
+    return repaired;
   }
-  ASSIGN_OR_RETURN(const bool is_needed, IsNeeded(*segment, ranges));
-  if (is_needed) return OkStatus();
-  if (has_only_chunks) return EndDamage(ranges);
-  if (is_missing) ranges.clear();
-  // Replaced progress must not be written again: it would outlive its removal.
-  BeginMerge({.entry = *segment,
-              .reason = DropReason::kMerge,
-              .forgets_progress = MergesProgress(),
-              .has_file = !is_missing,
-              .ends = std::move(ranges)});
-  return OkStatus();
+  ASSIGN_OR_RETURN(const bool is_needed, IsNeeded(*segment, ranges, query));
+  if (is_needed) return repaired;
+  repaired.emplace();
+  if (!is_missing) repaired->ranges = std::move(ranges);
+  if (!has_only_chunks) repaired->to_merge = segment;
+  return repaired;
 }
 
-// The first segment from `from` on that is missing or has a quarantined range.
 std::optional<SegmentId> Disk::NextDamaged(SegmentId from) const {
   std::optional<SegmentId> next;
   if (segments_.missing() > 0) {
@@ -178,39 +173,17 @@ std::optional<SegmentId> Disk::NextDamaged(SegmentId from) const {
   return std::min(found->first.first, next.value_or(found->first.first));
 }
 
-// Examines one damaged segment. False: none is due.
-bool Disk::DamageStep() {
-  const Instant began = options_.clock->Now();
-  if (!MergesDeadBytes() || began < merging_.examine_at) return false;
-  const std::optional<SegmentId> id = NextDamaged(merging_.examine_from);
-  if (!id) {
-    merging_.examine_from = SegmentId(0);
-    merging_.examine_at = began + kExamineDamageEvery +
-                          (kRestPerExamination * std::exchange(merging_.examined_for, {}));
-    return false;
-  }
-  merging_.examine_from = SegmentId(id->value() + 1);
-  if (const Status status = ExamineDamage(*id); !status.ok()) {
-    LogWarning("{}: cannot examine the damage of segment {}: {}", directory_.path, *id,
-               ToString(status));
-  }
-  merging_.examined_for += options_.clock->Now() - began;
-  return true;
-}
-
-// Tells the rules of merges which segments must stay, and which are to go.
-void Disk::PublishDamage() {
-  MergeRules& rules = merging_.rules;
-  rules.with_losses.clear();
-  rules.repaired.clear();
+void Disk::ListDamage(MergeRules* rules) const {
+  rules->with_losses.clear();
+  rules->repaired.clear();
   const bool merges = MergesDeadBytes();
   const std::scoped_lock lock(quarantine_mutex_);
   for (const auto& [place, limit] : ended_) {
-    if (merges) rules.repaired.insert(place.first);
+    if (merges) rules->repaired.insert(place.first);
   }
   for (const auto& [place, range] : quarantine_) {
-    rules.repaired.erase(place.first);
-    if (IsUnindexed(range)) rules.with_losses.insert(place.first);
+    rules->repaired.erase(place.first);
+    if (IsUnindexed(range)) rules->with_losses.insert(place.first);
   }
 }
 

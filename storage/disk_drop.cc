@@ -88,7 +88,7 @@ Status Disk::DropIndexed(PartitionId partition, const std::string& bucket, bool 
   RETURN_IF_ERROR(KeepLossesOf(partition, bucket));
   ASSIGN_OR_RETURN(const auto sums, index_->BucketDigests(partition));
   for (const auto& [name, sum] : sums) {
-    if (bucket.empty() || name == bucket) died_bytes_ += sum.count * kBytesPerDroppedEntry;
+    if (bucket.empty() || name == bucket) reclaimer_.NoteDied(sum.count * kBytesPerDroppedEntry);
   }
   const std::uint32_t shift = 16 - partition_bits_;
   const std::uint32_t first = std::uint32_t{partition.value()} << shift;
@@ -116,7 +116,7 @@ Status Disk::DropIndexed(PartitionId partition, const std::string& bucket, bool 
                          "the removal of a partition is in the log and cannot be indexed"));
   }
   ASSIGN_OR_RETURN(std::vector<RecordLocation> chunks, std::move(indexed));
-  for (const RecordLocation& chunk : chunks) died_bytes_ += chunk.record_bytes;
+  for (const RecordLocation& chunk : chunks) reclaimer_.NoteDied(chunk.record_bytes);
   std::sort(chunks.begin(), chunks.end());
   {
     const std::scoped_lock lock(unpunched_mutex_);
@@ -145,7 +145,7 @@ Status Disk::LogDrop(const PartitionDrop& drop, std::uint32_t ttl_class) {
     if (stream->sync_failed()) {
       HandleSyncFailure(written, position ? position->segment : SegmentId(0));
     } else if (written.code() == StatusCode::kResourceExhausted) {
-      space_.HandleNoSpace();
+      space_.HandleNoSpace(written);
     }
   }
   return written;

@@ -13,6 +13,7 @@ constexpr std::uint64_t kMaxScrubCatchUpBytes = std::uint64_t{4} << 30;
 constexpr std::size_t kSegmentsCheckedAtOnce = 16;
 constexpr std::uint64_t kMinSegmentsPerDisk = 64;
 constexpr std::uint64_t kSmallestSegmentBytes = std::uint64_t{1} << 20;
+constexpr std::uint64_t kSmallestAllocateBytes = std::uint64_t{64} << 10;
 
 }  // namespace
 
@@ -53,13 +54,18 @@ void Disk::Maintain() {
 void Disk::KeepIndex(const Status& status) {
   if (status.ok()) return;
   NoteTrouble(status);
-  if (status.code() == StatusCode::kResourceExhausted) space_.HandleNoSpace();
+  if (status.code() == StatusCode::kResourceExhausted) space_.HandleNoSpace(status);
 }
 
 void Disk::CheckSpace() {
-  if (const auto space = space_.Check(); !space.ok()) {
-    LogWarning("{}: {}", directory_.path, ToString(space.status()));
-  } else if (MergesDeadBytes()) {
+  const StatusOr<DiskSpace> space = space_.Check();
+  if (!space.ok()) return LogWarning("{}: {}", directory_.path, ToString(space.status()));
+  // Space that each stream allocates ahead must not be what fills the disk.
+  const std::uint64_t room =
+      space->free_bytes - std::min(space->free_bytes, space_.KeptBytes(*space));
+  log_.allocate_bytes =
+      std::min(options_.allocate_bytes, std::max(room / 8, kSmallestAllocateBytes));
+  if (MergesDeadBytes()) {
     // The copy of a segment must fit into what min_free keeps free, also on a small disk.
     log_.segment_bytes =
         std::min(options_.segment_bytes,
@@ -81,7 +87,7 @@ void Disk::MaintainStreams(std::uint64_t now) {
     // clock was ahead.
     const bool is_old = since != 0 && (since + window <= now || since > now + window);
     const auto active = stream->position();
-    const bool is_to_merge = active && active->segment.value() == segment_to_seal_;
+    const bool is_to_merge = active && active->segment == reclaimer_.segment_to_seal();
     if (status.ok() && (is_to_merge || (ttl_class != 0 && is_old))) {
       status = stream->Seal().status();
     } else if (status.ok() && at_rest) {
@@ -283,19 +289,12 @@ StoreStats Disk::stats() const {
   stats.records_recovered = recovered_;
   stats.torn_tails = torn_;
   stats.index_rebuilds = rebuilds_;
-  stats.segments_expired = expired_;
-  stats.segments_dropped_for_space = for_space_;
   stats.records_repaired = repaired_;
   stats.batches = batches_;
   stats.syncs = syncs_;
   stats.appended_bytes = appended_bytes_;
   stats.punched_bytes = punched_bytes_;
-  const std::uint64_t stored = StoredBytesOfAll();
-  stats.dead_bytes = std::min(stored, dead_bytes_.load());
-  stats.live_bytes = stored - stats.dead_bytes;
-  stats.merge_pending = MergesDeadBytes() && (DiedBytesToSurvey() > 0 || merge_pending_);
-  stats.segments_merged = merged_;
-  stats.merged_bytes = merged_bytes_;
+  reclaimer_.AddStats(&stats);
   {
     const std::lock_guard lock(removed_mutex_);
     stats.removed_chunks = removed_chunks_;
@@ -307,6 +306,9 @@ StoreStats Disk::stats() const {
   const Status trouble = Trouble();
   const bool full = trouble.code() == StatusCode::kResourceExhausted;
   stats.disk_full = space_.full() || full;
+  DiskUse& use = stats.use[directory_.path];
+  use.shortage = space_.shortage();
+  use.refusal = space_.Cause();
   stats.failed = failed_ || !open_ || (!trouble.ok() && !full);
   if (stats.failed) {
     const Status writable = Writable();

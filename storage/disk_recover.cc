@@ -27,9 +27,13 @@ Disk::Disk(const StoreOptions& options, DataDirectory directory, Random* random)
              {.min_free = options.min_free,
               .ballast_bytes = options.ballast_bytes,
               .index_bytes = options.index_bytes}),
+      reclaimer_({.disk = this,
+                  .options = &options_,
+                  .directory = &directory_,
+                  .segments = &segments_,
+                  .space = &space_}),
       partition_bits_(options.partition_bits),
-      flushed_at_(options.clock->Now()),
-      merge_clock_(WallSeconds(options.clock->WallNow())) {
+      flushed_at_(options.clock->Now()) {
   log_.files = options_.files;
   log_.directory = &directory_;
   log_.segments = &segments_;
@@ -84,7 +88,7 @@ void Disk::HandleSyncFailure(const Status& status, SegmentId segment) {
   if (status.code() == StatusCode::kResourceExhausted) {
     suspects_.insert(segment);
     NoteTrouble(status);
-    return space_.HandleNoSpace();
+    return space_.HandleNoSpace(status);
   }
   failed_ = true;
   const std::string path = directory_.path + "/" + kSuspectsName;
@@ -110,7 +114,7 @@ Status Disk::OpenParts(bool rebuild) {
     streams_.clear();
     segments_.Clear();
     index_.reset();
-    fileless_.clear();
+    reclaimer_.ForgetFileless();
     {
       const std::lock_guard lock(unpunched_mutex_);
       unpunched_.clear();  // a tail may be cut off, and its offsets used again
@@ -256,7 +260,7 @@ Status Disk::LoadLost(const SegmentEntry& entry) {
     return OkStatus();
   }
   if (!IsEmptied(entry)) {
-    fileless_.push_back(entry);
+    reclaimer_.NoteFileless(entry);
     return OkStatus();
   }
   IndexUpdate update(index_.get());

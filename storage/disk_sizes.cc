@@ -103,8 +103,8 @@ StatusOr<bool> Disk::TallyPartition(PartitionId partition, const IndexVersion& v
                      return FindSizeChanges(index, partition, *ttl_changes(), NowSeconds());
                    }));
   if (changes.empty()) return false;
-  RETURN_IF_ERROR(ChangeIndex(version, [&] {
-    IndexUpdate update(index_.get());
+  RETURN_IF_ERROR(ChangeIndex(version, [&](Index* index) {
+    IndexUpdate update(index);
     for (const auto& [key, size] : changes) {
       if (size) {
         update.PutHourSize(key, *size);
@@ -112,25 +112,21 @@ StatusOr<bool> Disk::TallyPartition(PartitionId partition, const IndexVersion& v
         update.DeleteHourSize(key);
       }
     }
-    return index_->Apply(&update);
+    return index->Apply(&update);
   }));
   return true;
 }
 
 bool Disk::TallyHours() {
-  IndexVersion version;
-  {
-    const std::shared_lock lock = LockIndex();
-    version = index_version();
-    if (!CheckVersion(version).ok()) return false;
-  }
-  const std::uint32_t partitions = 1U << version.second;
+  const std::optional<IndexVersion> version = WritableVersion();
+  if (!version) return false;
+  const std::uint32_t partitions = 1U << version->partition_bits;
   const std::uint32_t step = std::max(partitions / kTallySteps, 1U);
   bool changed = false;
   for (std::uint32_t i = 0; i < step; ++i) {
     tally_at_ = (tally_at_ + 1) % partitions;
     const auto tallied =
-        TallyPartition(PartitionId(static_cast<std::uint16_t>(tally_at_)), version);
+        TallyPartition(PartitionId(static_cast<std::uint16_t>(tally_at_)), *version);
     if (tallied.status().code() == StatusCode::kAborted) return false;
     if (!tallied.ok()) {
       LogWarning("{}: cannot update the stored bytes per hour: {}", directory_.path,

@@ -27,7 +27,7 @@ Status Disk::Writable() const {
   const Status trouble = Trouble();
   if (trouble.ok()) return OkStatus();
   return MakeStatus(trouble.code(), fmt::format("the disk is not accepting writes: {}",
-                                                std::string(Message(trouble))));
+                                                std::string(Message(space_.Explain(trouble)))));
 }
 
 void Disk::NoteTrouble(const Status& status) {

@@ -21,6 +21,11 @@ SyncMode SyncOf(const WriteRequest& request) {
   return request.commit ? request.commit->sync : request.claims->sync;
 }
 
+bool UsesReserve(const WriteRequest& request) {
+  if (request.chunk) return request.chunk->uses_reserve;
+  return request.commit ? request.commit->uses_reserve : request.claims->uses_reserve;
+}
+
 // Of claims: at least a second, so that they are of a class that expires.
 std::uint64_t TtlOf(const ClaimSet& set) {
   if (set.expire_at == 0) return 0;
@@ -283,7 +288,8 @@ void Disk::PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* 
   const auto& [chunk, commit, claims, is_unread] = request;
   CHECK(chunk.has_value() + commit.has_value() + claims.has_value() == 1);
   // What will be refused for want of space must not look stored to those after it.
-  const bool full = space_.full() && !OnlyRemoves(request) && !plan->leaving;
+  const bool full = space_.full() && !OnlyRemoves(request) && !plan->leaving &&
+                    !(UsesReserve(request) && space_.has_reserve());
   IndexUpdate alone = NewUpdate(IndexUpdate::Purpose::kLookAhead);
   IndexUpdate* seen = full ? &alone : overlay;
   std::vector<PlannedItem> items(1);
@@ -304,8 +310,7 @@ void Disk::PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* 
     ttl_seconds = items.front().expire_at - epoch.value();
   }
   if (full) {
-    outcome->status =
-        ResourceExhausted("the disk is full: less than {} % is free", options_.min_free * 100);
+    outcome->status = ResourceExhausted("the disk is full: {}", space_.Cause());
     return;
   }
   const PlannedItem& first = items.front();
@@ -365,7 +370,10 @@ void Disk::AppendPlanned(PlannedWrite* plan, std::vector<WriteOutcome>* outcomes
       ++syncs_;
     }
     if (stream->sync_failed() && Writable().ok()) HandleSyncFailure(status, segment);
-    if (status.code() == StatusCode::kResourceExhausted) space_.HandleNoSpace();
+    if (status.code() == StatusCode::kResourceExhausted) {
+      space_.HandleNoSpace(status);
+      status = space_.Explain(status);
+    }
     if (status.code() == StatusCode::kUnavailable &&
         ++consecutive_write_failures_ >= kMaxWriteFailures) {
       NoteTrouble(status);
@@ -422,7 +430,7 @@ Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest
                          .sequence = item.sequence},
                         before);
         if (!item.repairs || plan.leaving) continue;
-        if (ttl_class != kProgressClass) died_bytes_ += item.repaired.record_bytes;
+        if (ttl_class != kProgressClass) reclaimer_.NoteDied(item.repaired.record_bytes);
         const bool deletes = before && !before->IsRemoval() && chunk->value.size() == 0;
         if (before && !deletes && HealthOf(*before) == Health::kDamaged) ++repaired_;
         if (before && chunk->value.size() == 0) {
@@ -477,7 +485,7 @@ std::vector<WriteOutcome> Disk::WriteBatch(std::span<const WriteRequest> request
   // "unknown", and the same write may be sent again. No write follows before the index has been
   // opened again and has them: what is refused must not fill the log.
   if (indexed.code() != StatusCode::kDataLoss) NoteTrouble(indexed);
-  if (indexed.code() == StatusCode::kResourceExhausted) space_.HandleNoSpace();
+  if (indexed.code() == StatusCode::kResourceExhausted) space_.HandleNoSpace(indexed);
   FailDuplicates(indexed, &outcomes);
   for (const auto& [ttl_class, of_class] : plan.classes) {
     if (!of_class.appended) continue;

@@ -10,13 +10,21 @@ namespace {
 
 // With the deaths that cause no survey yet, a disk holds at most 1.5 times its live bytes.
 constexpr std::uint64_t kMaxDeadPercent = 30;
+// On a full disk. A merge then copies at most 49 bytes to free one.
+constexpr std::uint64_t kMinDeadPercent = 2;
 constexpr std::uint64_t kDaySeconds = 86'400;
+constexpr std::uint64_t kMinRemainingSeconds = 300;
+
+// `at_limit` on a full disk, and `with_room` on one that has room.
+std::uint64_t ByRoom(std::uint64_t at_limit, std::uint64_t with_room, const MergeRules& rules) {
+  return at_limit + ((with_room - at_limit) * rules.room_percent / 100);
+}
 
 struct SpaceUse {
   std::uint64_t stored = 0;
   std::uint64_t dead = 0;
 
-  bool IsWasteful() const { return dead * 100 > stored * kMaxDeadPercent; }
+  bool IsWasteful(std::uint64_t dead_percent) const { return dead * 100 > stored * dead_percent; }
 };
 
 SpaceUse UseOf(const SegmentEntry& segment, const MergeRules& rules) {
@@ -26,12 +34,14 @@ SpaceUse UseOf(const SegmentEntry& segment, const MergeRules& rules) {
   return {.stored = stored, .dead = std::min(stored, waste.dead_bytes)};
 }
 
-bool WantsMerge(const SegmentEntry& segment, const MergeRules& rules) {
-  if (segment.ttl_class == kProgressClass || !UseOf(segment, rules).IsWasteful()) return false;
+bool WantsMerge(const SegmentEntry& segment, const MergeRules& rules, std::uint64_t dead_percent) {
+  if (segment.ttl_class == kProgressClass || !UseOf(segment, rules).IsWasteful(dead_percent))
+    return false;
   const SegmentSummary& summary =
       segment.sealed ? segment.summary : rules.waste.at(segment.id).summary;
   return summary.records == 0 || summary.forever ||
-         summary.max_expire_at > rules.now_seconds + kDaySeconds;
+         summary.max_expire_at >
+             rules.now_seconds + ByRoom(kMinRemainingSeconds, kDaySeconds, rules);
 }
 
 // The copy of a segment of events must not take the last free bytes.
@@ -85,7 +95,8 @@ MergePlan PlanMergeOfClass0(const std::vector<SegmentEntry>& segments, const Mer
 
 // Drops and removals must outlive the older records that they cancel, so their segment goes only as
 // the oldest of its class. The segments up to it are merged in order if they are wasteful together.
-MergePlan PlanMergeOfDeadBytes(const std::vector<SegmentEntry>& segments, const MergeRules& rules) {
+MergePlan PlanMergeAbove(std::uint64_t dead_percent, const std::vector<SegmentEntry>& segments,
+                         const MergeRules& rules) {
   struct Stream {
     const SegmentEntry* oldest = nullptr;
     SpaceUse so_far;
@@ -99,13 +110,13 @@ MergePlan PlanMergeOfDeadBytes(const std::vector<SegmentEntry>& segments, const 
     if (stream.oldest == nullptr) stream.oldest = &segment;
     stream.so_far.stored += use.stored;
     stream.so_far.dead += use.dead;
-    if (!WantsMerge(segment, rules)) continue;
+    if (!WantsMerge(segment, rules, dead_percent)) continue;
     if (!segment.sealed) {
       if (use.dead >= rules.min_dead_bytes) return {.seal = segment.id};
       continue;
     }
     dead += use.dead;
-    if (segment.has_drops && !stream.so_far.IsWasteful()) continue;
+    if (segment.has_drops && !stream.so_far.IsWasteful(dead_percent)) continue;
     const SegmentEntry& next = segment.has_drops ? *stream.oldest : segment;
     if (plan.merge || !CanMerge(next, rules)) continue;
     plan.merge = next;
@@ -113,6 +124,15 @@ MergePlan PlanMergeOfDeadBytes(const std::vector<SegmentEntry>& segments, const 
         next.ttl_class == 0 && &next == stream.oldest && IsDueForMerge(next, rules);
   }
   return dead >= rules.min_dead_bytes ? plan : MergePlan();
+}
+
+// The most wasteful segments go first: their space may make the costly merges needless.
+MergePlan PlanMergeOfDeadBytes(const std::vector<SegmentEntry>& segments, const MergeRules& rules) {
+  const std::uint64_t least = ByRoom(kMinDeadPercent, kMaxDeadPercent, rules);
+  for (std::uint64_t percent = kMaxDeadPercent;; percent = std::max(least, percent * 2 / 3)) {
+    const MergePlan plan = PlanMergeAbove(percent, segments, rules);
+    if (plan.merge || plan.seal || percent == least) return plan;
+  }
 }
 
 // Damaged bytes would look like a loss to an index that is rebuilt. They are not worth a copy of
@@ -146,9 +166,10 @@ std::uint64_t StoredBytes(const SegmentEntry& segment, const SegmentWaste& waste
   return segment.bytes - std::min(segment.bytes, kSegmentHeaderBytes + waste.hole_bytes);
 }
 
-bool SurveySchedule::IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t died_bytes) {
+bool SurveySchedule::IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t died_bytes,
+                           bool is_urgent) {
   constexpr auto kQuiet = std::chrono::seconds(5);
-  constexpr auto kMaxWait = std::chrono::seconds(60);
+  const auto max_wait = std::chrono::seconds(is_urgent ? 15 : 60);
   const bool is_recent = began_seconds_ != 0 && now_seconds < began_seconds_ + kDaySeconds &&
                          began_seconds_ < now_seconds + kDaySeconds;
   if (!wanted_since_) {
@@ -156,7 +177,7 @@ bool SurveySchedule::IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t
     wanted_since_ = changed_at_ = now;
   }
   if (std::exchange(died_bytes_, died_bytes) != died_bytes) changed_at_ = now;
-  return now >= rests_until_ && (now >= changed_at_ + kQuiet || now >= *wanted_since_ + kMaxWait);
+  return now >= rests_until_ && (now >= changed_at_ + kQuiet || now >= *wanted_since_ + max_wait);
 }
 
 void SurveySchedule::Begin(Instant now, std::uint64_t now_seconds) {

@@ -68,8 +68,12 @@ class SurveySchedule {
   static constexpr std::uint64_t kUnpacedEntries = 1'000'000;
   static constexpr std::uint64_t kRoutineEntriesPerSecond = 10'000;
 
-  // `died_bytes` counts since the last survey began; 0: too few to matter.
-  bool IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t died_bytes);
+  // `died_bytes` counts since the last survey began; 0: too few to matter. `is_urgent`: the disk is
+  // at its limit, so the wait for further deaths is shorter.
+  bool IsDue(Instant now, std::uint64_t now_seconds, std::uint64_t died_bytes,
+             bool is_urgent = false);
+  // Asks for a routine survey before the day has passed.
+  void Outdate() { began_seconds_ = 0; }
   // Whether IsDue is only waiting for its time.
   bool is_wanted() const { return wanted_since_.has_value(); }
   void Begin(Instant now, std::uint64_t now_seconds);
@@ -95,6 +99,7 @@ struct MergeRules {
   std::map<SegmentId, SegmentWaste> waste = {};
   std::uint64_t min_dead_bytes = 0;      // fewer are not worth a merge
   std::uint64_t free_bytes = 0;          // of the disk
+  std::uint64_t room_percent = 100;      // RoomPercent of the disk
   std::set<SegmentId> postponed = {};    // their merge has failed recently
   std::set<SegmentId> with_losses = {};  // they stay, because they are the only record of a loss
   std::set<SegmentId> repaired = {};     // they have damaged bytes that nothing needs any more
@@ -107,7 +112,8 @@ struct MergePlan {
 };
 
 // Chooses the next segment to merge. `segments` are ordered by id. When it finds none, at most 30 %
-// of the stored bytes are dead, beside progress and the segments that expire within a day.
+// of the stored bytes are dead, beside progress and the segments that expire within a day. As
+// `room_percent` falls to 0, these limits fall to 2 % and five minutes.
 MergePlan PlanMerge(const std::vector<SegmentEntry>& segments, const MergeRules& rules);
 
 // Returns the seals of the writers that have been silent for a week, except those of a writer that

@@ -398,7 +398,15 @@ class PosixFileSystem final : public FileSystem {
   bool FreesHoles(const std::string& path) override {
     const WatchedCall call("lookup", path);
     struct statfs status = {};
-    return ::statfs(path.c_str(), &status) != 0 || status.f_type != BTRFS_SUPER_MAGIC;
+    if (::statfs(path.c_str(), &status) == 0 && status.f_type == BTRFS_SUPER_MAGIC) return false;
+    const std::string probe = path + "/probe";
+    const Descriptor file(Open(probe, O_RDWR | O_CREAT).value_or(-1));
+    if (file.get() < 0) return true;  // unknown
+    const bool is_refused =
+        ::fallocate(file.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, 1) != 0 &&
+        errno == EOPNOTSUPP;
+    (void)::unlink(probe.c_str());  // an empty file does no harm
+    return !is_refused;
   }
 
   StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {

@@ -15,10 +15,6 @@ bool IsPastGrace(const SegmentSummary& summary, std::uint64_t now_seconds,
           HasExpired(summary, now_seconds - std::min(now_seconds, rules.expiry_grace_seconds)));
 }
 
-std::uint64_t WatermarkBytes(const DiskSpace& space, const RetentionRules& rules) {
-  return static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules.watermark_free);
-}
-
 }  // namespace
 
 bool HasExpired(const SegmentSummary& summary, std::uint64_t now_seconds) {
@@ -52,7 +48,7 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
       if (expired) retried.insert(segment.id);
     }
   }
-  const std::uint64_t wanted = WatermarkBytes(space, rules);
+  const std::uint64_t wanted = ShareOf(space, rules.watermark_free);
   if (space.free_bytes + freed >= wanted) kept.clear();
   std::sort(kept.begin(), kept.end(), [](const SegmentEntry* a, const SegmentEntry* b) {
     return std::pair(a->summary.last_epoch, a->id) < std::pair(b->summary.last_epoch, b->id);
@@ -82,7 +78,17 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
 bool IsRetentionDue(const std::optional<SegmentSummary>& first, std::uint64_t now_seconds,
                     const DiskSpace& space, const RetentionRules& rules) {
   return (first && IsPastGrace(*first, now_seconds, rules)) ||
-         space.free_bytes < WatermarkBytes(space, rules);
+         space.free_bytes < ShareOf(space, rules.watermark_free);
+}
+
+std::uint64_t ShareOf(const DiskSpace& space, double share) {
+  return static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * share);
+}
+
+std::uint64_t RoomPercent(const DiskSpace& space, std::uint64_t limit_bytes) {
+  const std::uint64_t margin = std::min(limit_bytes, space.total_bytes / 20);
+  const std::uint64_t room = space.free_bytes - std::min(space.free_bytes, limit_bytes);
+  return room >= margin ? 100 : room * 100 / margin;
 }
 
 bool IsNearlyFull(const DiskSpace& space, double min_free) {

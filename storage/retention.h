@@ -56,6 +56,13 @@ std::vector<SegmentDrop> PlanRetention(const std::vector<SegmentEntry>& segments
 bool IsRetentionDue(const std::optional<SegmentSummary>& first, std::uint64_t now_seconds,
                     const DiskSpace& space, const RetentionRules& rules);
 
+// The bytes of a share of the disk, which is between 0 and 1.
+std::uint64_t ShareOf(const DiskSpace& space, double share);
+
+// How far a disk is from having only `limit_bytes` free: 0 at that limit, and 100 from a margin
+// above it on. The margin is as large as the limit, but at most 5 % of the disk.
+std::uint64_t RoomPercent(const DiskSpace& space, std::uint64_t limit_bytes);
+
 // Whether the disk is about to refuse new data, which it does below the share `min_free`.
 bool IsNearlyFull(const DiskSpace& space, double min_free);
 

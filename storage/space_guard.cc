@@ -1,10 +1,24 @@
 #include "storage/space_guard.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/process/log.h"
+#include "base/text/units.h"
+#include "storage/retention.h"
 
 namespace carillon {
+namespace {
+
+// The index and the log need several new files to go on.
+constexpr std::uint64_t kMinFreeInodes = 16;
+constexpr std::uint64_t kMaxProbeBytes = std::uint64_t{1} << 20;
+
+bool LacksInodes(const DiskSpace& space) {
+  return space.free_inodes.value_or(kMinFreeInodes) < kMinFreeInodes;
+}
+
+}  // namespace
 
 SpaceGuard::SpaceGuard(FileSystem* files, std::string directory, const Rules& rules)
     : files_(files), directory_(std::move(directory)), rules_(rules) {}
@@ -15,18 +29,16 @@ std::uint64_t SpaceGuard::BallastBytes(const DiskSpace& space) const {
                   std::min(rules_.index_bytes, space.total_bytes / 10));
 }
 
-// The free bytes below which new data is refused. The space of a released ballast is for upkeep, so
-// new data waits until there is room for the ballast again.
+// The space of a released ballast is for upkeep, so new data waits until there is room for the
+// ballast again.
 std::uint64_t SpaceGuard::KeptBytes(const DiskSpace& space) const {
   const std::uint64_t ballast = files_->Exists(BallastPath()) ? 0 : BallastBytes(space);
-  return static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules_.min_free) +
-         ballast;
+  return ShareOf(space, rules_.min_free) + ballast;
 }
 
 StatusOr<std::uint64_t> SpaceGuard::Room() const {
   ASSIGN_OR_RETURN(const DiskSpace space, files_->Space(directory_));
-  const auto kept =
-      static_cast<std::uint64_t>(static_cast<double>(space.total_bytes) * rules_.min_free);
+  const auto kept = ShareOf(space, rules_.min_free);
   std::uint64_t usable = space.free_bytes;
   // Column files (docs/FORMATS.md) give way to events, so they must not stop a change of the ring.
   const std::string columns = directory_ + "/columns";
@@ -37,20 +49,90 @@ StatusOr<std::uint64_t> SpaceGuard::Room() const {
   return usable - std::min(usable, kept);
 }
 
+// A quota must have room for a released ballast, too.
+std::uint64_t SpaceGuard::ProbeBytes(const DiskSpace& space) const {
+  return std::min(kMaxProbeBytes, space.total_bytes / 64) + BallastBytes(space) - Reserve(space);
+}
+
+Status SpaceGuard::Probe(const DiskSpace& space) {
+  const std::string path = directory_ + "/probe";
+  (void)files_->Remove(path);  // a crash may have left one
+  ASSIGN_OR_RETURN(const auto file, files_->Create(path));
+  Status status = file->Allocate(ProbeBytes(space));
+  if (status.ok()) status = file->Sync();
+  (void)files_->Remove(path);  // or the next probe does
+  return status;
+}
+
+SpaceGuard::Diagnosis SpaceGuard::Diagnose(const DiskSpace& space, const Status& error) const {
+  if (!error.ok() && LacksInodes(space)) {
+    return {.shortage = DiskShortage::kInodes, .cause = "its file system has no free inodes"};
+  }
+  if (space.free_bytes < ShareOf(space, rules_.min_free)) {
+    return {.shortage = DiskShortage::kBytes,
+            .cause = fmt::format("less than {:g} % is free", rules_.min_free * 100)};
+  }
+  if (space.free_bytes < KeptBytes(space)) {
+    return {.shortage = DiskShortage::kBytes,
+            .cause = fmt::format("it must keep {:g} % free, and {} for maintenance (ballast_mib)",
+                                 rules_.min_free * 100, FormatBytes(BallastBytes(space)))};
+  }
+  if (error.ok()) return {};
+  if (space.free_bytes <= ProbeBytes(space)) {
+    return {.shortage = DiskShortage::kBytes,
+            .cause = fmt::format("only {} are free", FormatBytes(space.free_bytes))};
+  }
+  return {.shortage = DiskShortage::kQuota,
+          .cause = fmt::format("its file system refuses writes although it reports free space, as "
+                               "a quota does ({})",
+                               Message(error))};
+}
+
+void SpaceGuard::Publish(Diagnosis diagnosis, const DiskSpace& space) {
+  const CheckedLock lock(&mutex_);
+  cause_ = std::move(diagnosis.cause);
+  if (shortage_.exchange(diagnosis.shortage) == diagnosis.shortage) return;
+  if (diagnosis.shortage == DiskShortage::kNone) {
+    LogInfo("{}: there is space again: accepting new data", directory_);
+  } else if (diagnosis.shortage == DiskShortage::kBytes) {
+    LogError("{}: {} of {} bytes are free: new data is refused until space is freed", directory_,
+             space.free_bytes, space.total_bytes);
+  } else {
+    LogError("{}: new data is refused: {}", directory_, cause_);
+  }
+}
+
+std::string SpaceGuard::Cause() const {
+  const CheckedLock lock(&mutex_);
+  return cause_;
+}
+
+Status SpaceGuard::Explain(const Status& error) const {
+  if (error.code() != StatusCode::kResourceExhausted || shortage() != DiskShortage::kInodes)
+    return error;
+  return Annotate(error, "the disk is full: " + Cause());
+}
+
 StatusOr<DiskSpace> SpaceGuard::Check() {
   ASSIGN_OR_RETURN(const DiskSpace space, files_->Space(directory_));
   const std::uint64_t kept = KeptBytes(space);
-  const bool full = space.free_bytes < kept;
-  bytes_until_check_ = full ? 0 : (space.free_bytes - kept) / 2;  // the index grows too
-  if (full != full_.exchange(full)) {
-    if (full) {
-      LogError("{}: {} of {} bytes are free: new data is refused until space is freed", directory_,
-               space.free_bytes, space.total_bytes);
-    } else {
-      LogInfo("{}: there is space again: accepting new data", directory_);
-    }
+  const std::uint64_t reserve = ShareOf(space, rules_.min_free) / 2;
+  const bool is_low = space.free_bytes < kept;
+  Status error;
+  if (has_failed_ && LacksInodes(space)) {
+    error = ResourceExhausted("no inodes");
+  } else if (has_failed_ && !is_low) {
+    const Status probed = Probe(space);
+    // The next write finds and reports a failure of another kind.
+    if (probed.code() == StatusCode::kResourceExhausted) error = probed;
+    has_failed_ = !error.ok();
   }
-  if (!full) PutBallast(space);
+  Publish(Diagnose(space, error), space);
+  const std::uint64_t limit = is_low ? kept - reserve : kept;
+  has_reserve_ = is_low && error.ok() && space.free_bytes > limit;
+  // The index grows too.
+  bytes_until_check_ = (space.free_bytes - std::min(space.free_bytes, limit)) / 2;
+  if (!full()) PutBallast(space);
   return space;
 }
 
@@ -59,7 +141,8 @@ void SpaceGuard::NoteWritten(std::uint64_t bytes) {
 }
 
 void SpaceGuard::CheckIfDue() {
-  if (bytes_until_check_ == 0 && !full()) (void)Check();  // the periodic check reports an error
+  if (bytes_until_check_ > 0 || (full() && !has_reserve())) return;
+  (void)Check();  // the periodic check reports an error
 }
 
 void SpaceGuard::PutBallast(const DiskSpace& space) {
@@ -79,12 +162,19 @@ bool SpaceGuard::MakeRoomForIndex() {
     return !space.ok() || space->free_bytes > rules_.index_bytes;
   };
   if (has_room()) return true;
-  HandleNoSpace();
+  ReleaseBallast();
   return has_room();
 }
 
-void SpaceGuard::HandleNoSpace() {
-  full_.store(true);
+void SpaceGuard::HandleNoSpace(const Status& error) {
+  const DiskSpace space = files_->Space(directory_).value_or(DiskSpace());
+  has_failed_ = true;
+  has_reserve_ = false;
+  Publish(Diagnose(space, error), space);
+  ReleaseBallast();
+}
+
+void SpaceGuard::ReleaseBallast() {
   const std::string path = BallastPath();
   if (!files_->Exists(path)) return;
   const Status status = files_->Remove(path);

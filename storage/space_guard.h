@@ -4,13 +4,15 @@
 #include <cstdint>
 #include <string>
 
+#include "base/model/disk_use.h"
+#include "storage/checked_mutex.h"
 #include "storage/file_system.h"
 
 namespace carillon {
 
 // Refuses new data before a disk is full, and keeps a ballast file that is let go when even the
 // node's own upkeep (index, seals) finds no space. Comes back by itself when there is space again.
-// Threads: full() from any; the rest one caller at a time.
+// Threads: Check, NoteWritten, and CheckIfDue have one caller at a time; the rest any.
 class SpaceGuard {
  public:
   struct Rules {
@@ -22,6 +24,7 @@ class SpaceGuard {
   SpaceGuard(FileSystem* files, std::string directory, const Rules& rules);
 
   // Looks at the disk; puts the ballast there if it is missing and there is twice the room for it.
+  // After HandleNoSpace, the disk stays full until a test file can be written.
   // UNAVAILABLE: the disk cannot be asked; full() stays as it was.
   StatusOr<DiskSpace> Check();
 
@@ -36,28 +39,53 @@ class SpaceGuard {
   bool MakeRoomForIndex();
 
   // The disk ran out of space in the middle of something: refuse at once, and let the ballast go.
-  void HandleNoSpace();
+  void HandleNoSpace(const Status& error);
+  // Frees the ballast for the node's own work.
+  void ReleaseBallast();
+  // Adds the cause to an error that says only "No space left on device", if inodes are lacking.
+  Status Explain(const Status& error) const;
 
   // Bytes that may be written before the disk counts as full. Any thread. UNAVAILABLE: as Check.
   StatusOr<std::uint64_t> Room() const;
 
-  // The bytes that HandleNoSpace would free.
+  // The bytes that ReleaseBallast would free.
   std::uint64_t Reserve(const DiskSpace& space) const {
     return files_->Exists(BallastPath()) ? BallastBytes(space) : 0;
   }
 
-  bool full() const { return full_.load(std::memory_order_relaxed); }
+  // The free bytes below which new data is refused.
+  std::uint64_t KeptBytes(const DiskSpace& space) const;
+
+  DiskShortage shortage() const { return shortage_.load(std::memory_order_relaxed); }
+  bool full() const { return shortage() != DiskShortage::kNone; }
+  // Why the disk is full, for people. Empty: it is not.
+  std::string Cause() const;
+  // Whether a full disk still has half of the share `min_free` (ChunkWrite::uses_reserve).
+  bool has_reserve() const { return has_reserve_.load(std::memory_order_relaxed); }
 
  private:
+  struct Diagnosis {
+    DiskShortage shortage = DiskShortage::kNone;
+    std::string cause = {};
+  };
+
   std::string BallastPath() const { return directory_ + "/ballast"; }
   std::uint64_t BallastBytes(const DiskSpace& space) const;
-  std::uint64_t KeptBytes(const DiskSpace& space) const;
+  std::uint64_t ProbeBytes(const DiskSpace& space) const;
+  Status Probe(const DiskSpace& space);
+  // `error`: OK, or the failure of a write.
+  Diagnosis Diagnose(const DiskSpace& space, const Status& error) const;
+  void Publish(Diagnosis diagnosis, const DiskSpace& space);
   void PutBallast(const DiskSpace& space);
 
   FileSystem* files_;
   const std::string directory_;
   const Rules rules_;
-  std::atomic<bool> full_{false};
+  std::atomic<DiskShortage> shortage_{DiskShortage::kNone};
+  std::atomic<bool> has_reserve_{false};
+  std::atomic<bool> has_failed_{false};  // a write has found no space, and no probe has since
+  mutable CheckedMutex mutex_;
+  std::string cause_ CARILLON_GUARDED_BY(mutex_);
   std::uint64_t bytes_until_check_ = 0;
 };
 

@@ -4,6 +4,8 @@
 #include <bit>
 #include <utility>
 
+#include "base/model/bucket_edges.h"
+
 namespace carillon {
 namespace {
 
@@ -23,6 +25,14 @@ std::uint64_t BytesOfLine(const ChunkInfo& line) {
   return bytes;
 }
 
+// 0 for a bucket whose ttl never changed: its records expire when readers stop seeing them.
+Epoch FirstShown(const TtlChanges& changes, std::string_view bucket, std::uint64_t now_seconds) {
+  const auto found = changes.find(bucket);
+  if (found == changes.end() || found->second.empty()) return {};
+  const TtlPast past{.ttl_seconds = found->second.back().ttl_seconds, .changes = found->second};
+  return EdgesOf(past, now_seconds).shown;
+}
+
 // A file that cannot be examined counts as having none.
 std::uint64_t BytesOfHoles(SegmentId id, SegmentTable* segments) {
   const auto reader = segments->Open(id);
@@ -33,9 +43,11 @@ std::uint64_t BytesOfHoles(SegmentId id, SegmentTable* segments) {
 
 }  // namespace
 
-StatusOr<SpaceSurvey> SpaceSurvey::Begin(const Index& index, std::uint64_t expired_to) {
+StatusOr<SpaceSurvey> SpaceSurvey::Begin(const Index& index, std::uint64_t expired_to,
+                                         std::uint64_t now_seconds) {
   SpaceSurvey survey;
   survey.expired_to_ = expired_to;
+  survey.now_seconds_ = now_seconds;
   ASSIGN_OR_RETURN(const std::vector<SegmentEntry> segments, index.Segments());
   for (const SegmentEntry& segment : segments) survey.tallies_[segment.id].segment = segment;
   ASSIGN_OR_RETURN(survey.partitions_, index.HeldPartitions());
@@ -49,9 +61,20 @@ SpaceSurvey::Tally* SpaceSurvey::TallyOf(SegmentId segment, std::uint64_t expire
 }
 
 Status SpaceSurvey::Step(const Index& index, const TtlChanges& changes) {
+  auto bucket = buckets_.end();  // of the last chunk
+  Epoch shown;                   // its first second that readers see
   const auto add_chunk = [&](const ParsedIndexKey& key, const ChunkEntry& entry) {
-    Tally* tally = TallyOf(entry.location.segment,
-                           ExtendedExpiry(changes, key.bucket, key.key.epoch, entry.expire_at));
+    const std::uint64_t expire_at =
+        ExtendedExpiry(changes, key.bucket, key.key.epoch, entry.expire_at);
+    if (!entry.IsRemoval() && !IsExpired(expire_at, now_seconds_)) {
+      if (bucket == buckets_.end() || bucket->first != key.bucket) {
+        bucket = buckets_.try_emplace(std::string(key.bucket)).first;
+        shown = FirstShown(changes, key.bucket, now_seconds_);
+      }
+      bucket->second.bytes += entry.location.record_bytes;
+      if (key.key.epoch < shown) bucket->second.hidden_bytes += entry.location.record_bytes;
+    }
+    Tally* tally = TallyOf(entry.location.segment, expire_at);
     if (tally == nullptr || entry.location.offset >= tally->segment.bytes) return;
     ++tally->chunks;
     tally->value_bytes += entry.value_bytes;
@@ -69,12 +92,12 @@ Status SpaceSurvey::Step(const Index& index, const TtlChanges& changes) {
     const std::pair second(entry.segment, key.key.epoch);
     if (std::exchange(last, second) != second) ++tally->seconds;
   };
-  const auto add_claim = [&](std::string_view bucket, const ClaimId&, const ClaimEntry& entry) {
+  const auto add_claim = [&](std::string_view name, const ClaimId&, const ClaimEntry& entry) {
     Tally* tally = TallyOf(entry.segment, entry.expire_at);
     if (tally == nullptr) return;
     ++tally->entries;
     tally->bytes += kClaimIdBytes;
-    tally->max_head_bytes = std::max(tally->max_head_bytes, kSharedHeadBytes + bucket.size());
+    tally->max_head_bytes = std::max(tally->max_head_bytes, kSharedHeadBytes + name.size());
   };
   RETURN_IF_ERROR(index.ForEachChunk(partitions_.back(), add_chunk));
   RETURN_IF_ERROR(index.ForEachManifestEntry(partitions_.back(), add_line));
@@ -93,11 +116,12 @@ std::uint64_t SpaceSurvey::Tally::LiveBytes() const {
   return bytes + (shared * max_head_bytes) + (marks * kRecordHeaderBytes);
 }
 
-std::map<SegmentId, SegmentWaste> SpaceSurvey::Finish(SegmentTable* segments) const {
+std::map<SegmentId, SegmentWaste> SpaceSurvey::Finish(SegmentTable* segments,
+                                                      bool frees_holes) const {
   std::map<SegmentId, SegmentWaste> found;
   for (const auto& [id, tally] : tallies_) {
     SegmentWaste waste{.summary = tally.segment.summary, .has_dead_chunks = tally.HasDeadChunks()};
-    if (waste.has_dead_chunks) waste.hole_bytes = BytesOfHoles(id, segments);
+    if (waste.has_dead_chunks && frees_holes) waste.hole_bytes = BytesOfHoles(id, segments);
     const std::uint64_t stored = StoredBytes(tally.segment, waste);
     waste.dead_bytes = stored - std::min(stored, tally.LiveBytes());
     if (waste.dead_bytes > 0 || waste.has_dead_chunks) found[id] = waste;

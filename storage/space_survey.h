@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "storage/index.h"
@@ -16,14 +17,18 @@ namespace carillon {
 class SpaceSurvey {
  public:
   // Records that have expired by `expired_to`, in seconds since 1970, count as dead.
-  static StatusOr<SpaceSurvey> Begin(const Index& index, std::uint64_t expired_to);
+  static StatusOr<SpaceSurvey> Begin(const Index& index, std::uint64_t expired_to,
+                                     std::uint64_t now_seconds);
 
   bool is_done() const { return partitions_.empty(); }
   std::uint64_t entries_read() const { return entries_read_; }
   // Scans the next partition. Requires: !is_done(). After an error the survey is void.
   Status Step(const Index& index, const TtlChanges& changes);
-  // The segments that have dead bytes or dead chunks. Requires: is_done().
-  std::map<SegmentId, SegmentWaste> Finish(SegmentTable* segments) const;
+  // The segments that have dead bytes or dead chunks. Without `frees_holes`, holes count as dead
+  // bytes. Requires: is_done().
+  std::map<SegmentId, SegmentWaste> Finish(SegmentTable* segments, bool frees_holes) const;
+  // The bytes of the live chunks that it has seen, by bucket.
+  const std::map<std::string, DiskUse::OfBucket>& buckets() const { return buckets_; }
 
  private:
   struct Tally {
@@ -44,7 +49,9 @@ class SpaceSurvey {
   Tally* TallyOf(SegmentId segment, std::uint64_t expire_at);
 
   std::uint64_t expired_to_ = 0;
+  std::uint64_t now_seconds_ = 0;
   std::uint64_t entries_read_ = 0;
+  std::map<std::string, DiskUse::OfBucket> buckets_;
   std::vector<PartitionId> partitions_;  // still to scan
   std::map<SegmentId, Tally> tallies_;
 };

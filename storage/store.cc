@@ -481,6 +481,7 @@ StoreStats DiskStore::stats() const {
     sum.merged_bytes += one.merged_bytes;
     for (const auto& [bucket, chunks] : one.removed_chunks) sum.removed_chunks[bucket] += chunks;
     sum.scrubbed_at.insert(one.scrubbed_at.begin(), one.scrubbed_at.end());
+    sum.use.insert(one.use.begin(), one.use.end());
     sum.reserved_bytes += one.reserved_bytes;
     sum.disk_full = sum.disk_full || one.disk_full;
     sum.failed = sum.failed || one.failed;

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <thread>
+#include <utility>
 
 #include "storage/check.h"
 #include "storage/index_key.h"
@@ -246,6 +247,182 @@ TEST_P(SimulatedDeadBytesTest, ADiskWithoutAFreeByteMergesIntoItsBallast) {
   disk_.SetCapacity("/srv", space.total_bytes - space.free_bytes);
   Settle();
   ExpectWithinBound();
+}
+
+// A disk of 24 MiB with 3 MB of small chunks, whose other files leave it a chosen share free.
+class TightDiskTest : public DeadBytesTest {
+ protected:
+  static constexpr std::uint64_t kCapacity = 24U << 20;
+
+  void OpenAndLoad(std::uint64_t ttl_seconds = 0) {
+    options_.segment_bytes = 256 << 10;
+    options_.min_free = 0.05;
+    disk_.SetCapacity("/srv", kCapacity);
+    Open();
+    for (int batch = 0; batch < 100; ++batch) Load(10, 3000, ttl_seconds);
+    Settle();
+  }
+  std::uint64_t FreeBytes() { return disk_.Space("/srv").value().free_bytes; }
+  void LeaveFree(double share) {
+    const std::string path = fmt::format("/srv/other{}", ++other_files_);
+    const auto bytes = FreeBytes() - static_cast<std::uint64_t>(share * kCapacity);
+    ASSERT_EQ(disk_.Create(path).value()->Allocate(bytes), OkStatus());
+    store_->Maintain(0);
+  }
+  void RemoveOneOf(std::size_t count) {
+    std::size_t n = 0;
+    for (const ChunkWrite& chunk : std::exchange(chunks_, {})) {
+      if (n++ % count == 0) {
+        Remove(chunk);
+      } else {
+        chunks_.push_back(chunk);
+      }
+    }
+  }
+  void Pass(int seconds) {
+    for (int second = 0; second < seconds; ++second) {
+      clock_.Advance(1);
+      Upkeep();
+    }
+  }
+  void ExpectAllLive() const {
+    for (const ChunkWrite& chunk : chunks_) ASSERT_EQ(ReadCode(chunk), StatusCode::kOk);
+  }
+  DiskUse Use() const { return store_->stats().use.at(options_.directories[0]); }
+
+  int other_files_ = 0;
+};
+INSTANTIATE_TEST_SUITE_P(, TightDiskTest, testing::Values(Ground::kSimulated), GroundName);
+
+TEST_P(TightDiskTest, TheFullerADiskTheFewerDeadBytesAreMerged) {
+  OpenAndLoad();
+  RemoveOneOf(10);
+  LeaveFree(0.105);
+  Settle();
+  LeaveFree(0.09);
+  Settle();
+  EXPECT_EQ(store_->stats().merged_bytes, 0U);
+  LeaveFree(0.049);
+  ASSERT_TRUE(store_->stats().disk_full);
+  Settle();
+  EXPECT_FALSE(store_->stats().disk_full);
+  ExpectAllLive();
+}
+
+TEST_P(TightDiskTest, AFullDiskMergesSegmentsThatExpireSoonAndEachOnlyOnce) {
+  OpenAndLoad(kDay / 4);
+  RemoveOneOf(25);
+  LeaveFree(0.03);
+  Settle();
+  const StoreStats merged = store_->stats();
+  EXPECT_LE(merged.dead_bytes, merged.live_bytes / 50);
+  EXPECT_GT(merged.merged_bytes, 0U);
+  EXPECT_LE(merged.merged_bytes, merged.live_bytes * 11 / 10);
+  clock_.Advance(3600);
+  Settle();
+  Reopen();
+  Settle();
+  EXPECT_TRUE(store_->stats().disk_full);
+  EXPECT_EQ(store_->stats().merged_bytes, 0U);
+}
+
+TEST_P(TightDiskTest, EarlyRemovalWaitsForTheDeadBytes) {
+  options_.watermark_free = 0.2;
+  OpenAndLoad();
+  RemoveOneOf(5);
+  LeaveFree(0.19);
+  Pass(60);
+  EXPECT_GE(FreeBytes(), kCapacity / 5);
+  EXPECT_EQ(store_->stats().segments_dropped_for_space, 0U);
+  ExpectAllLive();
+  LeaveFree(0.18);
+  Pass(60);
+  EXPECT_GE(FreeBytes(), kCapacity / 5);
+  EXPECT_GT(store_->stats().segments_dropped_for_space, 0U);
+}
+
+TEST_P(TightDiskTest, DeletionsWithoutEndDoNotStopEarlyRemoval) {
+  options_.watermark_free = 0.2;
+  OpenAndLoad();
+  LeaveFree(0.15);
+  for (int second = 0; second < 100 && store_->stats().segments_dropped_for_space == 0; ++second) {
+    Remove(chunks_.back());
+    chunks_.pop_back();
+    Pass(1);
+  }
+  EXPECT_GT(store_->stats().segments_dropped_for_space, 0U);
+}
+
+TEST_P(TightDiskTest, TenMinutesNearTheLimitRewriteABoundedMultiple) {
+  OpenAndLoad();
+  LeaveFree(0.06);
+  Random random(1);
+  const StoreStats before = store_->stats();
+  for (std::uint64_t second = 0; second < 600; ++second) {
+    for (std::uint64_t i = 0; i < 2; ++i) {
+      ChunkWrite& chunk = chunks_[random.Below(chunks_.size())];
+      Remove(chunk);
+      chunk = TestChunk(10'000 + (2 * second) + i, Bytes(2700, 'w'), Epoch(kTestNow), 0);
+      ASSERT_EQ(Put(chunk).status, OkStatus()) << second;
+    }
+    Pass(1);
+  }
+  const StoreStats after = store_->stats();
+  const std::uint64_t freed = before.live_bytes + after.appended_bytes - before.appended_bytes -
+                              after.merged_bytes - after.live_bytes - after.dead_bytes;
+  EXPECT_GT(after.merged_bytes, 0U);
+  // The room is 8 % of the data, so the oldest segment is at most 16 % dead.
+  EXPECT_LT(after.merged_bytes, 15 * freed);
+  ExpectAllLive();
+}
+
+TEST_P(TightDiskTest, ItReportsBucketsAndWhatAShorterTtlHides) {
+  OpenAndLoad();
+  EXPECT_TRUE(Use().buckets.empty());
+  LeaveFree(0.04);
+  const std::uint64_t now = WallSeconds(clock_.WallNow());
+  store_->SetTtlChanges(
+      {{"events", {{.at = 0}, {.at = now, .ttl_seconds = now - kTestNow + 750}}}});
+  Settle();
+  const DiskUse::OfBucket events = Use().buckets.at("events");
+  EXPECT_NEAR(static_cast<double>(events.bytes), 3.1e6, 1e5);
+  EXPECT_NEAR(static_cast<double>(events.hidden_bytes), 3.1e6 / 4, 1e5);
+  EXPECT_EQ(Use().shortage, DiskShortage::kBytes);
+}
+
+TEST_P(TightDiskTest, CopiesForWhichDropsWaitGetHalfOfTheReserve) {
+  OpenAndLoad();
+  LeaveFree(0.049);
+  std::uint64_t taken = 0;
+  for (;; ++taken) {
+    ChunkWrite copy = TestChunk(10'000 + taken, Bytes(10'000, 'c'), Epoch(kTestNow), 0);
+    ASSERT_EQ(Put(copy).status.code(), StatusCode::kResourceExhausted);
+    copy.uses_reserve = true;
+    if (!Put(copy).status.ok()) break;
+  }
+  EXPECT_GT(taken, 40U);
+  EXPECT_GT(FreeBytes(), kCapacity / 50);
+}
+
+TEST_P(TightDiskTest, AQuotaIsNamedUntilAFileCanBeWritten) {
+  OpenAndLoad();
+  disk_.FailCalls(DiskCall::kAllocate, 1, StatusCode::kResourceExhausted, 1000);
+  const ChunkWrite chunk = TestChunk(10'000, Bytes(100'000, 'q'), Epoch(kTestNow), 0);
+  ASSERT_EQ(Put(chunk).status.code(), StatusCode::kResourceExhausted);
+  Pass(3);
+  EXPECT_EQ(Use().shortage, DiskShortage::kQuota);
+  EXPECT_NE(ToString(Put(chunk).status).find("quota"), std::string::npos);
+  disk_.ClearFaults();
+  Pass(1);
+  EXPECT_EQ(Put(chunk).status, OkStatus());
+}
+
+TEST_P(TightDiskTest, AMissingBallastIsNamed) {
+  OpenAndLoad();
+  LeaveFree(0.08);
+  options_.ballast_bytes = options_.index_bytes = 1U << 20;
+  Reopen();
+  EXPECT_EQ(Use().refusal, "it must keep 5 % free, and 1.0 MB for maintenance (ballast_mib)");
 }
 
 TEST_P(SimulatedDeadBytesTest, ADamagedChunkKeepsOnlyItsOwnSegment) {

@@ -159,68 +159,23 @@ class SurvivingRecords {
   std::uint64_t claims_sequence_ = 0;  // of the record that the last claim came from
 };
 
-// Takes out of `request` what was dropped or replaced since it was found in the segment `from`.
-// False: nothing is left.
-StatusOr<bool> KeepUnchanged(const IndexUpdate& lookup, SegmentId from,
-                             std::uint32_t partition_bits, WriteRequest* request) {
-  if (const std::optional<ChunkWrite>& write = request->chunk) {
-    ASSIGN_OR_RETURN(const auto entry,
-                     lookup.FindChunk(write->place.partition, write->bucket, write->key));
-    return entry && entry->location.segment == from;
-  }
-  if (std::optional<CommitWrite>& write = request->commit) {
-    Commit& commit = write->commit;
-    for (ChunkInfo& line : std::exchange(commit.chunks, {})) {
-      ASSIGN_OR_RETURN(const auto entry,
-                       lookup.FindLine(write->place.partition, commit.bucket, line.key));
-      if (entry && (entry->segment == from || IsRemoval(line.key)))
-        commit.chunks.push_back(std::move(line));
-    }
-    return !commit.chunks.empty() || commit.seal;
-  }
-  std::optional<ClaimsWrite>& write = request->claims;
-  if (!write) return false;
-  for (const PlacedClaim& claim : std::exchange(write->set.claims, {})) {
-    const PartitionId partition = PartitionAt(claim.ring_position, partition_bits);
-    ASSIGN_OR_RETURN(const auto entry, lookup.FindClaim(partition, write->bucket, claim.id));
-    if (entry && entry->segment == from) write->set.claims.push_back(claim);
-  }
-  return !write->set.claims.empty();
-}
-
 }  // namespace
 
-void Disk::SetTtlChanges(std::shared_ptr<const TtlChanges> changes) {
-  const std::scoped_lock lock(ttl_changes_mutex_);
-  ttl_changes_ = std::move(changes);
-}
-
-std::shared_ptr<const TtlChanges> Disk::ttl_changes() const {
-  const std::scoped_lock lock(ttl_changes_mutex_);
-  return ttl_changes_;
-}
-
-bool Disk::HasChunkExpired(const ChunkRef& ref, const ChunkEntry& entry) const {
-  const std::uint64_t now = NowSeconds();
-  return IsExpired(entry.expire_at, now) &&
-         IsExpired(ExtendedExpiry(*ttl_changes(), ref.bucket, ref.key.epoch, entry.expire_at), now);
-}
-
-Status Disk::SaveRecords(const SegmentKeys& keys, const Doomed& doomed) {
-  const SegmentId segment = doomed.entry.id;
-  const bool merges = doomed.reason == DropReason::kMerge;
-  const std::shared_ptr<const TtlChanges> changes = ttl_changes();
+Status Reclaimer::SaveRecords(const SegmentKeys& keys, const Removal& removal) {
+  const SegmentId segment = removal.entry.id;
+  const bool merges = removal.reason == DropReason::kMerge;
+  const std::shared_ptr<const TtlChanges> changes = disk_->ttl_changes();
   // An extended record gets the same grace as any other: a further raise may be on its way here.
   // The time is that of the plan, when the clock was known to be right.
-  const std::uint64_t now = std::min(NowSeconds(), expiry_.planned_at);
+  const std::uint64_t now = std::min(NowSeconds(), round_.planned_at);
   const SurvivalRules rules{.segment = segment,
                             .changes = changes.get(),
-                            .dropped_to = now - std::min(now, options_.expiry_grace_seconds),
-                            .merges = doomed.reason != DropReason::kExpired,
-                            .forgets_progress = doomed.forgets_progress};
-  ASSIGN_OR_RETURN(std::vector<WriteRequest> found, WithIndex([&](const Index& index) {
-                     return SurvivingRecords(&index, rules).Find(keys);
-                   }));
+                            .dropped_to = now - std::min(now, options_->expiry_grace_seconds),
+                            .merges = removal.reason != DropReason::kExpired,
+                            .forgets_progress = removal.forgets_progress};
+  ASSIGN_OR_RETURN(std::vector<WriteRequest> found, disk_->WithIndex([&](const Index& index) {
+    return SurvivingRecords(&index, rules).Find(keys);
+  }));
   std::vector<WriteRequest> batch;
   std::size_t bytes = 0;
   Status new_damage;
@@ -228,8 +183,8 @@ Status Disk::SaveRecords(const SegmentKeys& keys, const Doomed& doomed) {
     if (std::optional<ChunkWrite>& write = request.chunk) {
       const ChunkRef ref{
           .partition = write->place.partition, .bucket = write->bucket, .key = write->key};
-      ASSIGN_OR_RETURN(const auto whole, StatChunks({ref}));
-      StatusOr<StoredChunk> chunk = ReadChunk(ref, IfExpired::kRead);
+      ASSIGN_OR_RETURN(const auto whole, disk_->StatChunks({ref}));
+      StatusOr<StoredChunk> chunk = disk_->ReadChunk(ref, Disk::IfExpired::kRead);
       const StatusCode code = chunk.status().code();
       // A read error may pass, so the next round tries once more. If the chunk stays damaged,
       // anti-entropy fetches it from another replica once its entry is gone. A merge can wait for
@@ -250,27 +205,12 @@ Status Disk::SaveRecords(const SegmentKeys& keys, const Doomed& doomed) {
   return new_damage;
 }
 
-Status Disk::WriteAgain(std::vector<WriteRequest> requests, SegmentId from) {
+Status Reclaimer::WriteAgain(std::vector<WriteRequest> requests, SegmentId from) {
   if (requests.empty()) return OkStatus();
-  const std::unique_lock writing = LockWrites();
-  const std::shared_lock lock(index_mutex_);
-  RETURN_IF_ERROR(CheckVersion(expiry_.version));
-  const IndexUpdate lookup(index_.get(), nullptr, IndexUpdate::Purpose::kLookAhead);
-  for (WriteRequest& request : std::exchange(requests, {})) {
-    ASSIGN_OR_RETURN(const bool is_left, KeepUnchanged(lookup, from, partition_bits_, &request));
-    if (is_left) requests.push_back(std::move(request));
-  }
-  const std::uint64_t before = appended_bytes_;
-  for (const WriteOutcome& outcome : WriteBatch(requests, from)) RETURN_IF_ERROR(outcome.status);
-  merged_bytes_ += appended_bytes_ - before;
+  ASSIGN_OR_RETURN(const std::uint64_t bytes,
+                   disk_->WriteAgain(round_.version, std::move(requests), from));
+  merged_bytes_ += bytes;
   return OkStatus();
-}
-
-bool Disk::IsHereOrJustRemoved(SegmentId segment) const {
-  if (segments_.IsHere(segment)) return true;
-  if (segments_.IsMissing(segment)) return false;
-  const std::scoped_lock lock(just_removed_mutex_);
-  return std::ranges::find(just_removed_, segment) != just_removed_.end();
 }
 
 }  // namespace carillon
