@@ -183,7 +183,8 @@ void Node::Finish(RequestId request, const Coordinator& coordinator) {
     counters_.sync_claims += pull->progress().claims;
     const PullKey key{.partition = pull->partition(), .source = pull->source()};
     const SyncReason reason = pulls_.at(request).reason;
-    if (pull->status().ok() && reason != SyncReason::kDeletions && reason != SyncReason::kHandoff) {
+    if (pull->status().ok() &&
+        (reason == SyncReason::kMove || reason == SyncReason::kAntiEntropy)) {
       losses_.HandlePulled(pull->partition(), pull->source(), pulls_.at(request).losses);
     }
     schedule_.Ended(key, StatusOf(key, *pull), pull->total(), scene_);

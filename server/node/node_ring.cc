@@ -181,6 +181,8 @@ void Node::Handle(RecoverInput input) {
 }
 
 void Node::Handle(RepairInput input) {
+  uneven_hours_.set_copies_back(input.copies_back);
+  schedule_.SetCopiesBack(input.copies_back);
   schedule_.WantAntiEntropyNow(scene_);
   AnswerRing(input.request, {.status = OkStatus(), .state = state_}, nullptr);
 }
@@ -427,7 +429,9 @@ void Node::RunPulls() {
                               {.settled_only = pull->reason == SyncReason::kAntiEntropy,
                                .thorough = pull->thorough,
                                .only_removals = pull->reason == SyncReason::kDeletions,
-                               .only_surplus = pull->reason == SyncReason::kHandoff},
+                               .only_surplus = pull->reason == SyncReason::kHandoff,
+                               .only_settling = pull->reason == SyncReason::kSettle,
+                               .has_surplus = handoff != nullptr && !handoff->holds().empty()},
                               &uneven_hours_));
   }
 }

@@ -68,7 +68,8 @@ void SyncTarget::StoreClaimBatch(Outbox* out) {
   ReplicaClaims message{.bucket = bucket,
                         .mode = votes ? ClaimMode::kPull : ClaimMode::kCopy,
                         .sync = properties == nullptr ? SyncMode::kAlways : properties->sync,
-                        .sets = {}};
+                        .sets = {},
+                        .uses_reserve = UsesReserve(scene)};
   for (std::size_t count = 0; count < kBatchClaims && !missing_claims_.empty(); ++count) {
     const StoredClaim claim = missing_claims_.back();
     missing_claims_.pop_back();

@@ -12,6 +12,17 @@ namespace {
 constexpr Duration kNever = std::chrono::hours(1);
 constexpr Duration kOfferForgottenAfter = std::chrono::minutes(2);
 
+// Whether the partition of a pull that began at the version `began` has not changed since.
+bool IsCurrent(const PullKey& key, StateVersion began, const ClusterState& state) {
+  return key.partition.value() < state.placement.size() &&
+         began >= state.placement[key.partition.value()].changed;
+}
+
+// Whether a pull leaves out some buckets, and so cannot stand in for a pull of another reason.
+bool TakesSomeBuckets(SyncReason reason) {
+  return reason == SyncReason::kHandoff || reason == SyncReason::kSettle;
+}
+
 }  // namespace
 
 std::string_view ToString(SyncReason reason) {
@@ -33,7 +44,7 @@ std::string_view ToString(SyncReason reason) {
 void SyncSchedule::Want(const PullKey& key, SyncReason reason, Instant not_before) {
   const auto running = running_.find(key);
   if (running != running_.end() &&
-      (running->second.reason != SyncReason::kHandoff || reason == SyncReason::kHandoff)) {
+      (!TakesSomeBuckets(running->second.reason) || reason == running->second.reason)) {
     return;
   }
   const auto [it, fresh] =
@@ -170,7 +181,7 @@ void SyncSchedule::WantCatchUps(const Scene& scene) {
 void SyncSchedule::HandleCatchUpEnded(const PullKey& key, SyncReason reason, const Status& status,
                                       const Scene& scene) {
   const auto found = catch_ups_.find(key);
-  if (found == catch_ups_.end() || reason == SyncReason::kHandoff) return;
+  if (found == catch_ups_.end() || TakesSomeBuckets(reason)) return;
   CatchUp& catch_up = found->second;
   if (!status.ok() && status.code() != StatusCode::kDataLoss) {
     catch_up.not_before = scene.time.now + options_.retry_after;
@@ -195,7 +206,44 @@ void SyncSchedule::WantAntiEntropyNow(const Scene& scene) {
   wake_at_ = scene.time.now;
 }
 
+void SyncSchedule::SetCopiesBack(bool copies_back) {
+  if (copies_back == copied_back_.has_value()) return;
+  for (auto& [key, pull] : running_) pull.copies_back = false;
+  copied_back_.reset();
+  if (copies_back) copied_back_.emplace();
+}
+
+// A failed pull is left to the next round.
+void SyncSchedule::HandleCopyBackEnded(const PullKey& key, const Running& pull,
+                                       const Status& status, const Scene& scene) {
+  if (!copied_back_ || copied_back_->contains(key) || !status.ok()) return;
+  if (pull.copies_back && IsCurrent(key, pull.began, *scene.state)) {
+    copied_back_->emplace(key, pull.began);
+  } else {
+    Want(key, SyncReason::kAntiEntropy, scene.time.now);
+  }
+}
+
+bool SyncSchedule::HasCopiedBack(const ClusterState& state, const NodeId& self) const {
+  const std::optional<MemberIndex> member = state.IndexOf(self);
+  if (!copied_back_ || !member) return false;
+  for (std::size_t p = 0; p < state.placement.size(); ++p) {
+    const WriteSets sets = WriteSetsOf(state.placement[p], kMaxReplicas);
+    if (!Contains(sets.members, *member)) continue;
+    for (const MemberIndex home : sets.members) {
+      const PullKey key{.partition = PartitionId(static_cast<std::uint16_t>(p)),
+                        .source = state.members[home].node};
+      if (home != *member && !copied_back_->contains(key)) return false;
+    }
+  }
+  return true;
+}
+
 void SyncSchedule::HandleNewState(const Scene& scene) {
+  if (copied_back_) {
+    std::erase_if(*copied_back_,
+                  [&](const auto& one) { return !IsCurrent(one.first, one.second, *scene.state); });
+  }
   rules_ = ReplicaRules(*scene.state);
   // What was pulled before this node gave the partition away says nothing of what it has.
   std::erase_if(offered_, [&](const auto& one) {
@@ -216,6 +264,7 @@ void SyncSchedule::HandleNewNumbers() {
   settled_.clear();
   offered_.clear();
   unreadable_.clear();
+  if (copied_back_) copied_back_->clear();
   begins_catch_up_ = begins_catch_up_ || !catch_ups_.empty();
   catch_ups_.clear();
 }
@@ -265,16 +314,20 @@ std::optional<SyncSchedule::Pull> SyncSchedule::Next(const Scene& scene,
     if (best == wanted_.end() || it->second.reason < best->second.reason) best = it;
   }
   if (best == wanted_.end()) return std::nullopt;
+  const bool copies_back = copied_back_ && !copied_back_->contains(best->first) &&
+                           best->second.reason == SyncReason::kAntiEntropy;
   const Pull pull{.key = best->first,
                   .reason = best->second.reason,
                   .bytes_per_second = options_.bytes_per_second / options_.max_running,
-                  .thorough = best->second.thorough};
-  if (pull.reason == SyncReason::kHandoff && best->second.also_compares) {
+                  .thorough = best->second.thorough || copies_back};
+  if (TakesSomeBuckets(pull.reason) && best->second.also_compares) {
     best->second.reason = SyncReason::kAntiEntropy;
   } else {
     wanted_.erase(best);
   }
-  running_.emplace(pull.key, Running{.reason = pull.reason, .began = scene.state->version});
+  running_.emplace(
+      pull.key,
+      Running{.reason = pull.reason, .began = scene.state->version, .copies_back = copies_back});
   return pull;
 }
 
@@ -284,7 +337,9 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
   if (running == running_.end()) return;
   const SyncReason reason = running->second.reason;
   const StateVersion began = running->second.began;
+  const Running ended = running->second;
   running_.erase(running);
+  HandleCopyBackEnded(key, ended, status, scene);
   wake_at_ = scene.time.now;
   HandleCatchUpEnded(key, reason, status, scene);
   if (reason == SyncReason::kDeletions) return;
@@ -300,6 +355,7 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
     const auto move = moves->find(key.partition);
     // What was pulled before the source knew of the change may miss what it took since; and
     // anti-entropy leaves out claims and expiring hours, and a handoff the shared buckets.
+    if (reason == SyncReason::kSettle && moves == &moves_) continue;
     if (move != moves->end() && began >= move->second.changed &&
         reason != SyncReason::kAntiEntropy && reason != SyncReason::kHandoff) {
       move->second.pulled.insert(key.source);
@@ -307,7 +363,8 @@ void SyncSchedule::Ended(const PullKey& key, const Status& status, const DigestL
   }
   WantSettling(scene);
   const auto offered = offered_.find(key);
-  if (offered != offered_.end() && reason != SyncReason::kAntiEntropy) {
+  if (offered != offered_.end() && reason != SyncReason::kAntiEntropy &&
+      reason != SyncReason::kSettle) {
     offered->second.done = true;
     offered->second.total = total;
     offered->second.began = began;

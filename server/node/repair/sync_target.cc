@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/contains.h"
 #include "ring/placement/hash_ring.h"
 #include "ring/report/ring_summary.h"
 #include "ring/state/bucket_ttl.h"
@@ -123,13 +124,33 @@ bool SyncTarget::Keeps(const std::string& bucket, const Scene& scene) const {
          scene.mutations.pulls_every_bucket;
 }
 
+bool SyncTarget::Skips(const std::string& bucket, const Scene& scene) const {
+  if (!only_settling_) return false;
+  if (scene.state->FindBucket(bucket) == nullptr) return true;
+  const BucketRules rules = RulesOf(*scene.state, bucket);
+  const WriteSets sets = WriteSetsOf(scene.state->placement[partition_.value()], rules.now.n_val);
+  return !rules.before || !Contains(sets.members, scene.self);
+}
+
+// Of the hour under way.
+bool SyncTarget::UsesReserve(const Scene& scene) const {
+  const std::string& bucket = hours_.front().bucket;
+  if (scene.state->FindBucket(bucket) == nullptr) return false;
+  const BucketRules rules = RulesOf(*scene.state, bucket);
+  if (only_settling_) return rules.MostHomes() > rules.now.n_val;
+  const std::optional<MemberIndex> source = scene.state->IndexOf(source_);
+  return only_surplus_ && has_surplus_ && source &&
+         Contains(scene.state->placement[partition_.value()].homes, *source);
+}
+
 // Takes the marks out of `theirs_`. Damage matters where the source gives up its copy: in the first
 // phase of a move, and in a handoff. Lost data does not hold up a handoff, which cannot drop it.
 void SyncTarget::TakeMarks(const Scene& scene) {
   const auto is_mark = [](const DigestLine& line) { return line.count == 0; };
   std::vector<std::string> lost;  // buckets
   for (const DigestLine& line : *theirs_) {
-    if (!is_mark(line) || !Confirms() || !Keeps(line.bucket, scene)) continue;
+    if (!is_mark(line) || !Confirms() || !Keeps(line.bucket, scene) || Skips(line.bucket, scene))
+      continue;
     if (line.hour != DigestsReply::kLostData) {
       const bool gives_up = scene.state->placement[partition_.value()].phase == Phase::kDual ||
                             !IsReplica(*scene.state, partition_, line.bucket, source_);
@@ -176,6 +197,7 @@ void SyncTarget::Compare(Outbox* out) {
     const bool is_surplus = !IsReplica(*out->scene().state, partition_, line.bucket, source_);
     if (first && is_surplus) AddDigest(line, &total_);
     if ((!first && last == before.end()) || (only_surplus_ && !is_surplus)) continue;
+    if (Skips(line.bucket, out->scene())) continue;
     const bool only_removals = only_removals_ || !Keeps(line.bucket, out->scene());
     needs_sync_ = Confirms();
     const auto found = mine.find({line.bucket, line.hour});
@@ -383,6 +405,7 @@ StorePlace SyncTarget::PlaceOfKey(const std::string& key, const Outbox& out) con
 void SyncTarget::StoreBatch(ReadReply reply, Outbox* out) {
   std::uint64_t bytes = 0;
   const std::string& bucket = hours_.front().bucket;
+  const bool uses_reserve = UsesReserve(out->scene());
   for (std::size_t i = 0; i < batch_.size() && i < reply.values.size(); ++i) {
     ReplicaValue& value = reply.values[i];
     if (value.status.code() == StatusCode::kDataLoss && batch_[i].info.value_bytes == 0) {
@@ -401,7 +424,8 @@ void SyncTarget::StoreBatch(ReadReply reply, Outbox* out) {
                                          .value = Rope(std::move(value.value)),
                                          .value_crc = value.value_crc,
                                          .ttl_seconds = TtlOf(batch_[i]),
-                                         .sync = SyncOf(*out->scene().state, bucket)}));
+                                         .sync = SyncOf(*out->scene().state, bucket),
+                                         .uses_reserve = uses_reserve}));
     ++progress_.chunks;
   }
   // Fewer answers than asked for: the rest is asked for again.
@@ -421,6 +445,7 @@ void SyncTarget::StoreBatch(ReadReply reply, Outbox* out) {
 void SyncTarget::StoreLines(Outbox* out) {
   const std::string& bucket = hours_.front().bucket;
   std::map<std::tuple<Epoch, std::string, std::uint64_t>, std::vector<ReplicaCommit>> commits;
+  const bool uses_reserve = UsesReserve(out->scene());
   for (EntryLine& line : missing_lines_) {
     const std::uint64_t ttl = TtlOf(line);
     auto& of_second = commits[{line.info.key.epoch, line.info.key.dc, ttl}];
@@ -432,6 +457,7 @@ void SyncTarget::StoreLines(Outbox* out) {
       commit.commit.dc = line.info.key.dc;
       commit.ttl_seconds = ttl;
       commit.merges = true;
+      commit.uses_reserve = uses_reserve;
       commit.sync = SyncOf(*out->scene().state, bucket);
       of_second.push_back(std::move(commit));
     }
