@@ -3,7 +3,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
 #include <span>
+#include <utility>
 
 #include "base/loopback.h"
 #include "base/model/problem_table.h"
@@ -16,7 +18,6 @@ namespace {
 constexpr char kDiskFull[] = "disk_full";
 constexpr char kDiskFailed[] = "disk_failed";
 constexpr char kShowLog[] = "journalctl -u carillond, on its machine";
-constexpr char kMakeRoom[] = "add space to that disk, add a node, or delete events";
 
 double FreeShareOf(const DirectorySpace& directory) {
   if (directory.bytes == 0) return 1;
@@ -27,6 +28,75 @@ std::string SpaceText(const DirectorySpace& directory, double min_free) {
   return fmt::format("{} has {} free ({:.1f} %), and writes stop at {:.0f} % (min_free_percent)",
                      directory.path, FormatBytes(directory.free_bytes),
                      100 * FreeShareOf(directory), 100 * min_free);
+}
+
+// The buckets with the most `bytes`: "events 9 MB, audit 2 MB". Empty: none has any.
+std::string LargestBuckets(const DiskUse& use, std::uint64_t DiskUse::OfBucket::*bytes) {
+  constexpr std::size_t kMaxNamed = 3;
+  std::vector<std::pair<std::uint64_t, std::string_view>> sizes;
+  for (const auto& [name, bucket] : use.buckets) {
+    if (bucket.*bytes > 0) sizes.emplace_back(bucket.*bytes, name);
+  }
+  std::ranges::sort(sizes, std::greater<>());
+  sizes.resize(std::min(sizes.size(), kMaxNamed));
+  std::string text;
+  for (const auto& [size, name] : sizes) {
+    text += fmt::format("{}{} {}", text.empty() ? "" : ", ", name, FormatBytes(size));
+  }
+  return text;
+}
+
+// What takes the space of a directory, and what would free how much. Each part ends with "; ".
+std::string UseText(const DirectorySpace& directory, double share_of_new_node) {
+  const DiskUse& use = directory.use;
+  const std::uint64_t used = directory.bytes - std::min(directory.bytes, directory.free_bytes);
+  std::string text =
+      fmt::format("segments take {}, and other files {}; ", FormatBytes(use.stored_bytes),
+                  FormatBytes(used - std::min(used, use.stored_bytes)));
+  if (const std::string largest = LargestBuckets(use, &DiskUse::OfBucket::bytes);
+      !largest.empty()) {
+    text += fmt::format("the largest buckets: {}; ", largest);
+  }
+  if (use.dead_bytes > 0) {
+    text += fmt::format(
+        "{} are dead, {}; ", FormatBytes(use.dead_bytes),
+        use.is_merging ? "and merges are freeing them" : "and no merge is due for them");
+  }
+  if (const std::string hidden = LargestBuckets(use, &DiskUse::OfBucket::hidden_bytes);
+      !hidden.empty()) {
+    text += fmt::format("deleting the events that a shorter ttl hides frees: {}; ", hidden);
+  }
+  if (share_of_new_node > 0) {
+    const auto live =
+        static_cast<double>(use.stored_bytes - std::min(use.stored_bytes, use.dead_bytes));
+    text += fmt::format("a further node takes about {}; ",
+                        FormatBytes(static_cast<std::uint64_t>(live * share_of_new_node)));
+  }
+  return text;
+}
+
+// The cause of a shortage in `directory`, which may be null, and its remedies.
+std::string ShortageText(const DirectorySpace* directory, const DiskFacts& facts) {
+  // While the ring has fewer nodes than replicas, a further node frees nothing.
+  const std::string make_room =
+      fmt::format("{} or delete events", facts.share_of_new_node > 0 ? ", add a node," : ",");
+  if (directory == nullptr) return "add space to that disk" + make_room;
+  const DiskUse& use = directory->use;
+  if (use.shortage == DiskShortage::kInodes) {
+    return fmt::format("{}: {}; delete other files on it, or give it more inodes", directory->path,
+                       use.refusal);
+  }
+  if (use.shortage == DiskShortage::kQuota) {
+    return fmt::format("{}: {}; {}raise the quota{}", directory->path, use.refusal,
+                       UseText(*directory, facts.share_of_new_node), make_room);
+  }
+  const bool is_above =
+      use.shortage == DiskShortage::kBytes && FreeShareOf(*directory) >= facts.min_free;
+  const std::string space = is_above ? fmt::format("{} has {} free, but {}", directory->path,
+                                                   FormatBytes(directory->free_bytes), use.refusal)
+                                     : SpaceText(*directory, facts.min_free);
+  return fmt::format("{}; {}add space to that disk{}", space,
+                     UseText(*directory, facts.share_of_new_node), make_room);
 }
 
 // How many replicas certainly have an acknowledged write of a bucket.
@@ -56,22 +126,24 @@ ClusterProblems ProblemsOfDisks(const std::string& node, const DiskFacts& facts)
          .next = kShowLog,
          .stops_node = true});
   }
-  const auto fullest = std::ranges::min_element(facts.directories, {}, FreeShareOf);
+  const auto fullest =
+      std::ranges::min_element(facts.directories, {}, [](const DirectorySpace& one) {
+        return std::pair(one.use.shortage == DiskShortage::kNone, FreeShareOf(one));
+      });
   const bool is_known = fullest != facts.directories.end();
-  const std::string space = is_known ? SpaceText(*fullest, facts.min_free) + "; " : "";
+  const std::string space = ShortageText(is_known ? &*fullest : nullptr, facts);
   if (facts.is_full) {
-    problems.push_back({.kind = KnownKind(kDiskFull),
-                        .node = node,
-                        .text = fmt::format("the disk of {} is full, and refuses new data: {}{}",
-                                            node, space, kMakeRoom),
-                        .next = "carillon bucket list"});
+    problems.push_back(
+        {.kind = KnownKind(kDiskFull),
+         .node = node,
+         .text = fmt::format("the disk of {} is full, and refuses new data: {}", node, space),
+         .next = "carillon bucket list"});
   } else if (is_known &&
              FreeShareOf(*fullest) < facts.min_free + std::min(facts.min_free, kMaxMargin)) {
-    problems.push_back(
-        {.kind = KnownKind("disk_low"),
-         .node = node,
-         .text = fmt::format("the disk of {} is nearly full: {}{}", node, space, kMakeRoom),
-         .next = "carillon bucket list"});
+    problems.push_back({.kind = KnownKind("disk_low"),
+                        .node = node,
+                        .text = fmt::format("the disk of {} is nearly full: {}", node, space),
+                        .next = "carillon bucket list"});
   }
   return problems;
 }

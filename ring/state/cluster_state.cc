@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "ring/state/early_removal.h"
+
 namespace carillon {
 
 std::string_view ToString(MemberRole role) {
@@ -99,6 +101,7 @@ ClusterState NextVersionOf(const ClusterState& state, std::string note) {
   next.previous = HashOf(state);
   next.change = Uuid{};
   next.note = note.substr(0, kMaxNoteBytes);
+  KeepUnrecoverableEdges(&next);
   return next;
 }
 

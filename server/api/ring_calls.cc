@@ -124,7 +124,8 @@ void FinishUpgrade(const AdminCall& call, const v1::FinishUpgradeRequest& /*requ
 
 void RepairNode(const AdminCall& call, const v1::RepairNodeRequest& /*request*/,
                 v1::RepairNodeResponse* response) {
-  call.admin.Ask(RepairInput(), [=](const Answer& answer) {
+  const bool copies_back = call.core->announcer()->MayCopyBack(*call.state());
+  call.admin.Ask(RepairInput{.copies_back = copies_back}, [=](const Answer& answer) {
     call.admin.node->Look([&](const Node& node) {
       const std::size_t pulls = node.schedule().running() + node.schedule().waiting();
       response->set_pulls(static_cast<std::uint32_t>(pulls));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <tuple>
+#include <utility>
 
 #include <fmt/ranges.h>
 
@@ -53,6 +54,23 @@ std::vector<std::string> BucketsThatLack(const Node& node, const std::vector<Los
   return buckets;
 }
 
+std::string RemedyOfEarlyRemoval(const ClusterState& state, const std::string& bucket) {
+  const bool may_copy_back = state.members.size() > 1 && RulesOf(state, bucket).MostHomes() > 1 &&
+                             std::ranges::any_of(state.members, [&](const Member& member) {
+                               return RemovalEdgeOf(state, bucket, member.node) != Epoch();
+                             });
+  return fmt::format("add disk space{}, or shorten the ttl",
+                     may_copy_back ? " and run `carillon ring repair`" : "");
+}
+
+// As DiskFacts::share_of_new_node, if the new node has the average weight.
+double ShareOfNewNode(const ClusterState& state) {
+  const auto owners = std::ranges::count_if(state.members, [](const Member& member) {
+    return member.role == MemberRole::kNormal && member.weight > 0;
+  });
+  return std::cmp_less(owners, state.MaxReplicas()) ? 0 : 1 / static_cast<double>(owners + 1);
+}
+
 ClusterProblems ProblemsOfCatchUp(const std::string& node, std::size_t partitions) {
   if (partitions == 0) return {};
   return {{.kind = KnownKind("catching_up"),
@@ -90,7 +108,7 @@ ClusterProblems ProblemsOfBucketLosses(const ClusterState& state, std::uint64_t 
         problems.push_back({.kind = KnownKind("removed_early"),
                             .buckets = {bucket},
                             .text = DescribeLoss(bucket, loss),
-                            .next = "add disk space, or shorten the ttl"});
+                            .next = RemedyOfEarlyRemoval(state, bucket)});
         continue;
       }
       auto same =
@@ -140,11 +158,16 @@ ClusterProblems ProblemsOfCore(const NodeLoop& loop, const Store& store,
     over_quota = node.quota().RefusedLately(node.state().buckets, now);
     lost.buckets = BucketsThatLack(node, losses, WallSeconds(options.clock->WallNow()));
   });
-  const DiskFacts disks{.directories = SpaceOfDirectories(options.directories),
-                        .min_free = options.min_free,
-                        .is_full = stats.disk_full,
-                        .has_failed = stats.failed,
-                        .trouble = stats.trouble};
+  DiskFacts disks{.directories = SpaceOfDirectories(options.directories),
+                  .min_free = options.min_free,
+                  .is_full = stats.disk_full,
+                  .has_failed = stats.failed,
+                  .trouble = stats.trouble,
+                  .share_of_new_node = ShareOfNewNode(*view.state)};
+  for (DirectorySpace& directory : disks.directories) {
+    const auto use = stats.use.find(directory.path);
+    if (use != stats.use.end()) directory.use = use->second;
+  }
   ClusterProblems problems;
   for (const ClusterProblems& some :
        {ProblemsOfDisks(name, disks), ProblemsOfViewer(view), ProblemsOfQuotas(name, over_quota),

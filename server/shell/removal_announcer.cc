@@ -1,10 +1,14 @@
 #include "server/shell/removal_announcer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/model/system_buckets.h"
+#include "base/process/log.h"
 #include "ring/state/early_removal.h"
+#include "server/node/node.h"
 #include "server/shell/state_change.h"
+#include "storage/retention.h"
 
 namespace carillon {
 
@@ -36,19 +40,57 @@ bool RemovalAnnouncer::IsSystem(const std::string& bucket) const {
 bool RemovalAnnouncer::Announce(const std::map<std::string, Epoch>& edges) {
   std::unique_lock lock(mutex_);
   for (const auto& [bucket, edge] : edges) waiting_[bucket] = std::max(waiting_[bucket], edge);
+  has_removed_ = true;
   NodeLoop* const node = node_;
   lock.unlock();
   return node != nullptr && AnnounceWaiting(node);
 }
 
+bool RemovalAnnouncer::HasEdge(const ClusterState& state) const {
+  return std::ranges::any_of(state.removal_edges,
+                             [this](const auto& bucket) { return bucket.second.contains(self_); });
+}
+
+bool RemovalAnnouncer::MayCopyBack(const ClusterState& state) const {
+  return HasEdge(state) && std::ranges::all_of(directories_, [this](const std::string& path) {
+           const StatusOr<DiskSpace> space = files_->Space(path);
+           return space.ok() && !IsNearlyFull(*space, kept_free_);
+         });
+}
+
 bool RemovalAnnouncer::Poll(NodeLoop* node) {
-  if (removes_early_) {
-    AnnounceWaiting(node);
+  if (removes_early_) AnnounceWaiting(node);
+  return FollowCopyBack(node) || removes_early_ || HasEdge(*node->state());
+}
+
+bool RemovalAnnouncer::FollowCopyBack(NodeLoop* node) {
+  std::unique_lock lock(mutex_);
+  const bool has_removed = std::exchange(has_removed_, false);
+  lock.unlock();
+  bool is_copying = false;
+  bool is_done = false;
+  node->Look([&](const Node& it) {
+    is_copying = it.schedule().copies_back();
+    is_done = it.schedule().HasCopiedBack(it.state(), self_);
+  });
+  const SharedState state = node->state();
+  if (is_done && !has_removed && HasEdge(*state)) {
+    const auto without = [self = self_](const ClusterState& newest) {
+      return WithoutRemovalEdges(newest, self);
+    };
+    if (AwaitStateChange(node, *clock_, without)) {
+      LogInfo("copied back what the other replicas have of the events that were removed early");
+    }
     return true;
   }
-  return !AwaitStateChange(node, *clock_, [self = self_](const ClusterState& state) {
-    return WithoutRemovalEdges(state, self);
-  });
+  const bool copies = (is_copying || !removes_early_) && !has_removed && MayCopyBack(*state);
+  if (copies == is_copying) return copies;
+  if (!copies && HasEdge(*state)) {
+    LogWarning("stopped copying back the events that were removed early: a disk has no room");
+  }
+  const RequestId request = node->NewRequest();
+  node->Ask(request, RepairInput{.request = request, .copies_back = copies}, [](const Answer&) {});
+  return copies;
 }
 
 bool RemovalAnnouncer::AnnounceWaiting(NodeLoop* node) {

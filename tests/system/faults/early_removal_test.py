@@ -161,6 +161,32 @@ class EarlyRemovalTest(cluster.ClusterTest):
         self.wait_until(lambda: small.allocated_bytes() > (BLOBS - 5) * 100_000,
                         "without the key, the node copies the events back")
 
+    def test_ring_repair_copies_events_back_when_the_node_has_room_again(self):
+        small, *others = self.begin(3, small=1)
+        blobs = 20
+        self.write(range(blobs))
+        self.await_rest()
+        filler = os.path.join(small.directory, "filler")
+        with open(filler, "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, 20 << 20)
+        self.wait_until(lambda: self.work()[0] > 0, "a segment is removed")
+
+        def status():
+            return small.cli("ring", "status").stdout.decode()
+
+        small.node.output("ring", "repair")
+        copied = self.work()[1]
+        self.await_rounds()
+        self.assertEqual(self.work()[1], copied, "without room, it copies nothing")
+        os.remove(filler)
+        self.assertNotIn("3 copies of each", status())
+        self.assertIn("carillon ring repair", status())
+        self.await_rest()
+        small.node.output("ring", "repair")
+        self.wait_until(lambda: "3 copies of each\nall is well" in status(), status)
+        self.assertEqual(self.read(others[0]), (list(range(blobs)), None))
+        self.check_homes_agree()
+
 
 if __name__ == "__main__":
     cluster.main()

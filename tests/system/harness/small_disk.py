@@ -9,10 +9,11 @@ FS_IOC_SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = 2
 
 
-def mount(test, directory, size):
+def mount(test, directory, size, options=""):
     """Creates `directory` as a disk of `size` bytes, which ends with the test, and returns it."""
     os.mkdir(directory)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", directory], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size},{options}", "tmpfs", directory],
+                   check=True)
     test.addCleanup(subprocess.run, ["umount", "--lazy", directory], check=False)
     return directory
 

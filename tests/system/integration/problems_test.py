@@ -69,7 +69,7 @@ class OneNodeTest(Problems, support.NodeTest):
         self.assertIn(self.directory, found["disk_full"]["text"])
 
         def without_space(text):
-            return re.sub(r"has [^(]* free \([^)]*\)", "", text)
+            return re.sub(r"has [^(]* free \([^)]*\)|(?<=segments take )[^;]*", "", text)
 
         status = self.assert_done(node.cli("ring", "status"), 3).stdout.decode()
         self.assertNotIn("all is well", status)

@@ -76,6 +76,30 @@ TEST_F(RemovalEdgeTest, TheEdgeOutlastsItsNodeButNotItsBucket) {
   EXPECT_TRUE(state_.removal_edges.empty());
 }
 
+TEST_F(RemovalEdgeTest, CopyingBackEndsTheEdgeWhereNoEventCanBeLost) {
+  Step(WithLevel(state_, kLevel9));
+  Raise(0, Ago(100));
+  Step(WithoutRemovalEdges(state_, NodeAt(0)));
+  EXPECT_TRUE(state_.removal_edges.empty());
+  Raise(0, Ago(100));
+  Raise(1, Ago(500));
+  Step(WithoutRemovalEdges(state_, NodeAt(0)));
+  Step(WithoutRemovalEdges(state_, NodeAt(1)));
+  EXPECT_EQ(RemovalEdgeOf(state_, "events"), Ago(500));
+}
+
+TEST_F(RemovalEdgeTest, TheEdgeStaysIfTheBucketOnceHadOneSureCopy) {
+  Step(WithLevel(state_, kLevel9));
+  Raise(0, Ago(100));
+  const BucketProperties before = state_.buckets["events"];
+  state_.buckets["events"].w = 1;
+  state_ = NextVersionOf(state_, "w rises again");
+  state_.buckets["events"] = before;
+  Step(WithoutRemovalEdges(state_, NodeAt(0)));
+  EXPECT_EQ(RemovalEdgeOf(state_, "events", NodeAt(0)), Epoch());
+  EXPECT_EQ(RemovalEdgeOf(state_, "events"), Ago(100));
+}
+
 TEST_F(RemovalEdgeTest, AnUnfinishedUpgradeHasNoEdges) {
   state_ = *WithLevel(RingOf(3), kLevel7);
   EXPECT_EQ(Raise(0, Ago(100)), StatusCode::kFailedPrecondition);

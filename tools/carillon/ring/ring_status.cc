@@ -105,18 +105,22 @@ std::string LeavingText(const ClusterView& view) {
 }
 
 // A pipe gets the words of earlier releases.
-std::string ClusterLine(const ClusterState& state, bool for_terminal) {
+std::string ClusterLine(const ClusterState& state, const ClusterProblems& problems,
+                        bool for_terminal) {
+  const bool has_fewer = std::ranges::any_of(
+      problems, [](const ClusterProblem& one) { return one.kind == "removed_early"; });
   const std::size_t copies =
       std::min<std::size_t>(state.MaxReplicas(), state.placement.front().homes.size());
   if (for_terminal) {
-    return fmt::format("cluster {}: version {}, {}, {} partitions with {} each\n", state.cluster,
+    return fmt::format("cluster {}: version {}, {}, {} partitions with {}{} each\n", state.cluster,
                        state.version, Counted(state.members.size(), "node"), state.partitions(),
-                       Counted(copies, "replica"));
+                       has_fewer ? "at most " : "", Counted(copies, "replica"));
   }
-  return fmt::format("cluster {}: version {}, generation {}, {} partitions, {}, {} of each\n",
+  const std::string count = copies == 1 ? "1 copy" : fmt::format("{} copies", copies);
+  return fmt::format("cluster {}: version {}, generation {}, {} partitions, {}, {}\n",
                      state.cluster, state.version, state.generation, state.partitions(),
                      Counted(state.members.size(), "member"),
-                     copies == 1 ? "1 copy" : fmt::format("{} copies", copies));
+                     has_fewer ? "at most " + count : count + " of each");
 }
 
 // Names the buckets that have fewer replicas than ClusterLine states.
@@ -134,7 +138,7 @@ std::string FewerReplicasLine(const ClusterState& state) {
 std::string SummaryText(const ClusterView& view, const ClusterProblems& problems,
                         bool for_terminal) {
   const ClusterState& state = *view.state;
-  std::string text = ClusterLine(state, for_terminal) + FewerReplicasLine(state);
+  std::string text = ClusterLine(state, problems, for_terminal) + FewerReplicasLine(state);
   const HealthVerdict verdict = VerdictOf(problems);
   if (verdict == HealthVerdict::kAllWell) text += "all is well\n";
   if (verdict == HealthVerdict::kNodesWell) text += "the nodes are well\n";

@@ -194,11 +194,12 @@ void AddRingChanges(Command* ring, Session* session) {
             "ring abort"},
            "aborted", [](ClusterAdmin* admin) { return admin->AbortMoves(); });
   auto node = std::make_shared<std::string>();
-  Command repair =
-      ring->AddVerb({"repair", "", "Make nodes copy missing data from other replicas now",
-                     "Otherwise each node compares with the other replicas once a minute.\n\n"
-                     "  carillon ring repair\n"
-                     "  carillon ring repair --node node2"});
+  Command repair = ring->AddVerb(
+      {"repair", "", "Make nodes copy missing data from other replicas now",
+       "Otherwise each node compares with the other replicas once a minute. A node that has room "
+       "again also copies back the events that it has removed early.\n\n"
+       "  carillon ring repair\n"
+       "  carillon ring repair --node node2"});
   repair.Value("--node", node.get(), "only this node", Names::kMembers);
   repair.OnRun([=] { return RunRepair(session, *node); });
 }

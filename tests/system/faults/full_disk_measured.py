@@ -1,0 +1,57 @@
+"""What merges rewrite and free on a disk that stays near its limit, under writes and deletions.
+
+`tests/system/faults/run full_disk_measured` takes ten minutes (CARILLON_FULL_SECONDS). Each second
+it writes 20 blobs of 3 KB. Every ten seconds it deletes one of 50 types from all segments.
+"""
+
+import itertools
+import os
+import time
+
+import full_disk_test
+from harness import cluster, support
+
+SECONDS = int(os.environ.get("CARILLON_FULL_SECONDS", "600"))
+TYPES = 50
+BLOBS_PER_SECOND = 20
+DELETE_EVERY_SECONDS = 10
+support.TEST_SECONDS = SECONDS + 300
+
+
+class FullDiskMeasured(full_disk_test.FullDiskCase):
+    def test_merges_near_the_limit(self):
+        node, = self.make_cluster(1)
+
+        def write(count):
+            return [self.put(node, full_disk_test.BLOB_BYTES,
+                             kind=f"t{self.random.randrange(TYPES)}").status for _ in range(count)]
+
+        def totals():
+            stored = (node.metric("carillon_segment_live_bytes")
+                      + node.metric("carillon_segment_dead_bytes"))
+            return (node.metric("carillon_merged_bytes_total"),
+                    node.metric("carillon_log_appended_bytes_total") - stored)
+
+        write(BLOBS_PER_SECOND * DELETE_EVERY_SECONDS * TYPES // 2)  # what stays in the long run
+        self.leave_free(node, full_disk_test.DISK_BYTES * 7 // 100)
+        before = totals()
+        answers, free = [], []
+        types = itertools.cycle(range(TYPES))
+        began = time.monotonic()
+        for second in range(SECONDS):
+            answers += write(BLOBS_PER_SECOND)
+            if second % DELETE_EVERY_SECONDS == 0:
+                node.node.output("delete", "--from", "0", "--to", "now",
+                                 "--type", f"t{next(types)}", "--yes")
+            free.append(100 * self.free(node) / full_disk_test.DISK_BYTES)
+            time.sleep(max(0, began + second + 1 - time.monotonic()))
+        rewritten, removed = (after - was for after, was in zip(totals(), before))
+        freed = removed - rewritten
+        self.say(f"{rewritten / 1e6:.1f} MB rewritten, {freed / 1e6:.1f} MB freed; "
+                 f"{min(free):.1f} to {max(free):.1f} % free; "
+                 f"{answers.count(429)} of {len(answers)} writes refused")
+        self.assertLess(rewritten, 49 * freed)
+
+
+if __name__ == "__main__":
+    cluster.main()
