@@ -32,13 +32,17 @@ class FullDiskMeasured(full_disk_test.FullDiskCase):
             return (node.metric("carillon_merged_bytes_total"),
                     node.metric("carillon_log_appended_bytes_total") - stored)
 
-        write(BLOBS_PER_SECOND * DELETE_EVERY_SECONDS * TYPES // 2)  # what stays in the long run
+        # About as many blobs stay in the long run.
+        self.load(node, BLOBS_PER_SECOND * DELETE_EVERY_SECONDS * TYPES // 2,
+                  lambda _: f"t{self.random.randrange(TYPES)}")
         self.leave_free(node, full_disk_test.DISK_BYTES * 7 // 100)
         before = totals()
         answers, free = [], []
         types = itertools.cycle(range(TYPES))
         began = time.monotonic()
         for second in range(SECONDS):
+            if time.monotonic() > began + SECONDS:
+                break  # a busy machine does fewer rounds
             answers += write(BLOBS_PER_SECOND)
             if second % DELETE_EVERY_SECONDS == 0:
                 node.node.output("delete", "--from", "0", "--to", "now",

@@ -27,12 +27,12 @@ class FullDiskCase(cluster.ClusterTest):
         small_disk.mount(self, member.directory, DISK_BYTES, self.disk_options)
         return member
 
-    def load(self, member):
-        """One blob for each second. A fifth of them have the type `debug`."""
+    def load(self, member, count=BLOBS, type_of=lambda n: "web" if n % 5 else "debug"):
+        """One blob for each second."""
         first = int(time.time()) - 7200
         events = "".join(
-            json.dumps({"timestamp": first + n, "type": "web" if n % 5 else "debug",
-                        "pad": self.pad(BLOB_BYTES)}) + "\n" for n in range(BLOBS))
+            json.dumps({"timestamp": first + n, "type": type_of(n),
+                        "pad": self.pad(BLOB_BYTES)}) + "\n" for n in range(count))
         self.assert_done(member.cli("--timeout", "60s", "load", "-", stdin=events.encode()))
 
     def pad(self, size):
