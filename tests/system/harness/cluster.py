@@ -25,6 +25,7 @@ class Member:
     def __init__(self, root, name, config, host="127.0.0.1", arguments=(), before=None):
         self.name = name
         self.directory = os.path.join(root, name)
+        self.further_disks = []  # data directories
         self.config = config
         self.host = host
         self.arguments = list(arguments)
@@ -42,8 +43,12 @@ class Member:
     def http(self):
         return f"{self.host}:{self.http_port}"
 
+    def disks(self):
+        return [self.directory, *self.further_disks]
+
     def start(self, join=None, wait=True):
         arguments = ["--name", self.name, *self.arguments]
+        arguments += [word for disk in self.further_disks for word in ("--data", disk)]
         if join is not None:
             arguments += ["--join", join.grpc]
         self.node = support.Node(

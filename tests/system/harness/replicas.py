@@ -11,12 +11,16 @@ SPARE_BYTES = 256 << 10  # too few dead bytes for a merge
 HEADER_BYTES = 8 << 10  # of a segment, with the rest of its last block
 
 
+def segment_files(member):
+    return [path for disk in member.disks() for path in pathlib.Path(disk).glob("segments/*.seg")]
+
+
 def segment_bytes(member):
     """What `du` gives for the member's segments, without the space reserved for writes."""
     with member.client() as client:
         (report,) = (one for one in client.get("/v1/nodes").json() if one["name"] == member.name)
     total = 0
-    for path in pathlib.Path(member.directory, "segments").iterdir():
+    for path in segment_files(member):
         try:
             total += path.stat().st_blocks * 512
         except FileNotFoundError:  # it was merged
@@ -32,7 +36,7 @@ def await_merges(members):
 def progress_bytes(member):
     """Of the records in the segments of followers' progress."""
     return sum(len(path.read_bytes().rstrip(b"\0"))
-               for path in pathlib.Path(member.directory).glob("segments/*.seg")
+               for path in segment_files(member)
                if b", ttl class 32," in programs.run_cli("segment", "dump", path).stdout)
 
 
@@ -68,9 +72,10 @@ def await_copies(member, copies, seconds=120):
         raise AssertionError(f"the nodes hold {found} copies, and not {copies}")
 
 
-def digests_of(member):
-    """Of a stopped member, by partition and bucket."""
-    report = json.loads(programs.run_cli("check", "--format", "json", member.directory).stdout)
+def digests_of(member, disk=None):
+    """Of a stopped member, by partition and bucket. `disk` is by default its first one."""
+    disk = disk or member.directory
+    report = json.loads(programs.run_cli("check", "--format", "json", disk).stdout)
     return {(one["partition"], bucket["name"]): (bucket["entries"], bucket["sum"])
             for one in report["digests"] for bucket in one["buckets"]}
 
