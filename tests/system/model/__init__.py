@@ -7,6 +7,7 @@
     services   the processes that follow it
     bucket     the model: which events a bucket must hold, and which it may hold
     writes, deletions, operations      the steps
-    reads, copies, column_files, completeness      the checks
+    drill, disks                       the steps of the story of lost disks
+    reads, copies, column_files, completeness, losses      the checks
     files      finds events in the files that the product writes
 """

@@ -31,6 +31,8 @@ def parse_arguments():
     arguments = parser.parse_args()
     if arguments.upgrades and arguments.nodes == 1:
         parser.error("--upgrades needs more than one node")
+    if arguments.story == "lost_disks" and arguments.nodes == 1:
+        parser.error("the story lost_disks needs more than one node")
     return arguments
 
 

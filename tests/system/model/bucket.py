@@ -25,6 +25,7 @@ class Deletion:
     filters: dict  # `where` and `type`, as the API takes them
     fits: object  # whether an event meets the filters
     warnings: str = ""
+    bucket: object = None  # in which it has run
 
     def matches(self, event):
         return self.first <= event.second < self.limit and self.fits(event)
@@ -45,6 +46,9 @@ class Event:
     is_unsure: bool = False  # a write may or may not have stored it
     is_spooled: bool = False  # it may still be in a collector
     is_rewritten: bool = False  # it was written again after it was deleted or may have expired
+    is_lost: bool = False  # a fault has taken it, and no refill has returned it
+    is_given_up: bool = False  # it was lost when an admin closed the loss
+    is_far: bool = False  # the second data centre has written it
 
     @property
     def word(self):
@@ -62,11 +66,22 @@ class Event:
 
 
 class Bucket:
-    def __init__(self, name, ttl):
+    def __init__(self, name, ttl, origin):
         self.name = name
         self.ttl = ttl
+        self.origin = origin  # no event is older
         self.earlier_ttls = []  # pairs of a ttl and the time when it was replaced
         self.events = {}  # by k
+        self.copies = {}  # and followers, by kind
+        self.has_view = False
+        self.has_loss = False  # the cluster has recorded one, or may have, and it is not closed
+
+    def name_of(self, kind):
+        """Of its follower or copy of that kind."""
+        return kind if self.name == "events" else f"{self.name}_{kind}"
+
+    def lost_events(self):
+        return [event for event in self.events.values() if event.is_lost]
 
     def write(self, event):
         """Records the write of an event that the bucket does not hold."""
@@ -109,11 +124,15 @@ class Bucket:
                 event.gone_by = max(event.gone_by, event.second + ttl)
 
     def delete(self, deletion, began):
-        """Also marks the expired events, because copies still have them."""
+        """Also marks the expired events, because copies still have them. A deletion passes lost
+        events, so a refill may return them."""
+        deletion.bucket = self
         matches = [event for event in self.events.values() if deletion.matches(event)]
         for event in matches:
             event.deletions.append(deletion)
-            if event.is_unsure:
+            if event.is_lost:
+                event.is_unsure = True
+            elif event.is_unsure:
                 event.is_unsure, event.stored_until = False, 0
         # The rest of a chunk may last as long as any chunk of its second.
         latest = {event.second: 0 for event in matches}
@@ -129,11 +148,12 @@ class Bucket:
         return min(event.stored_until, event.second + self.ttl) > time + SLACK
 
     def must_have(self, event, time):
-        is_certain = not (event.deletions or event.is_unsure or event.is_spooled)
+        is_certain = not (event.deletions or event.is_unsure or event.is_spooled or event.is_lost)
         return is_certain and self.shows(event, time)
 
-    def may_have(self, event, time):
-        return ((event.is_unsure or not event.deletions)
+    def may_have(self, event, time, with_lost=False):
+        is_gone = event.deletions or (event.is_lost and not with_lost)
+        return ((event.is_unsure or not is_gone)
                 and min(event.gone_by, event.second + self.ttl + 1) >= time - SLACK)
 
     def errors_of_events(self, ks, is_wanted, began, ended):
@@ -149,16 +169,19 @@ class Bucket:
             elif count > 1:
                 errors["duplicated"].append(k)
             elif not self.may_have(event, began):
-                errors["deleted" if event.deletions else "expired or hidden"].append(k)
+                gone = "lost" if event.is_lost else "expired or hidden"
+                errors["deleted" if event.deletions else gone].append(k)
         return errors
 
-    def errors_of_groups(self, rows, key_of, is_wanted, began, ended):
-        """The same for rows of a key, a count, and optionally the sum of k."""
+    def errors_of_groups(self, rows, key_of, is_wanted, began, ended, with_lost=False):
+        """The same for rows of a key, a count, and optionally the sum of k.
+
+        `with_lost`: the rows may count lost events."""
         least, most = collections.defaultdict(list), collections.defaultdict(list)
         for event in filter(is_wanted, self.events.values()):
             if self.must_have(event, ended):
                 least[key_of(event)].append(event.k)
-            if self.may_have(event, began):
+            if self.may_have(event, began, with_lost):
                 most[key_of(event)].append(event.k)
         found, errors = {row[0]: row[1:] for row in rows}, {}
         for key in found.keys() | least.keys():
@@ -173,7 +196,7 @@ class Bucket:
             if k not in self.events:
                 return f"k={k}"
             event = self.events[k]
-            marks = [name for name in ("deletions", "is_unsure", "is_rewritten")
+            marks = [name for name in ("deletions", "is_unsure", "is_rewritten", "is_lost")
                      if getattr(event, name)]
             return (f"k={k} of second {event.second}, age {now - event.second:.0f}, expiring in "
                     f"{event.stored_until - now:.0f} to {event.gone_by - now:.0f} {marks or ''}")

@@ -7,7 +7,8 @@ from model import files
 
 
 def ks_of_node(node):
-    return {k for data in files.contents(os.path.join(node.directory, "columns"), "*.columns")
+    return {k for disk in node.disks()
+            for data in files.contents(os.path.join(disk, "columns"), "*.columns")
             for k in files.ks_in(data + files.zstd_frames(data))}
 
 

@@ -1,9 +1,10 @@
-"""The followers and copies of the bucket `events`, and the rules that all of them obey.
+"""The followers and copies of a bucket, and the rules that all of them obey.
 
 * A copy gets each event that the bucket shows, once.
 * A copy that keeps expired events never loses an event that nobody has deleted.
 * A deletion reaches a copy, or it names the copy. If the events are still shown, it must reach it.
 * A deleted event never returns.
+* A loss is no deletion. A copy passes a lost event, and gets it if it returns.
 """
 
 import collections
@@ -22,18 +23,23 @@ LEFT_OUT = (r"exits with 3: .*left out (\d+) chunks?; the last error: chunk (\d+
 WINDOW_DELAY = 700  # an export waits up to ten minutes for the writers of a window
 
 
+def codes_beside_losses(buckets):
+    """The exit codes of a command that copies the buckets. It may report the lost chunks."""
+    return (0, 3) if any(bucket.lost_events() for bucket in buckets) else (0,)
+
+
 class Copy:
     keeps_expired = True
     is_service = True  # False: `read` runs a command, after which the copy must be complete
 
-    def __init__(self, world, name):
-        self.world, self.name = world, name
+    def __init__(self, world, bucket, kind):
+        self.world, self.bucket, self.name = world, bucket, bucket.name_of(kind)
         self.had = set()  # the k of its events at the last check
         self.dropped = {}  # by k: the deletion of an event that it lacked at the last check
         self.erased = set()  # the k that `carillon erase` has removed from it
         self.ever_erased = set()  # the same, up to the last check
         self.exempt = set()  # the k that an admin has deleted in this copy alone
-        world.copies[name] = self
+        bucket.copies[kind] = self
 
     def read(self):
         """The k of its events, as often as it has them."""
@@ -55,7 +61,7 @@ class Copy:
         return any(self.is_named_by(one) for one in event.deletions)
 
     def _error_of(self, event, count, now):
-        bucket = self.world.events
+        bucket = self.bucket
         if event.is_unsure or event.is_spooled or event.k in self.exempt:
             return count > 1 and not event.is_rewritten and "duplicated"
         if count > 1 and not event.is_rewritten:
@@ -76,7 +82,7 @@ class Copy:
         return not self.may_keep(event) and "deleted, still there, and the copy was not named"
 
     def check(self):
-        world, events, counts = self.world, self.world.events.events, collections.Counter()
+        world, events, counts = self.world, self.bucket.events, collections.Counter()
 
         def find_errors():
             counts.clear()
@@ -85,8 +91,9 @@ class Copy:
             for k in counts.keys() | events.keys():
                 if kind := self._error_of(events[k], counts[k], now) if k in events else "foreign":
                     errors[kind].append(k)
-            return errors and f"{self.name}: {world.events.describe(errors, now)}"
+            return errors and f"{self.name}: {self.bucket.describe(errors, now)}"
 
+        find_errors.__qualname__ = f"the copy {self.name}"  # for the log
         if self.is_service:
             world.await_none(find_errors)
         elif errors := find_errors():
@@ -102,7 +109,7 @@ class Copy:
         """The manual asks to let a copy apply a deletion while the bucket shows the events. So the
         copy runs before a step that hides them or lets them expire, unless it was named."""
         if any(event.deletions and leaves_sight(event) and not self.may_keep(event)
-               and event.k not in self.dropped for event in self.world.events.events.values()):
+               and event.k not in self.dropped for event in self.bucket.events.values()):
             self.world.settle()
             self.check()
 
@@ -116,8 +123,9 @@ class Export(Copy):
     def read(self):
         world = self.world
         self.limit = int(world.now() - WINDOW_DELAY) // HOUR * HOUR
-        world.try_command("export", world.path(self.name), "--from", world.origin, "--to",
-                          self.limit, "--every", "1h", "--with-key", "--packing", "gzip")
+        world.try_command("export", world.path(self.name), "--bucket", self.bucket.name, "--from",
+                          self.bucket.origin, "--to", self.limit, "--every", "1h", "--with-key",
+                          "--packing", "gzip", codes=codes_beside_losses([self.bucket]))
         return [k for data in files.contents(world.path(self.name), "*.gz")
                 for k in files.ks_in(gzip.decompress(data))]
 
@@ -129,6 +137,23 @@ class Table(Copy):
     def read(self):
         return [k for data in files.contents(self.world.path(self.name), "*.parquet")
                 for k in files.ks_in(files.zstd_frames(data))]
+
+    def requests_to_erase(self):
+        """How often it has warned that a lost chunk keeps a deletion from its files."""
+        log = pathlib.Path(self.world.path(f"{self.name}.log")).read_text("utf-8")
+        return log.count("run carillon erase")
+
+    def erase_if_asked(self, earlier_requests, where):
+        """Waits until it has applied the last deletion, and follows its advice."""
+        def find_errors():
+            kept = [k for k in self.read() if self.bucket.events[k].deletions
+                    and not self.bucket.events[k].is_unsure]
+            if kept and self.requests_to_erase() > earlier_requests:
+                self.world.command("erase", self.world.path(self.name), "--bucket",
+                                   self.bucket.name, "--where", where, "--yes")
+            return kept and f"{self.name} keeps the deleted events k={kept}"
+
+        self.world.await_none(find_errors)
 
     def is_due(self, event):
         """It collects the late events of a window for up to the window's length."""
@@ -148,7 +173,7 @@ class BackupService(Copy):
     def read(self):
         try:
             output, _ = self.world.try_command("sql", "--backup", self.world.path(self.name),
-                                               "--as", "csv", "SELECT k FROM events")
+                                               "--as", "csv", f"SELECT k FROM {self.bucket.name}")
         except Refusal as refusal:
             if not self.had and re.search("no bucket|no backup", str(refusal)):
                 return []
@@ -181,20 +206,25 @@ class BackupService(Copy):
 
 
 class Backup(BackupService):
+    """That of `events` also saves all other buckets."""
+
     is_service = False
 
     def read(self):
         # Without --max-lag, the cluster does not know the backup, and no deletion can name it.
-        self.world.try_command("backup", self.world.path(self.name), "--once", "--max-lag", "1h")
+        world, is_alone = self.world, self.bucket is not self.world.events
+        world.try_command("backup", world.path(self.name), "--once", "--max-lag", "1h",
+                          *(["--bucket", self.bucket.name] if is_alone else []),
+                          codes=codes_beside_losses(world.buckets.values()))
         return super().read()
 
 
 class Replica(Copy):
     """Its status names a deletion, and its admin repeats that, so no deleted event may stay."""
 
-    def __init__(self, world, name, node):
-        super().__init__(world, name)
-        self.node = node
+    @property
+    def node(self):
+        return self.world.target.members[0]
 
     def is_named_by(self, deletion):
         return False
@@ -207,16 +237,19 @@ class Replica(Copy):
         status, _ = world.try_command("replicate", "status", codes=(0, 3), endpoint=self.node.grpc)
         for job, flags in re.findall(r"the deletion (\S+) covers .* with (--dc .* --yes)", status):
             deletion = world.deletions[job]
-            world.try_command("delete", *flags.split(), *flags_of(deletion.filters),
-                              endpoint=self.node.grpc)
+            if deletion.bucket is not self.bucket:
+                continue
+            filters = {name: value for name, value in deletion.filters.items() if name != "dc"}
+            world.try_command("delete", "--bucket", self.bucket.name, *flags.split(),
+                              *flags_of(filters), endpoint=self.node.grpc)
             world.counts["deletions repeated"] += 1
             # Those that were written after the deletion in the source.
-            self.exempt.update(k for k, event in world.events.events.items()
+            self.exempt.update(k for k, event in self.bucket.events.items()
                                if deletion.matches(event) and deletion not in event.deletions)
 
     def read(self):
         self._repeat_deletions()
-        return reads.get_events(self.node, to="now+1m", **{"from": 0})
+        return reads.get_events(self.node, bucket=self.bucket.name, to="now+1m", **{"from": 0})
 
 
 class Receiver(Copy):
@@ -229,11 +262,14 @@ class Receiver(Copy):
 
 
 class Hook(Receiver):
-    def __init__(self, world, name):
-        super().__init__(world, name)
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
         self.seconds = {}
+        self.is_down = False
 
     def receive(self, second, events):
+        if self.is_down:
+            return 503, b""
         self.seconds[second] = [event["k"] for event in events]
         return 200, b""
 
@@ -252,7 +288,7 @@ class Group(Receiver):
         return [path.read_bytes() for path in first.values()]
 
     def read(self):
-        ks, events = files.ks_in(b"".join(self._batches())), self.world.events.events
+        ks, events = files.ks_in(b"".join(self._batches())), self.bucket.events
         return [k for k in ks if k not in events or not events[k].deletions]
 
 
@@ -274,6 +310,10 @@ class Printed(Receiver):
 
     def read(self):
         return files.ks_in(pathlib.Path(self.world.path(f"{self.name}.out")).read_bytes())
+
+    def await_printed(self, ks):
+        """For events that were written while it ran, and after the last fault."""
+        self.world.await_none(lambda: ks - set(self.read()) and f"{self.name} does not advance")
 
     def _error_of(self, event, count, now):
         return count > 1 and not event.is_rewritten and "duplicated"

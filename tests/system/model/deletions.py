@@ -54,9 +54,9 @@ def delete(world, bucket, deletion):
     bucket.delete(deletion, began)
 
 
-def of_user(world, first=0):
+def of_user(world, first=0, bucket=None):
     """A deletion of all events of a user, who is likely to have some."""
-    events = [event for event in world.events.events.values() if not event.deletions]
+    events = [event for event in (bucket or world.events).events.values() if not event.deletions]
     user = world.chance.choice([event.user for event in events[-100:]] or USERS)
     return Deletion(first, int(world.now()) + 600, {"where": f"u = '{user}'"},
                     lambda event: event.user == user)
@@ -132,7 +132,7 @@ def prune(world):
 def recreate_bucket(world, ttl):
     world.command("bucket", "remove", "side", "--yes")
     world.command("bucket", "create", "side", "--ttl", ttl_text(ttl), "--yes", "--if-not-exists")
-    world.buckets["side"] = Bucket("side", ttl or FOREVER)
+    world.buckets["side"] = Bucket("side", ttl or FOREVER, world.origin)
     world.await_ttl("side", ttl or FOREVER)
 
 

@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import shutil
 import signal
 
 from harness import cluster, http_client, waiting
@@ -23,6 +24,7 @@ def request(address, method, path, body=None, headers=None, **query):
 
 class Node(cluster.Member):
     is_paused = False
+    is_leaving = False  # it is then never ready
 
     def request(self, *arguments, **options):
         return request(self.http, *arguments, **options)
@@ -52,6 +54,7 @@ class Cluster:
         self.programs = programs
         self.clock = clock
         self.settle_seconds = 0  # of the nodes that start from now on
+        self.has_second_disks = False  # of new nodes
         self.members = []
         self.everyone = []  # also those that have left
 
@@ -66,17 +69,25 @@ class Cluster:
         node = Node(self.root, f"n{len(self.everyone)}", CONFIG)
         node.program = os.path.join(self.programs, "carillond")
         node.moved_clock = self.clock.branch(os.path.join(self.root, f"{node.name}.clock"))
+        node.further_disks = [node.directory + "-second"] if self.has_second_disks else []
         self.everyone.append(node)
         return node
 
-    def launch(self, node, forms=False):
+    def launch(self, node, forms=False, joins=False):
         node.config = CONFIG + f"clock_settle_seconds = {self.settle_seconds}\n"
-        if len(self.members) > 1:
+        if len(self.members) > 1 or joins:
             node.config += f"join = {[one.grpc for one in self.members if forms or one != node]}\n"
             node.config += f"expected_nodes = {len(self.members)}\n" if forms else ""
         node.kill()  # closes the pipes of the last process
         with node.moved_clock.in_use():
             node.start(wait=False)
+
+    def start_joining(self):
+        """Returns a new node, which owns nothing yet."""
+        node = self.new_node()
+        self.launch(node, joins=True)
+        node.await_path("/livez")
+        return node
 
     def serving(self):
         return [node for node in self.members if node.running() and not node.is_paused]
@@ -97,12 +108,18 @@ class Cluster:
             else:
                 self.launch(node)
         for node in down:
-            node.await_path("/readyz")
+            node.await_path("/livez" if node.is_leaving else "/readyz")
         return down
 
     def kill(self, node):
         node.is_paused = False
         node.kill()
+
+    def destroy(self, node):
+        """Kills the node, and empties all its disks."""
+        self.kill(node)
+        for disk in node.disks():
+            shutil.rmtree(disk)
 
     def check_no_crash(self):
         for node in self.members:

@@ -1,6 +1,5 @@
 """The steps of an admin, and faults. At most one node is down at a time, or all are."""
 
-import shutil
 import time
 
 from harness import programs, replicas
@@ -153,9 +152,7 @@ def change_ring(world):
     cluster = world.cluster
     world.settle()
     if len(cluster.members) == 3:
-        node = cluster.new_node()
-        cluster.launch(node)
-        node.await_path("/livez")
+        node = cluster.start_joining()
         world.command("ring", "resize", 4, "--grow-only")
         cluster.members.append(node)
         node.await_path("/readyz")
@@ -178,8 +175,7 @@ def replace_disk(world):
         world.call("PUT", "/v1/buckets/side", {"n_val": 2, "w": 2})
     await_rules(world)
     node = world.any_node()
-    world.cluster.kill(node)
-    shutil.rmtree(node.directory)
+    world.cluster.destroy(node)
     world.insist(lambda: world.try_command("ring", "readmit", node.name), heals=False)
     world.heal()
     world.command("ring", "wait")
@@ -214,8 +210,7 @@ def upgrade_services(world):
 def finish_upgrade(world):
     world.settle()
     world.command("ring", "upgrade", "--finish")
-    world.await_none(lambda: len({node.view()["version"] for node in world.cluster.members}) > 1
-                     and "the nodes do not agree on the cluster state")
+    world.await_same_state()
 
 
 def check(world):
@@ -244,7 +239,8 @@ def check_disks(world):
     layout = replicas.Layout(members[0])
     for node in members:
         node.stop()
-    held = {node.name: {place: digest for place, digest in replicas.digests_of(node).items()
+    held = {node.name: {place: digest for disk in node.disks()
+                        for place, digest in replicas.digests_of(node, disk).items()
                         if place[1] in world.buckets} for node in members}
     if surplus := layout.surplus(held):
         raise AssertionError(surplus)

@@ -29,6 +29,11 @@ SAFE_IN_A_MIXED_RING = {"post", "load", "collect", "kill", "heal", "kill_service
 SHAPES = ["now", "hour", "hour", "dense", "edge", "known", "spread"]
 FOLLOWERS = ["view", "hook", "keyed_group", "printing_group", "tail", "table", "backup_service",
              "replica", "collector"]
+DRILL_FOLLOWERS = ["view", "hook", "group", "keyed_group", "printing_group", "tail", "export",
+                   "table", "backup_service"]
+DRILL_FAULTS = ["readmit_node", "replace_dead_node", "lose_majority", "unmount_disk", "empty_disk",
+                "damage_chunks"]
+UNFIT_FOR_THE_DRILL = {"replace_disk", "post_again", "load_again"}  # they ignore its losses
 
 
 def step(name, **arguments):
@@ -90,9 +95,37 @@ def wrong_clocks(chance):
             step("check")]
 
 
+def drill_followers(chance, loses_two_nodes):
+    """Pairs of a bucket and a follower: those from the start, and those that begin after a fault.
+
+    Followers poll, so in most plans a bucket that can lose nothing gets only some kinds."""
+    has_all = chance.random() < 0.25
+    is_complete = {"single": True, "double": has_all or loses_two_nodes, "triple": has_all}
+    pairs = [[bucket, name] for bucket in is_complete for name in DRILL_FOLLOWERS
+             if is_complete[bucket] or chance.random() < 0.25]
+    late = [pair for pair in pairs if chance.random() < 0.2]
+    return [pair for pair in pairs if pair not in late], late
+
+
+def lost_disks(chance):
+    """The drill: two faults meet buckets with n_val 1, 2, and 3, and each is repaired."""
+    faults = chance.sample(DRILL_FAULTS, 2)
+    early, late = drill_followers(chance, "lose_majority" in faults)
+    steps = [step("begin_drill"), step("follow_drill", followers=early)]
+    for number, fault in enumerate(faults):
+        erasure = [step("delete_in_drill")]
+        steps += [*erasure * (number == 1 and chance.random() < 0.5), step("collect"), step(fault)]
+        steps += [step("follow_drill", followers=late)] * (number == 0)
+        steps += [step("check_drill"), *erasure * (chance.random() < 0.4)]
+        ways = chance.choice([["restore"], ["replicate", "restore"], ["load", "restore"]])
+        steps += [step("refill", ways=ways), step("check_drill")]
+        steps += [step("close_losses")] * (number == 1 or chance.random() < 0.5)
+    return steps + [step("end_drill")]
+
+
 STORIES = {story.__name__: story for story in (
     raise_after_expiry, undone_shortening, raise_beside_ring_change, deletion_out_of_sight,
-    change_under_column_files, wrong_clocks)}
+    change_under_column_files, wrong_clocks, lost_disks)}
 
 
 class Planner:
@@ -127,10 +160,9 @@ class Planner:
         return [self.single_step(names) for _ in range(count)]
 
     def story(self, name):
-        steps = []
+        steps, unfit = [], MOVES_THE_EDGE | (UNFIT_FOR_THE_DRILL if name == "lost_disks" else set())
         for one in STORIES[name](self.chance):
-            steps += [one, *self.single_steps(self.chance.random() < 0.25,
-                                              WEIGHTS.keys() - MOVES_THE_EDGE)]
+            steps += [one, *self.single_steps(self.chance.random() < 0.25, WEIGHTS.keys() - unfit)]
         return steps
 
     def upgrade(self, nodes):
@@ -151,8 +183,11 @@ def of_seed(seed, length, upgrades=False, first_story=None, nodes=None):
     stories = chance.sample(sorted(STORIES), len(STORIES))
     if first_story:
         steps += planner.story(first_story)
+        length = max(length, len(steps))
     while len(steps) < length:
         steps += planner.single_steps(chance.randrange(3, 9))
+        if "lost_disks" in stories and (nodes == 1 or step("begin_drill") in steps):
+            stories.remove("lost_disks")  # it needs a ring, and runs once
         story = planner.story(stories[0])
         if len(steps) + len(story) <= length:
             steps += story
@@ -164,7 +199,9 @@ def of_seed(seed, length, upgrades=False, first_story=None, nodes=None):
             one.pop("kill_after_ms", None)
     if steps[-1]["step"] != "check":
         steps.append(step("check"))
+    followers = [name for name in FOLLOWERS if upgrades or chance.random() < 0.45
+                 or (name == "collector" and first_story == "lost_disks")]
     return {"seed": seed, "nodes": nodes, "upgrades": upgrades,
             "ttl": chance.choice(planner.ttls[:-1]), "first_minute": chance.randrange(60),
-            "followers": [name for name in FOLLOWERS if upgrades or chance.random() < 0.45],
+            "followers": followers, "second_disks": step("begin_drill") in steps,
             "steps": [{**one, "seed": chance.randrange(10**6)} for one in steps]}

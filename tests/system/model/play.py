@@ -1,6 +1,5 @@
 """Runs the steps of one plan, until a check fails."""
 
-import contextlib
 import json
 import os
 import pathlib
@@ -10,10 +9,11 @@ import tempfile
 import time
 import traceback
 
-from model import deletions, operations, reads, services, writes
-from model.world import World, ttl_text
+from model import deletions, drill, operations, reads, services, writes
+from model.world import World
 
-STEPS = {step.__name__: step for step in writes.STEPS + deletions.STEPS + operations.STEPS}
+STEPS = {step.__name__: step
+         for step in writes.STEPS + deletions.STEPS + operations.STEPS + drill.STEPS}
 
 
 def take_step(world, step, seed, kill_after_ms=None, **arguments):
@@ -30,14 +30,13 @@ def take_step(world, step, seed, kill_after_ms=None, **arguments):
 
 
 def play(world):
-    with contextlib.ExitStack() as cleanup:
+    with world.cleanup as cleanup:
         cleanup.enter_context(world.clock.in_use())
         cleanup.callback(world.cluster.close)
         world.cluster.form(world.plan["nodes"])
-        for name, bucket in world.buckets.items():
-            world.call("PUT", f"/v1/buckets/{name}", {"ttl": ttl_text(bucket.ttl)})
-            world.await_ttl(name, bucket.ttl)
-        services.start(world, cleanup)
+        for bucket in world.buckets.values():
+            world.create_bucket(bucket)
+        services.start(world)
         for step in world.plan["steps"]:
             world.counts["steps"] += 1
             world.log(f"step {world.counts['steps']} at {world.now():.0f}: {json.dumps(step)}")

@@ -6,15 +6,21 @@ import urllib.parse
 
 from harness import load
 from model import files
-from model.bucket import SLACK, USERS, WORDS
+from model.bucket import FOREVER, SLACK, USERS, WORDS
 from model.world import Refusal, accepted
 
-VIEW = ("SELECT date_bin('1 hour', time) AS t, u, count(*) AS c, sum(k) AS s FROM events "
+VIEW = ("SELECT date_bin('1 hour', time) AS t, u, count(*) AS c, sum(k) AS s FROM {bucket} "
         "GROUP BY t, u")
+LOSS_WARNING = re.compile(r"events of \S+ .*may be missing: .*")
 
 
 def get_events(node, **query):
-    """The k of each event of GET /v1/events. curl shows the trailers, which Python drops."""
+    """The k of each event of GET /v1/events."""
+    return get_marked_events(node, "partial|unreadable", **query)[0]
+
+
+def get_marked_events(node, refused_marks, **query):
+    """The same, and the headers and trailers. curl shows the trailers, which Python drops."""
     url = f"http://{node.http}/v1/events?{urllib.parse.urlencode(query)}"
     done = subprocess.run(["curl", "-sS", "--noproxy", "*", "-m", "60", "-D", "/dev/stderr", url],
                           capture_output=True, check=False)
@@ -22,17 +28,17 @@ def get_events(node, **query):
     status = int(head.split()[1]) if head.startswith("HTTP/") else 503
     if status != 200 and status not in load.RETRIED:
         raise AssertionError(f"{url}: {status} {done.stdout[:300]}")
-    is_marked = re.search(r"(?im)^x-carillon-(partial|unreadable)", head)
+    is_marked = re.search(f"(?im)^x-carillon-({refused_marks})", head)
     if status != 200 or done.returncode != 0 or is_marked:
         raise Refusal(f"{url}: {re.sub(r'(?im)^trailer:.*', '', head)!r}")
-    return files.ks_in(done.stdout)
+    return files.ks_in(done.stdout), head
 
 
 def some_range(world, bucket):
     """A first second and a limit, with up to a quarter of the stored events between them."""
     now = world.now()
     seconds = sorted(event.second for event in bucket.events.values() if event.gone_by > now)
-    seconds = seconds or [world.origin]
+    seconds = seconds or [bucket.origin]
     first = world.chance.randrange(len(seconds))
     last = min(len(seconds) - 1, first + world.chance.randrange(1 + len(seconds) // 4))
     return seconds[first], seconds[last] + 1
@@ -45,9 +51,20 @@ class Reading:
         self.world, self.bucket, self.node = world, bucket, node
         self.chance = world.chance
         self.first, self.limit = self.chance.choice(
-            [(world.origin, int(world.now()) + 60)] * 2 + [some_range(world, bucket)])
+            [(bucket.origin, int(world.now()) + 60)] * 2 + [some_range(world, bucket)])
         self.rows = f"FROM {bucket.name} WHERE epoch >= {self.first} AND epoch < {self.limit}"
         self.began = world.now()
+        self.warnings = ""
+        self.meets_lost_chunks = bucket.has_loss and bucket.lost_events()
+
+    def errors_of_warnings(self):
+        """A read warns of each open loss that has taken events of its range, and of no other."""
+        has_warned = LOSS_WARNING.search(self.warnings)
+        if not self.bucket.has_loss:
+            return has_warned and {f"no loss is open, but '{has_warned[0]}'": []}
+        lost = [event.k for event in self.bucket.lost_events()
+                if self.first <= event.second < self.limit and not event.deletions]
+        return lost and not has_warned and {"lost without a warning": lost}
 
     def _in_range(self, fits):
         return lambda event: self.first <= event.second < self.limit and fits(event)
@@ -60,12 +77,15 @@ class Reading:
                                             self.world.now())
 
     def _get(self, **filters):
-        return get_events(self.node, bucket=self.bucket.name, to=self.limit,
-                          **{"from": self.first}, **filters)
+        ks, self.warnings = get_marked_events(
+            self.node, "partial" if self.meets_lost_chunks else "partial|unreadable",
+            bucket=self.bucket.name, to=self.limit, **{"from": self.first}, **filters)
+        return ks
 
     def _sql(self, text):
         answer = accepted(self.node.request("POST", "/v1/query", {"sql": text}))
-        if answer["partial"] or any("chunk" in warning for warning in answer["warnings"]):
+        self.warnings = "\n".join(answer["warnings"])
+        if answer["partial"] or "chunk" in LOSS_WARNING.sub("", self.warnings):
             raise Refusal(f"{text}: partial: {answer['warnings']}")
         return answer["rows"]
 
@@ -78,11 +98,11 @@ class Reading:
                             lambda event: event.type == "A" and event.k % 5 == m)
 
     def command_line(self):
-        output, warnings = self.world.try_command(
+        output, self.warnings = self.world.try_command(
             "read", "--bucket", self.bucket.name, "--from", self.first, "--to", self.limit,
-            endpoint=self.node.grpc)
-        if "partial" in warnings:
-            raise Refusal(warnings)
+            endpoint=self.node.grpc, codes=(0, 3) if self.meets_lost_chunks else (0,))
+        if "partial" in self.warnings or "UNAVAILABLE" in self.warnings:
+            raise Refusal(self.warnings)
         return self._events(files.ks_in(output.encode()))
 
     def sql_field(self):
@@ -118,9 +138,12 @@ class Reading:
         return self._groups(rows, lambda event: event.k % 11, lambda event: event.k % 3 == f)
 
     def view(self):
-        """A view stops updating an hour once some of its events have expired."""
-        rows = self._sql("SELECT extract(epoch FROM t)::bigint, u, sum(c), sum(s) FROM v "
-                         f"WHERE t >= to_timestamp({self.world.origin}) GROUP BY 1, 2")
+        """A view stops updating an hour once some of its events have expired. It may keep what it
+        has counted of lost events."""
+        self.first, self.limit = self.bucket.origin, FOREVER
+        rows = self._sql("SELECT extract(epoch FROM t)::bigint, u, sum(c), sum(s) "
+                         f"FROM {self.bucket.name_of('v')} "
+                         f"WHERE t >= to_timestamp({self.bucket.origin}) GROUP BY 1, 2")
         now = self.world.now()
         frozen = {one.hour for one in self.bucket.events.values() if one.stored_until < now + SLACK}
 
@@ -130,19 +153,23 @@ class Reading:
         return self.bucket.errors_of_groups(
             [((hour, user), *sums) for hour, user, *sums in rows if is_updated(hour)],
             lambda event: (event.hour, event.user),
-            lambda event: is_updated(event.hour), self.began, now)
+            lambda event: is_updated(event.hour), self.began, now, with_lost=True)
 
 
-WAYS = [way for name, way in vars(Reading).items() if callable(way) and not name.startswith("_")]
+WAYS = [way for name, way in vars(Reading).items()
+        if callable(way) and not name.startswith(("_", "errors"))]
+
+
+def errors_of(way, reading):
+    return way(reading) or reading.errors_of_warnings()
 
 
 def check(world, bucket, count=len(WAYS), node=None):
     """Reads in `count` random ways, at `node` or at random nodes."""
-    has_view = bucket is world.events and "view" in world.plan["followers"]
-    ways = [way for way in WAYS if has_view or way is not Reading.view]
+    ways = [way for way in WAYS if bucket.has_view or way is not Reading.view]
     for way in world.chance.sample(ways, min(count, len(ways))):
         asked = node or world.any_node()
-        errors = world.insist(lambda: way(Reading(world, bucket, asked)))
+        errors = world.insist(lambda: errors_of(way, Reading(world, bucket, asked)))
         world.counts["reads"] += 1
         if errors:
             raise AssertionError(

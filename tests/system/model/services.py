@@ -23,7 +23,7 @@ class Service:
         world = self.world
         endpoints = ",".join(node.grpc for node in self.cluster.members)
         # A new tail begins again with the first event.
-        mode = "wb" if self.name == "tail" else "ab"
+        mode = "wb" if self.words[0] == "tail" else "ab"
         with open(world.path(f"{self.name}.out"), mode) as output, world.service_clock.in_use():
             self.running = process.Process(
                 [os.path.join(world.programs, self.program), "--endpoint", endpoints, *self.words],
@@ -38,75 +38,82 @@ class Service:
             self.running.kill()
 
 
-def view(world, _):
-    world.command("view", "create", "v", reads.VIEW)
+def view(world, bucket):
+    world.command("view", "create", bucket.name_of("v"), reads.VIEW.format(bucket=bucket.name))
+    bucket.has_view = True
 
 
-def hook(world, cleanup):
-    copy = copies.Hook(world, "hook")
+def hook(world, bucket):
+    copy = copies.Hook(world, bucket, "hook")
     receiver = hook_program.Program(copy.receive)
     receiver.server.handle_error = lambda *_: None  # a node may die while it sends
-    cleanup.callback(receiver.stop)
-    world.command("hook", "create", "hook", receiver.url, "--events", "--since", world.origin)
+    world.cleanup.callback(receiver.stop)
+    world.command("hook", "create", copy.name, receiver.url, "--bucket", bucket.name, "--events",
+                  "--since", bucket.origin)
 
 
-def consume(world, name, *flags):
-    world.command("group", "create", name, "--from", world.origin)
-    Service(world, name, ["consume", name, *flags])
+def serve(copy, *words, **options):
+    """Starts the command that fills `copy`."""
+    Service(copy.world, copy.name, [*words, "--bucket", copy.bucket.name], **options)
 
 
-def storing_batches(world, name):
-    os.mkdir(world.path(name))
-    return "--exec", f"cat >{name}/$$ && exec mv {name}/$$ {name}/$CARILLON_BATCH.$$.batch"
+def consume(copy, *flags):
+    copy.world.command("group", "create", copy.name, "--bucket", copy.bucket.name, "--from",
+                       copy.bucket.origin)
+    serve(copy, "consume", copy.name, *flags)
 
 
-def group(world, _):
-    consume(world, "plain", *storing_batches(world, "plain"))
-    copies.Group(world, "plain")
+def store_batches(copy, *flags):
+    name = copy.name
+    os.mkdir(copy.world.path(name))
+    consume(copy, *flags, "--exec",
+            f"cat >{name}/$$ && exec mv {name}/$$ {name}/$CARILLON_BATCH.$$.batch")
 
 
-def keyed_group(world, _):
-    consume(world, "keyed", "--with-key", *storing_batches(world, "keyed"))
-    copies.KeyedGroup(world, "keyed")
+def group(world, bucket):
+    store_batches(copies.Group(world, bucket, "plain"))
 
 
-def printing_group(world, _):
-    consume(world, "printing")
-    copies.Printed(world, "printing")
+def keyed_group(world, bucket):
+    store_batches(copies.KeyedGroup(world, bucket, "keyed"), "--with-key")
 
 
-def tail(world, _):
-    Service(world, "tail", ["tail", "--from", world.origin])
-    copies.Printed(world, "tail")
+def printing_group(world, bucket):
+    consume(copies.Printed(world, bucket, "printing"))
 
 
-def export(world, _):
-    copies.Export(world, "export")
+def tail(world, bucket):
+    serve(copies.Printed(world, bucket, "tail"), "tail", "--from", bucket.origin)
 
 
-def table(world, _):
-    Service(world, "table", ["export", world.path("table"), "--table", "--every", "1h",
-                             "--from", world.origin, "--column", "k:integer"])
-    copies.Table(world, "table")
+def export(world, bucket):
+    copies.Export(world, bucket, "export")
 
 
-def backup(world, _):
-    copies.Backup(world, "backup")
+def table(world, bucket):
+    copy = copies.Table(world, bucket, "table")
+    serve(copy, "export", world.path(copy.name), "--table", "--every", "1h", "--from",
+          bucket.origin, "--column", "k:integer")
 
 
-def backup_service(world, _):
-    Service(world, "saved", ["backup", world.path("saved"), "--every", "4s", "--bucket", "events"])
-    copies.BackupService(world, "saved")
+def backup(world, bucket):
+    copies.Backup(world, bucket, "backup")
 
 
-def replica(world, cleanup):
-    target = Cluster(world.path("target"), world.programs, world.clock)
-    cleanup.callback(target.close)
-    target.form(1)
+def backup_service(world, bucket):
+    copy = copies.BackupService(world, bucket, "saved")
+    serve(copy, "backup", world.path(copy.name), "--every", "4s")
+
+
+def replica(world, bucket):
+    if world.target is None:
+        world.target = Cluster(world.path("target"), world.programs, world.clock)
+        world.cleanup.callback(world.target.close)
+        world.target.form(1)
+    copy = copies.Replica(world, bucket, "replica")
     world.insist(lambda: accepted(
-        target.members[0].request("PUT", "/v1/buckets/events", {"ttl": "forever"})))
-    Service(world, "replica", ["replicate", world.cluster.endpoints(), "--dc", 1], cluster=target)
-    copies.Replica(world, "replica", target.members[0])
+        copy.node.request("PUT", f"/v1/buckets/{bucket.name}", {"ttl": "forever"})))
+    serve(copy, "replicate", world.cluster.endpoints(), "--dc", 1, cluster=world.target)
 
 
 def collector(world, _):
@@ -118,10 +125,11 @@ def collector(world, _):
 ALWAYS = [export, backup, group]
 OPTIONAL = [view, hook, keyed_group, printing_group, tail, table, backup_service, replica,
             collector]
+BY_NAME = {one.__name__: one for one in ALWAYS + OPTIONAL}
 
 
-def start(world, cleanup):
-    """`cleanup`: a contextlib.ExitStack."""
-    cleanup.callback(lambda: [service.kill() for service in world.services.values()])
+def start(world):
+    """Those of the bucket `events`."""
+    world.cleanup.callback(lambda: [service.kill() for service in world.services.values()])
     for one in ALWAYS + [one for one in OPTIONAL if one.__name__ in world.plan["followers"]]:
-        one(world, cleanup)
+        one(world, world.events)

@@ -5,6 +5,7 @@ stays, while a report of lost data and every wrong result fail the run at once.
 """
 
 import collections
+import contextlib
 import itertools
 import os
 import random
@@ -18,6 +19,7 @@ from model.bucket import DAY, FOREVER, HOUR, Bucket
 from model.nodes import PATIENCE_SECONDS, Cluster
 
 HISTORY = 45 * DAY  # no event is older at the start
+SLOW_SECONDS = 4  # the log of the steps names longer waits
 LOSS = re.compile(r"DATA_LOSS|[Uu]nreadable|nobody stores")
 # Copies and followers are behind after every pause, and `copies` checks them.
 PROBLEMS_OF_COPIES = {"follower_lags", "follower_waits", "export_near_ttl", "columns_behind",
@@ -60,14 +62,16 @@ class World:
         self.programs = (releases.programs(releases.NEWEST) if plan["upgrades"]
                          else programs.BINARIES)
         self.cluster = Cluster(self.path("cluster"), self.programs, self.clock)
+        self.cluster.has_second_disks = plan.get("second_disks", False)
         self.service_clock = self.clock.branch("service.clock")
         self.chance = random.Random(0)  # each step has its own, so a replay may leave steps out
-        self.buckets = {name: Bucket(name, plan["ttl"]) for name in ("events", "side")}
+        self.buckets = {name: Bucket(name, plan["ttl"], self.origin) for name in ("events", "side")}
         self.numbers = itertools.count(1)  # of events
         self.posts, self.loads = [], []  # which a later step may repeat
-        self.deletions = {}  # of the bucket `events`, by the name of the job
-        self.copies = {}  # by name
+        self.deletions = {}  # by the name of the job
         self.services = {}  # by name
+        self.cleanup = contextlib.ExitStack()
+        self.target = None  # the cluster of the second data centre
         self.collector_address = None
         self.completeness = None  # while the collector is known to be a live writer
         self.killer = None
@@ -75,8 +79,12 @@ class World:
 
     @property
     def events(self):
-        """The bucket that all copies follow."""
+        """The bucket that all copies follow, except in the drill."""
         return self.buckets["events"]
+
+    @property
+    def copies(self):
+        return self.events.copies
 
     def path(self, *names):
         return os.path.join(self.root, *names)
@@ -105,11 +113,19 @@ class World:
     def call(self, method, path, body=None):
         return self.insist(lambda: accepted(self.any_node().request(method, path, body)))
 
+    @contextlib.contextmanager
+    def _logs_if_slow(self, what):
+        began = time.monotonic()
+        yield
+        if (took := time.monotonic() - began) > SLOW_SECONDS:
+            self.log(f"  {took:.0f} s for {what}")
+
     def try_command(self, *words, codes=(0,), endpoint=None):
         """Runs `carillon` once, and returns its standard output and its standard error."""
-        done = programs.run_cli(*words, endpoint=endpoint or self.cluster.endpoints(),
-                                cwd=self.root, seconds=PATIENCE_SECONDS,
-                                program=os.path.join(self.programs, "carillon"))
+        with self._logs_if_slow(" ".join(map(str, words[:4]))):
+            done = programs.run_cli(*words, endpoint=endpoint or self.cluster.endpoints(),
+                                    cwd=self.root, seconds=PATIENCE_SECONDS,
+                                    program=os.path.join(self.programs, "carillon"))
         if done.returncode in codes:
             return done.stdout.decode(), done.stderr.decode()
         error = Refusal if done.returncode in (1, 3) else AssertionError
@@ -121,7 +137,8 @@ class World:
 
     def await_none(self, find_errors):
         """Waits until `find_errors` returns nothing; otherwise its last result fails the run."""
-        errors = waiting.poll(find_errors, lambda found: not found, PATIENCE_SECONDS)
+        with self._logs_if_slow(find_errors.__qualname__):
+            errors = waiting.poll(find_errors, lambda found: not found, PATIENCE_SECONDS)
         if errors:
             raise AssertionError(errors)
 
@@ -132,6 +149,15 @@ class World:
                     if one.status != 200 or parse_ttl(one.json()["ttl"]) != ttl]
 
         self.await_none(find_errors)
+
+    def await_same_state(self):
+        self.await_none(lambda: len({node.view()["version"] for node in self.cluster.serving()}) > 1
+                        and "the nodes do not agree on the cluster state")
+
+    def create_bucket(self, bucket, **properties):
+        self.buckets[bucket.name] = bucket
+        self.call("PUT", f"/v1/buckets/{bucket.name}", {"ttl": ttl_text(bucket.ttl), **properties})
+        self.await_ttl(bucket.name, bucket.ttl)
 
     def kill_soon(self, seconds):
         """Kills a node during the next step, unless one is down already."""
@@ -159,6 +185,8 @@ class World:
         def matters(problem):
             if problem["severity"] == "info":
                 return problem["kind"] in ("catching_up", "moves")
+            if problem["kind"] == "loss":
+                return not any(bucket.has_loss for bucket in self.buckets.values())
             return problem["kind"] not in (*PROBLEMS_OF_COPIES, "restarting")  # its own kills
 
         self.heal()

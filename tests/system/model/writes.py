@@ -58,7 +58,7 @@ def seconds_of_shape(world, bucket, shape, oldest):
 def new_events(world, bucket, shape, margin):
     """Events that do not expire within `margin` seconds."""
     now = int(world.now())
-    oldest = min(now, max(world.origin, now - bucket.ttl + margin))
+    oldest = min(now, max(bucket.origin, now - bucket.ttl + margin))
     types, is_forbidden = world.chance.choice(["A", "A", "AB", "ABC"]), is_forgotten(world, bucket)
     return [Event(next(world.numbers), second, world.chance.choice(types),
                   world.chance.choice(USERS), now)
@@ -103,7 +103,7 @@ def earlier_write(world, writes):
     """Chooses a write that may be repeated, or returns None."""
     def is_allowed(bucket, events, *_):
         is_forbidden = is_forgotten(world, bucket)
-        return (bucket is world.buckets[bucket.name]
+        return (bucket is world.buckets.get(bucket.name)
                 and not any(is_forbidden(event.second) for event in events))
 
     return world.chance.choice([one for one in writes if is_allowed(*one)] or [None])
