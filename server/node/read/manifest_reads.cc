@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "base/invariant.h"
+#include "ring/placement/bucket_replicas.h"
 #include "ring/state/early_removal.h"
+#include "server/node/protocol/request_checks.h"
 
 namespace carillon {
 namespace {
@@ -299,7 +301,7 @@ void ManifestReads::HandleTime(Outbox* out) {
   Conclude();
 }
 
-void ManifestReads::Merge(ScanDone done) {
+void ManifestReads::Merge(ScanDone done, MemberIndex member, const ClusterState& state) {
   if (done.next_from && (!next_from_ || *done.next_from < *next_from_)) {
     next_from_ = done.next_from;
   }
@@ -310,8 +312,16 @@ void ManifestReads::Merge(ScanDone done) {
       continue;
     }
     // Replicas mostly agree, which saves a sort. Only the copies of removals are counted.
-    if (std::ranges::equal(chunks, second.chunks, {}, &ChunkInfo::key, &ChunkInfo::key)) {
+    const auto agree = [](const ChunkInfo& a, const ChunkInfo& b) {
+      return a.value_crc == b.value_crc && a.key == b.key;
+    };
+    if (std::ranges::equal(chunks, second.chunks, agree)) {
       std::erase_if(second.chunks, [](const ChunkInfo& line) { return !IsRemoval(line.key); });
+    } else if (IsReplica(state,
+                         PlaceOf(state, bucket_, ManifestKey(second.epoch, second.dc)).partition,
+                         bucket_, state.members[member].node)) {
+      // Of two entries of one key, the replica's comes first: it outlasts that of a fallback.
+      chunks.swap(second.chunks);
     }
     std::move(second.chunks.begin(), second.chunks.end(), std::back_inserter(chunks));
   }
@@ -370,7 +380,7 @@ void ManifestReads::Handle(ScanDone done, Outbox* out) {
     }
     HandleGaps(asked, done.gaps, scene);
     anybody_answered_ = true;
-    Merge(std::move(done));
+    Merge(std::move(done), asked.member, *scene.state);
   } else {
     members_[asked.member].doubtful = true;
     last_error_ = std::move(done.status);

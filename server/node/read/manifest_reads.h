@@ -111,7 +111,7 @@ class ManifestReads {
   std::size_t ShareOf(std::size_t partitions) const;
   void Send(Asks asks, Outbox* out);
   void Conclude();
-  void Merge(ScanDone done);
+  void Merge(ScanDone done, MemberIndex member, const ClusterState& state);
   void HandleGaps(const Asked& asked, const ScanGaps& gaps, const Scene& scene);
 
   std::string bucket_;

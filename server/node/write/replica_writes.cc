@@ -17,7 +17,7 @@ bool IsWorthAnother(const Status& status) {
          code != StatusCode::kOutOfRange && code != StatusCode::kNotFound;
 }
 
-const StorePlace& PlaceOf(const ReplicaWrite& message) {
+const StorePlace& PlaceOfWrite(const ReplicaWrite& message) {
   return std::visit([](const auto& write) -> const StorePlace& { return write.place; }, message);
 }
 
@@ -30,7 +30,7 @@ void ReplicaWrites::Start(ReplicaWrite message, const std::string& bucket, Outbo
   *this = ReplicaWrites();
   message_ = std::move(message);
   version_ = state.version;
-  const PartitionId partition = PlaceOf(message_).partition;
+  const PartitionId partition = PlaceOfWrite(message_).partition;
   const PartitionHomes& homes = state.placement[partition.value()];
   const BucketRules rules = scene.RulesOf(bucket);
   quorums_ = WriteQuorumsOf(homes, rules);
