@@ -353,10 +353,8 @@ void SyncTarget::FindMissing(Outbox* out) {
     const bool removes_ours = has_ours && is_removed && ours->second.value_bytes != 0;
     if (only_removals_ && !removes_ours) continue;
     if (has_ours && !removes_ours) {
-      const bool differs = !entry.manifest && ours->second.value_bytes != 0 &&
-                           ours->second.value_crc != entry.info.value_crc;
-      if (differs && conflicts_.size() < kMaxConflicts) {
-        conflicts_.emplace_back(hours_.front().bucket, std::move(entry.info.key));
+      if (ours->second.value_bytes != 0 && ours->second.value_crc != entry.info.value_crc) {
+        NoteDifference(std::move(entry), out->scene());
       }
       continue;
     }
@@ -371,9 +369,32 @@ void SyncTarget::FindMissing(Outbox* out) {
   GoOn(out);
 }
 
+// Replicas keep their rival entries, so a loss that each pull reported could never be closed. If w
+// is a majority, one of two commits has needed a fallback, whose handoff reports the loss once.
+void SyncTarget::NoteDifference(EntryLine theirs, const Scene& scene) {
+  const std::string& bucket = hours_.front().bucket;
+  ChunkKey& key = theirs.info.key;
+  if (!theirs.manifest) {
+    if (conflicts_.size() < kMaxConflicts) conflicts_.emplace_back(bucket, std::move(key));
+    return;
+  }
+  const BucketProperties* const properties = scene.state->FindBucket(bucket);
+  if (properties == nullptr || IsRemoval(key)) return;
+  if (IsReplica(*scene.state, partition_, bucket, source_) &&
+      (2 * properties->AcksWanted() > properties->n_val ||
+       our_entries_.contains({true, RemovalOf(key)}))) {
+    return;
+  }
+  const EpochRange second = EpochsFrom(key.epoch.value(), key.epoch.value() + 1);
+  EpochRange& seconds = rival_commits_.try_emplace(hours_.front(), second).first->second;
+  seconds = {.first = std::min(seconds.first, second.first),
+             .limit = std::max(seconds.limit, second.limit)};
+}
+
 // What is next of the hour under way: a batch of chunks, its manifest lines, or the next hour.
 void SyncTarget::GoOn(Outbox* out) {
   if (done_ || asked_ || !writes_.empty() || pause_until_) return;
+  stores_lines_ = missing_chunks_.empty() && !missing_lines_.empty();
   if (!missing_chunks_.empty()) return FetchBatch(out);
   if (!missing_lines_.empty()) return StoreLines(out);
   if (!missing_claims_.empty()) return StoreClaimBatch(out);
@@ -486,8 +507,9 @@ void SyncTarget::Handle(const WriteDone& done, Outbox* out) {
 
 void SyncTarget::HandleStored(OperationId operation, const Status& status, Outbox* out) {
   if (writes_.erase(operation) == 0 || done_) return;
-  // Of other bytes under one key what is stored here stays: ConflictRepair decides.
-  if (!status.ok() && status.code() != StatusCode::kAlreadyExists) {
+  // Of other bytes under one key what is stored here stays: ConflictRepair decides. A rival entry
+  // that has arrived meanwhile refuses the other entries of its second too: the next pull sees it.
+  if (!status.ok() && (stores_lines_ || status.code() != StatusCode::kAlreadyExists)) {
     return End(Annotate(status, "storing the data copied from another node"));
   }
   GoOn(out);

@@ -116,6 +116,10 @@ class SyncTarget {
   const SyncProgress& progress() const { return progress_; }
   // Chunks that the source has with other bytes than this node: at most kMaxConflicts.
   const std::vector<std::pair<std::string, ChunkKey>>& conflicts() const { return conflicts_; }
+  // For each hour, the span of the seconds in which the source lists other bytes under a key than
+  // this node. Two commits of that key may have been acknowledged.
+  using RivalCommits = std::map<HourName, EpochRange>;
+  const RivalCommits& rival_commits() const { return rival_commits_; }
   PartitionId partition() const { return partition_; }
   const NodeId& source() const { return source_; }
 
@@ -145,6 +149,7 @@ class SyncTarget {
   void AskTheirs(Bytes after, Outbox* out);
   void AskOurs(Bytes after, Outbox* out);
   void FindMissing(Outbox* out);
+  void NoteDifference(EntryLine theirs, const Scene& scene);
   void GoOn(Outbox* out);
   void FetchBatch(Outbox* out);
   void StoreBatch(ReadReply reply, Outbox* out);
@@ -192,7 +197,9 @@ class SyncTarget {
   std::vector<StoredClaim> missing_claims_;                  // the last ones first
   std::vector<std::pair<std::string, ChunkKey>> conflicts_;  // bucket, key
   std::vector<EntryLine> batch_;
+  RivalCommits rival_commits_;
   std::set<OperationId> writes_;
+  bool stores_lines_ = false;  // `writes_` are of manifests
   std::optional<OperationId> asked_;
   Instant asked_at_;  // when the batch under way was asked for
   std::optional<Instant> pause_until_;
