@@ -1,7 +1,10 @@
 #include "server/shell/ring_files.h"
 
+#include <algorithm>
+
 #include "base/checksum.h"
 #include "base/coding.h"
+#include "base/contains.h"
 
 namespace carillon {
 namespace {
@@ -81,6 +84,8 @@ Status RingFiles::WriteBoots(const Boots& boots) {
 
 StatusOr<BootId> RingFiles::BeginLife(std::uint64_t id, const BootId& ruled) {
   ASSIGN_OR_RETURN(Boots boots, ReadBoots());
+  // A ruling may have raised the number of one of this directory's starts.
+  if (Contains(boots.lives, ruled.id)) boots.counter = std::max(boots.counter, ruled.counter);
   ++boots.counter;
   boots.lives.push_back(id);
   for (auto oldest = boots.lives.begin(); boots.lives.size() > kMaxLives;) {

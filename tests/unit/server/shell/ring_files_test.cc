@@ -69,6 +69,12 @@ TEST_F(RingFilesTest, RemembersADisputeUntilItIsSettled) {
   EXPECT_EQ(Loaded().dispute, Dispute{});
 }
 
+TEST_F(RingFilesTest, TheStartAfterARulingForThisDirectoryIsLaterThanTheRuledOne) {
+  ASSERT_TRUE(ring_.BeginLife(71, {}).ok());
+  EXPECT_EQ(ring_.BeginLife(72, {.counter = 9, .id = 99})->counter, 2u);
+  EXPECT_EQ(ring_.BeginLife(73, {.counter = 9, .id = 71})->counter, 10u);
+}
+
 TEST_F(RingFilesTest, TheStartAfterADisputeIsLaterThanTheOthers) {
   ASSERT_TRUE(ring_.BeginLife(71, {}).ok());
   ASSERT_TRUE(ring_.Save(Dispute{.other = {.counter = 9, .id = 99}, .open = true}).ok());
