@@ -10,6 +10,7 @@
 #include "ring/changes/readmission.h"
 #include "ring/report/availability.h"
 #include "ring/report/member_problems.h"
+#include "ring/report/old_copy.h"
 #include "ring/report/ring_summary.h"
 #include "ring/state/member_index.h"
 
@@ -146,8 +147,8 @@ std::optional<ClusterProblem> FewHomesProblem(const ClusterView& view) {
 
 std::optional<ClusterProblem> DuplicateProblem(const ClusterView& view, std::size_t index) {
   const std::optional<Duration>& duplicate = view.HealthOf(index).duplicate;
-  if (!duplicate) return std::nullopt;
   const Member& member = view.state->members[index];
+  if (!duplicate || IsVacant(*view.state, member)) return std::nullopt;
   const std::string& other = view.HealthOf(index).duplicate_address;
   return ClusterProblem{
       .kind = KnownKind("duplicate"),
@@ -156,6 +157,33 @@ std::optional<ClusterProblem> DuplicateProblem(const ClusterView& view, std::siz
                           FormatSeconds(std::chrono::duration<double>(*duplicate).count()),
                           AdviceOnCopies(member.address, other)),
       .next = kShowMembers};
+}
+
+bool IsDeadOrLeft(const MemberHealth& health) {
+  return health.health == Health::kDead || health.health == Health::kLeft;
+}
+
+// Whether a refused process is the only one of the member.
+bool RunsOnOldCopy(const ClusterView& view, std::size_t index) {
+  const Member& member = view.state->members[index];
+  const MemberHealth& health = view.HealthOf(index);
+  return health.duplicate && !IsVacant(*view.state, member) &&
+         (IsDeadOrLeft(health) || health.duplicate_address == member.address);
+}
+
+ClusterProblem OldCopyProblem(const ClusterView& view, std::size_t index) {
+  const ClusterState& state = *view.state;
+  std::vector<NodeId> old_copies;
+  for (std::size_t i = 0; i < state.members.size(); ++i) {
+    if (RunsOnOldCopy(view, i)) old_copies.push_back(state.members[i].node);
+  }
+  const Member& member = state.members[index];
+  OldCopyAdvice advice = AdviceOnOldCopy(state, member, old_copies);
+  return {.kind = IsDeadOrLeft(view.HealthOf(index)) ? KnownKind("away") : KnownKind("duplicate"),
+          .node = member.name,
+          .text = fmt::format("{} runs on an old copy of its data directory, and is refused: {}",
+                              member.name, advice.text),
+          .next = std::move(advice.command)};
 }
 
 std::optional<ClusterProblem> ClosedBucketsProblem(const ClusterState& state) {
@@ -187,10 +215,17 @@ bool Explains(const ClusterProblem& cause, const ClusterProblem& counted) {
 }  // namespace
 
 std::string AdviceOnCopies(const std::string& used, const std::string& refused) {
+  // After a revert to a snapshot, the process at `used` is the refused one.
+  if (refused.empty() || refused == used) {
+    return fmt::format(
+        "its data directory was copied, or reverted to a snapshot; the cluster expects the node at "
+        "{}; the refused process returns 503 on /readyz, with the remedy",
+        used);
+  }
   return fmt::format(
       "its data directory was copied; the cluster uses the process at {}, so keep that one, and "
-      "stop the {}",
-      used, refused.empty() || refused == used ? "other one" : "one at " + refused);
+      "stop the one at {}",
+      used, refused);
 }
 
 ClusterProblems ProblemsOfViewer(const ClusterView& view) {
@@ -221,6 +256,15 @@ ClusterProblems ProblemsOf(const ClusterView& view, const ClusterProblems& repor
     if (problem && !Contains(problems, *problem)) problems.push_back(*std::move(problem));
   };
   for (const std::size_t i : ByName(state)) {
+    // A refused process at the member's address has given its own advice.
+    const auto is_refusal = [&](const ClusterProblem& problem) {
+      return problem.kind == "refused" && problem.node == state.members[i].name;
+    };
+    if (view.HealthOf(i).duplicate && std::ranges::any_of(reported, is_refusal)) continue;
+    if (RunsOnOldCopy(view, i)) {
+      add(OldCopyProblem(view, i));
+      continue;
+    }
     add(DuplicateProblem(view, i));
     add(HealthProblem(view, i));
   }

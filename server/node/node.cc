@@ -186,6 +186,7 @@ void Node::Finish(RequestId request, const Coordinator& coordinator) {
     if (pull->status().ok() &&
         (reason == SyncReason::kMove || reason == SyncReason::kAntiEntropy)) {
       losses_.HandlePulled(pull->partition(), pull->source(), pulls_.at(request).losses);
+      old_directory_.HandlePulled(pull->partition(), pull->source(), pulls_.at(request).began);
     }
     schedule_.Ended(key, StatusOf(key, *pull), pull->total(), scene_);
     pulls_.erase(request);
@@ -197,6 +198,7 @@ void Node::Finish(RequestId request, const Coordinator& coordinator) {
 // Whoever gives a partition away must not forget bytes that this node may need in the place of its
 // own: pulls that meet such do not count until ConflictRepair has had the time to decide.
 Status Node::StatusOf(const PullKey& key, const SyncTarget& pull) {
+  RETURN_IF_ERROR(RecordRivalCommits(pull));
   RETURN_IF_ERROR(pull.source_status());
   RETURN_IF_ERROR(pull.status());
   if (pull.conflicts().empty()) {
@@ -333,6 +335,14 @@ constexpr bool kGoesByNumbers =
     std::is_same_v<Completion, HeldDone> || std::is_same_v<Completion, DropDone> ||
     std::is_same_v<Completion, MeasuredDone> || std::is_same_v<Completion, HoursDone>;
 
+template <typename T>
+void AddSorted(const std::vector<T>& more, std::vector<T>* sorted) {
+  if (more.empty()) return;
+  sorted->insert(sorted->end(), more.begin(), more.end());
+  std::sort(sorted->begin(), sorted->end());
+  sorted->erase(std::unique(sorted->begin(), sorted->end()), sorted->end());
+}
+
 }  // namespace
 
 // What the store has lost, in what it says: as far as this node has not got it back.
@@ -340,6 +350,8 @@ void Node::LookForLosses(ScanDone* done) {
   done->gaps = foreign_.GapsAt(scene_.time.now);
   if (foreign_.WasBlind(done->operation)) done->gaps.hints_unknown = true;
   done->gaps.lost = losses_.StillLost(done->lost, *state_, options_.self);
+  AddSorted(old_directory_.PartitionsLacking(done->lost.bucket, *state_, options_.self),
+            &done->gaps.lost);
 }
 
 void Node::LookForLosses(ReadDone* done) {
@@ -358,6 +370,9 @@ void Node::LookForLosses(DigestsDone* done) {
   if (done->more_damaged) done->losses.push_back({.number = Losses::kNeverRecovered});
   done->lacking = losses_.BucketsLacking(done->losses, done->partition, *state_, options_.self,
                                          scene_.now_seconds());
+  AddSorted(
+      old_directory_.BucketsLacking(done->partition, *state_, options_.self, scene_.now_seconds()),
+      &done->lacking);
 }
 
 void Node::LookForLosses(HeldDone* done) {

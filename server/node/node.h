@@ -16,6 +16,7 @@
 #include "server/node/membership/disk_health.h"
 #include "server/node/membership/inbound_watch.h"
 #include "server/node/membership/member_clocks.h"
+#include "server/node/membership/old_directory.h"
 #include "server/node/membership/plan_sizes.h"
 #include "server/node/membership/removed_members.h"
 #include "server/node/membership/ring_control.h"
@@ -165,6 +166,11 @@ class Node {
   void Reply(RequestId request, Status status, PeerValue value);
   void ReplyStale(RequestId request);
 
+  // node_rivals.cc: data that another process or another writer has acknowledged.
+  void FollowOldDirectory();
+  void SayCaughtUp();
+  Status RecordRivalCommits(const SyncTarget& pull);
+
   // node_disks.cc: disks that hang.
   void Handle(DiskStallInput input);
   void AbandonDiskOperations();
@@ -252,6 +258,7 @@ class Node {
   RemovedMembers removed_;
   ChangeLog changes_;
   Losses losses_;
+  OldDirectory old_directory_;
   MemberClocks clocks_;
   InboundWatch inbound_;
   DiskHealth disks_;

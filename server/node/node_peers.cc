@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "ring/changes/readmission.h"
 #include "ring/changes/ring_upgrade.h"
 #include "ring/changes/staging.h"
 #include "ring/changes/unfinished_join.h"
@@ -128,6 +129,21 @@ void HandOver(C& coordinator, PeerReplied replied, AskedFor asked, Outbox* out) 
   }
 }
 
+bool AsksForState(const PeerMessage& message) {
+  const auto* of_register = std::get_if<RegisterMessage>(&message);
+  return of_register != nullptr && std::holds_alternative<FetchStateRequest>(*of_register);
+}
+
+// Whether the sender is behind, and a state that is sent to its address may not reach it. A
+// readmitted member has no address, and an old copy of a dead one may run at another.
+bool NeedsStateInReply(const PeerRequest& input, const ClusterState& state,
+                       const Reachability& reachability) {
+  if (input.sender.version >= state.version) return false;
+  const Member* const member = state.FindMember(input.sender.node);
+  return member != nullptr && (IsVacant(state, *member) ||
+                               (AsksForState(input.message) && reachability.IsDead(member->node)));
+}
+
 // One that has been in the cluster is of a version that can follow it.
 RingLevel LevelOfNewcomer(const PeerSender& sender) {
   if (!sender.cluster.IsNil()) return kNewestLevel;
@@ -140,10 +156,10 @@ RingLevel LevelOfNewcomer(const PeerSender& sender) {
 // A sender that is a copy hears so, but may look for a ruling; a node that is refused itself
 // answers nobody.
 bool Node::RefusedAsACopy(const PeerRequest& input) {
-  const auto* of_register = std::get_if<RegisterMessage>(&input.message);
-  const bool looks =
-      of_register != nullptr && std::holds_alternative<FetchStateRequest>(*of_register);
-  if (!looks && ring_.IsCopy(input.sender)) {
+  if (AsksForState(input.message)) {
+    Outbox out = OutboxOf(kRing);
+    ring_.HearOfPoll(input.sender, &out);
+  } else if (ring_.IsCopy(input.sender)) {
     // A request is as good a word of a life as a packet: it may be the only one that a copy at
     // another address says before it hears what it is.
     const auto* const join = std::get_if<JoinCluster>(&input.message);
@@ -279,12 +295,18 @@ void Node::Handle(PeerRequest input) {
     case FenceVerdict::kPass:
       break;
   }
+  const bool needs_state = NeedsStateInReply(input, *state_, ring_.reachability());
   if (auto* message = std::get_if<RegisterMessage>(&input.message)) {
-    Reply(input.request, OkStatus(), {});
+    if (needs_state) {
+      ReplyStale(input.request);
+    } else {
+      Reply(input.request, OkStatus(), {});
+    }
     Outbox out = OutboxOf(kRing);
     return ring_.HandleMessage(input.sender.node, std::move(*message), &out);
   }
   if (std::holds_alternative<JoinCluster>(input.message)) return HandleJoin(std::move(input));
+  if (needs_state) return ReplyStale(input.request);
   if (scene_.self == kNoMember) {
     return Reply(input.request, Unavailable("this node does not belong to the cluster"), {});
   }

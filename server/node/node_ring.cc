@@ -264,6 +264,7 @@ void Node::AfterStep() {
     hold_until_.reset();
   }
   FollowClocks();
+  FollowOldDirectory();
   if (!hold_until_ && clocks_.is_known()) Release();
   if (MayPull()) {
     RunPulls();
@@ -375,6 +376,7 @@ void Node::ForgetNumbers() {
   pulls_.clear();
   schedule_.HandleNewNumbers();
   losses_.Forget();
+  old_directory_.ForgetPulls();
   Run(kHandoff, [](auto& coordinator, Outbox* out) {
     if constexpr (requires { coordinator.HandleNewNumbers(out); }) {
       coordinator.HandleNewNumbers(out);
@@ -454,6 +456,7 @@ void Node::SayReady() {
   }
   SaySettled();
   if (!saying_ready_) SayHandedOff();
+  if (!saying_ready_) SayCaughtUp();
 }
 
 // The same of the rules of buckets that settle.

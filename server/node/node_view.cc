@@ -35,7 +35,8 @@ MemberHealth HealthOf(const Member& member, const Node& node, Instant now) {
   health.level = peer->level;
   const auto seen = node.ring().duplicates().find(member.node);
   if (seen != node.ring().duplicates().end() && seen->second.seen &&
-      now - *seen->second.seen < kShowDuplicates) {
+      now - *seen->second.seen < kShowDuplicates &&
+      !(seen->second.was_alone && peer->life_since > *seen->second.seen)) {  // it is back
     health.duplicate = std::max(now - *seen->second.seen, Duration::zero());
     health.duplicate_address = seen->second.address;
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "ring/changes/readmission.h"
+
 namespace carillon {
 namespace {
 
@@ -10,8 +12,7 @@ constexpr char kDisputed[] =
     "this process serves no requests";
 constexpr char kRuledOut[] =
     "this data directory is an old copy: the cluster has chosen another process as this node; this "
-    "process serves no requests: stop it, and keep the other one, which `carillon ring members` "
-    "lists";
+    "process serves no requests";
 
 }  // namespace
 
@@ -28,23 +29,44 @@ bool IdentityGuard::IsOwn(std::uint64_t life) const {
 
 bool IdentityGuard::HandleState(const ClusterState& state) {
   const Member* member = state.FindMember(self_);
-  if (member == nullptr || member->life == BootId{}) return false;
+  if (member == nullptr) return false;
+  // A revert without a start since the snapshot looks like a restart. Only the admin knows better.
+  if (IsVacant(state, *member) && dispute_ == Dispute{}) dispute_.other = {.id = life_};
+  if (member->life == BootId{}) return false;
   const bool was_refused = refused();
   if (member->life.id == life_) {
     verdict_ = Verdict::kPresent;
   } else {
     verdict_ = IsOwn(member->life.id) ? Verdict::kOwn : Verdict::kRuledOut;
   }
-  if (verdict_ != Verdict::kRuledOut) dispute_ = {};
+  const bool is_open = verdict_ == Verdict::kRuledOut;
+  if (is_open != dispute_.open) dispute_ = {.other = member->life, .open = is_open};
   Judge();
   return was_refused != refused();
 }
 
 void IdentityGuard::Judge() {
   refusal_ = verdict_ == Verdict::kRuledOut ? kRuledOut : dispute_.open ? kDisputed : "";
+  if (refused() && !remedy_.empty()) refusal_ += ": " + remedy_;
+}
+
+void IdentityGuard::SetRemedy(std::string remedy) {
+  remedy_ = std::move(remedy);
+  Judge();
+}
+
+std::optional<BootId> IdentityGuard::outdated_by() const {
+  if (dispute_.open || dispute_.other == BootId{}) return std::nullopt;
+  return dispute_.other;
+}
+
+void IdentityGuard::HandleCaughtUp() {
+  if (!dispute_.open) dispute_ = {};
 }
 
 IdentityGuard::Advice IdentityGuard::HearOfOther(const BootId& other) {
+  const bool is_rightful = verdict_ == Verdict::kOwn || verdict_ == Verdict::kPresent;
+  if (is_rightful && !IsOwn(other.id)) dispute_.other = other;
   switch (verdict_) {
     case Verdict::kRuledOut:
       return Advice::kNothing;

@@ -9,7 +9,8 @@
 
 namespace carillon {
 
-// What a node must not forget of having been told that another runs as it.
+// What a node must not forget of having been told that another runs as it. A dispute that is not
+// open keeps `other` until the directory has caught up (IdentityGuard::outdated_by).
 struct Dispute {
   BootId other;  // {0, 0}: there is none, or not known which life
   bool open = false;
@@ -23,7 +24,7 @@ struct Dispute {
 //   no ruling:         serves, until others say that another life of it counts; then disputed, also
 //                      after a restart, until there is a ruling
 //   own life ruled:    rightful; serves, whatever others say
-//   another one ruled: ruled out, for good
+//   another one ruled: ruled out, until an admin has the cluster rule for this directory
 //
 // A ruling is a version of the ring, so there is one, and a copy made after it is told from the
 // node by the next. Pure. One owner at a time.
@@ -45,6 +46,15 @@ class IdentityGuard {
   };
   Advice HearOfOther(const BootId& other);
 
+  // Sets the end of refusal(): what an admin can do.
+  void SetRemedy(std::string remedy);
+
+  // Not nullopt: this process acts as its node, but another directory may have acknowledged writes
+  // as the node, or an admin has readmitted the node. The value changes with each such incident,
+  // and lasts until HandleCaughtUp.
+  std::optional<BootId> outdated_by() const;
+  void HandleCaughtUp();
+
   // Why this process must not act as its node; empty: it may.
   const std::string& refusal() const { return refusal_; }
   bool refused() const { return !refusal_.empty(); }
@@ -63,6 +73,7 @@ class IdentityGuard {
   const std::vector<std::uint64_t> lives_;
   Dispute dispute_;
   Verdict verdict_ = Verdict::kNone;
+  std::string remedy_;
   std::string refusal_;
 };
 

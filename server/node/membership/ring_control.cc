@@ -1,7 +1,6 @@
 #include "server/node/membership/ring_control.h"
 
 #include "base/check.h"
-#include "ring/report/cluster_problems.h"
 
 namespace carillon {
 namespace {
@@ -48,13 +47,14 @@ void RingControl::AdoptMembers(const NodeTime& time) {
   }
   swim_.SetMembers(time.now, std::move(members));
   swim_.SetState(StampOf(committed()));
+  // A ruling for a later life revives a member without a rumor.
+  for (const Peer& peer : swim_.table().peers()) {
+    if (peer.is_member && peer.IsUp()) reachability_.SetDead(peer.node, false);
+  }
 }
 
 void RingControl::Start(Outbox* out) {
-  if (refused()) {
-    out->Do(Alarm{.text = guard_.refusal()});
-    return WaitForRuling(out);
-  }
+  if (refused()) return ReportRefusal(out);
   AdoptRuling(out);
   SwimEffects effects;
   swim_.Start(out->scene().time.now, &effects);
@@ -72,7 +72,7 @@ void RingControl::Propose(std::optional<StateVersion> expected, std::optional<In
 }
 
 void RingControl::Recover(ClusterState recovered, Done done, Outbox* out) {
-  if (refused()) return done({.status = Unavailable("{}", guard_.refusal()), .state = {}}, out);
+  RuleForOldCopies(&recovered, out->scene().time);
   const ProposalId id(next_proposal_++);
   proposals_.emplace(id, std::move(done));
   RegisterEffects effects;
@@ -82,6 +82,7 @@ void RingControl::Recover(ClusterState recovered, Done done, Outbox* out) {
 
 void RingControl::HandleMessage(const NodeId& from, RegisterMessage message, Outbox* out) {
   if (refused() && !BringsState(message)) return;
+  if (refused()) answers_[from] = out->scene().time.now;
   heard_state_ = heard_state_ || BringsState(message);
   RegisterEffects effects;
   register_.Handle(out->scene().time.now, from, std::move(message), &effects);
@@ -275,17 +276,6 @@ void RingControl::Do(const StateSeen& effect, Outbox* out) {
 
 void RingControl::Do(const WasPaused& /*effect*/, Outbox* /*out*/) {
   paused_ = true;
-}
-
-void RingControl::Do(const IdentityConflict& effect, Outbox* out) {
-  if (effect.node == self_) return HearOfOther(effect.seen, out);
-  Duplicate& duplicate = duplicates_[effect.node];
-  duplicate.seen = out->scene().time.now;
-  const Member* const member = committed()->FindMember(effect.node);
-  out->Do(Alarm{.text = fmt::format(
-                    "two processes run as node {}: {}", effect.node.value(),
-                    AdviceOnCopies(member == nullptr ? "" : member->address, duplicate.address))});
-  AskForRuling(effect.node, effect.known, out);
 }
 
 }  // namespace carillon

@@ -56,6 +56,7 @@ class RingControl {
   struct Duplicate {
     std::optional<Instant> seen;  // last; nullopt: the node has only changed its address
     std::string address;          // of the refused process; empty: not known
+    bool was_alone = false;       // the node's own process did not run at that time
   };
   // As whom of the others two were seen to run.
   const std::map<NodeId, Duplicate>& duplicates() const { return duplicates_; }
@@ -69,6 +70,7 @@ class RingControl {
   // After `deadline` what nobody has accepted is dropped (RingRegister::Propose).
   void Propose(std::optional<StateVersion> expected, std::optional<Instant> deadline,
                StateMaker maker, Done done, Outbox* out);
+  // Rules for the survivors that run on an old copy of their directory, this process included.
   void Recover(ClusterState recovered, Done done, Outbox* out);
 
   // From another node; it is acknowledged, answers are messages of their own.
@@ -77,6 +79,11 @@ class RingControl {
   void HandleGossip(const GossipMessage& message, Outbox* out, const std::string& address = {});
   // Others believe in another life of this node; {0, 0}: not known which.
   void HearOfOther(const BootId& other, Outbox* out);
+  // `sender` asks for a newer state, which is all that a refused process does. If an admin has
+  // readmitted its node, the cluster is asked to rule for that process.
+  void HearOfPoll(const PeerSender& sender, Outbox* out);
+  // As IdentityGuard::HandleCaughtUp, durably.
+  void HandleCaughtUp(Outbox* out);
   void Handle(const SavedDone& done, Outbox* out);
   // A reply to a message to the register, or to a probe.
   void Handle(const PeerReplied& replied, Outbox* out);
@@ -103,6 +110,10 @@ class RingControl {
     bool data_path = false;
     Instant began;
   };
+  struct Poll {  // by a process of a node that gossip does not know to be up
+    BootId life;
+    Instant at;
+  };
 
   void Carry(RegisterEffects effects, Outbox* out);
   void Carry(SwimEffects effects, Outbox* out);
@@ -121,7 +132,13 @@ class RingControl {
   void Do(const IdentityConflict& effect, Outbox* out);
   void AdoptMembers(const NodeTime& time);
   void AdoptRuling(Outbox* out);
-  void AskForRuling(const NodeId& node, const BootId& life, Outbox* out);
+  void AskForRuling(const NodeId& node, const BootId& life, Outbox* out,
+                    bool only_if_readmitted = false);
+  BootId LifeAfterAllKnown(const Member& member, const BootId& life) const;
+  std::map<NodeId, BootId> OldCopies(Instant now) const;
+  std::string RemedyFor(const NodeId& node, Instant now) const;
+  void RuleForOldCopies(ClusterState* recovered, const NodeTime& time) const;
+  void ReportRefusal(Outbox* out);
   void SaveWhatIsDue(Outbox* out);
   void WaitForRuling(Outbox* out);
 
@@ -138,6 +155,8 @@ class RingControl {
   Dispute saved_dispute_;
   Dispute saving_as_;
   std::map<NodeId, Duplicate> duplicates_;
+  std::map<NodeId, Poll> polls_;
+  std::map<NodeId, Instant> answers_;  // to the polls of this process: their senders serve
   bool asking_for_ruling_ = false;
   std::optional<Instant> wait_until_;  // refused: when to look for a ruling, and try saves, again
   std::uint64_t next_proposal_ = 1;

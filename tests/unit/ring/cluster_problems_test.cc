@@ -244,6 +244,30 @@ TEST(ClusterProblemsTest, NamesTheOtherReasonsForRefusals) {
        3,
        [](Situation& s) { s.view.health[1].duplicate = std::chrono::seconds(12); },
        {"warning duplicate of n20"}},
+      {"an old copy at the node's address",
+       3,
+       [](Situation& s) {
+         s.view.health[1].duplicate = std::chrono::seconds(1);
+         s.view.health[1].duplicate_address = s.state.members[1].address;
+       },
+       {"warning duplicate of n20"}},
+      {"an old copy that reports its refusal",
+       3,
+       [](Situation& s) {
+         s.view.health[1].duplicate = std::chrono::seconds(1);
+         s.Report({{.kind = KnownKind("refused"),
+                    .node = "n20",
+                    .text = "n20 reports: it is an old copy",
+                    .next = "carillon ring members"}});
+       },
+       {"critical refused of n20"}},
+      {"an old copy of a dead node",
+       3,
+       [](Situation& s) {
+         s.view.health[1].duplicate = std::chrono::seconds(1);
+         s.Kill(1);
+       },
+       {"warning away of n20", "warning replicas_down"}},
       {"two states",
        3,
        [](Situation& s) { s.view.frozen = "two states of version 4"; },

@@ -158,9 +158,10 @@ struct ReadmitOptions {
 void AddReadmit(Command* ring, Session* session) {
   auto options = std::make_shared<ReadmitOptions>();
   Command verb = ring->AddVerb(
-      {"readmit", "", "Let a dead node return with empty data directories",
+      {"readmit", "", "Let a dead node return with empty or old data directories",
        "The next node that joins under this name gets the node's partitions, and copies them\n"
-       "from the other replicas. No plan is needed.\n\n"
+       "from the other replicas. No plan is needed. A node that was reverted to a snapshot\n"
+       "keeps its data directories, and copies only what it lacks.\n\n"
        "  carillon ring readmit node2\n"
        "  carillond --data DIR --name node2 --join node1:7480"});
   verb.Positional("NODE", &options->node, "a dead node, by name or node id", Names::kMembers);
@@ -170,7 +171,8 @@ void AddReadmit(Command* ring, Session* session) {
     return Make(
         session,
         [&](ClusterAdmin* admin) { return admin->Readmit(options->node, options->accept_loss); },
-        fmt::format("{} may join; next: start it with empty data directories and --join",
+        fmt::format("{} may join; next: start it with empty data directories and --join; a node "
+                    "that was reverted to a snapshot keeps its directories instead",
                     options->node));
   });
 }

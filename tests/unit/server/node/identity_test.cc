@@ -105,7 +105,7 @@ TEST_F(IdentityTest, ServesAgainWhenTheRingRulesForALifeOfItsDirectory) {
   EXPECT_FALSE(Take<SendGossip>().empty());
 }
 
-TEST_F(IdentityTest, IsRefusedForGoodWhenTheRingRulesForAnother) {
+TEST_F(IdentityTest, IsRefusedWhenTheRingRulesForAnother) {
   Start({.state = Ruled(1, kOther), .lives = {54, 55}});
   EXPECT_THAT(std::string(Message(Ask())), HasSubstr("old copy"));
 }
@@ -180,6 +180,108 @@ TEST_F(IdentityTest, LearnsFromARefusedRequestThatItIsACopy) {
                              .copied_sender = true,
                              .version = node_->state().version}});
   EXPECT_EQ(Ask().code(), StatusCode::kUnavailable);
+}
+
+class OldCopyTest : public IdentityTest {
+ protected:
+  static constexpr BootId kOld{.counter = 3, .id = 34};
+
+  // n2 has stopped, and the ring has ruled for its last life.
+  void StartWithoutSecond(const std::string& its_address) {
+    ClusterState state = State();
+    state.level = kNewestLevel;
+    state.members[1].life = {.counter = 3, .id = 33};
+    state.members[1].address = its_address;
+    Start({.state = Share(std::move(state)), .lives = {54, 55}});
+    GossipMessage farewell = From(2, {.counter = 3, .id = 33});
+    farewell.rumors.push_back(
+        {.node = NodeOf(2), .liveness = Liveness::kLeft, .boot = farewell.boot, .from = {}});
+    Step(GossipReceived{.message = farewell});
+    effects_.clear();
+  }
+  // Returns whether this node then proposes a change of the ring.
+  bool PollAsSecond(const BootId& boot) {
+    Step(PeerRequest{.request = RequestId(903),
+                     .sender = SenderOf(2, boot),
+                     .message = RegisterMessage(
+                         FetchStateRequest{.header = HeaderAfter(node_->shared_state())})});
+    (void)EndSaves();
+    return std::ranges::any_of(TakeAsked<RegisterMessage>(), [](const AskPeer& one) {
+      return std::holds_alternative<PrepareRequest>(std::get<RegisterMessage>(one.message));
+    });
+  }
+  // The partitions for which this node does not vouch when another node lists them.
+  std::size_t PartitionsInDoubt() {
+    Step(PeerRequest{.request = RequestId(++asked_),
+                     .sender = SenderOf(2),
+                     .message = ReplicaScan{.bucket = "events",
+                                            .partitions = {PartitionId(0)},
+                                            .range = {Epoch(kNow - 10), Epoch(kNow)}}});
+    (void)Take<AnswerPeer>();
+    for (const ScanSeconds& scan : Take<ScanSeconds>()) {
+      Step(ScanDone{.operation = scan.operation, .lost = {.bucket = "events"}});
+    }
+    return std::get<ScanReply>(Take<AnswerPeer>().at(0).reply.value).gaps.lost.size();
+  }
+  // Ends the pulls of an empty store. Those from `failing` fail.
+  void EndPulls(const std::optional<NodeId>& failing) {
+    for (int round = 0; round < 50; ++round) {
+      for (const ListDigests& own : Take<ListDigests>()) {
+        Step(DigestsDone{.operation = own.operation});
+      }
+      for (const AskPeer& asked : TakeAsked<SyncDigests>()) {
+        asked.to == failing ? Step(PeerReplied{.operation = asked.operation,
+                                               .reply = {.status = Unavailable("busy"),
+                                                         .version = node_->state().version}})
+                            : Reply(asked, DigestsReply{});
+      }
+      Pass(std::chrono::milliseconds(30));
+    }
+  }
+};
+
+TEST_F(OldCopyTest, IsShownWhileItPollsButNotChosenWithoutAnAdmin) {
+  StartWithoutSecond("h:2");
+  EXPECT_FALSE(PollAsSecond({.counter = 3, .id = 33}));
+  EXPECT_FALSE(ViewOf(*node_, time_.now, 0).health[1].duplicate);
+  EXPECT_FALSE(PollAsSecond(kOld));
+  EXPECT_TRUE(ViewOf(*node_, time_.now, 0).health[1].duplicate);
+}
+
+TEST_F(OldCopyTest, IsChosenOnceItsNodeIsReadmitted) {
+  StartWithoutSecond("");
+  EXPECT_TRUE(PollAsSecond(kOld));
+}
+
+TEST_F(OldCopyTest, CountsAsUpAfterARulingForIt) {
+  StartWithoutSecond("h:2");
+  ASSERT_TRUE(node_->ring().reachability().IsDead(NodeOf(2)));
+  HearState(Share(*WithLife(node_->state(), NodeOf(2), {.counter = 4, .id = kOld.id})), 3);
+  EXPECT_TRUE(node_->ring().reachability().IsUp(NodeOf(2)));
+}
+
+TEST_F(OldCopyTest, RemembersThatItMustCatchUpWhenItIsChosen) {
+  const SharedState refusing = Ruled(1, kOther);
+  Start({.state = refusing, .lives = {54, 55}});
+  EXPECT_EQ(EndSaves(), (Dispute{.other = kOther, .open = true}));
+  const BootId chosen{.counter = 6, .id = kBoot.id};
+  HearState(Share(*WithLife(*refusing, NodeOf(1), chosen)));
+  EXPECT_EQ(node_->ring().guard().outdated_by(), chosen);
+  EXPECT_TRUE(Ask().ok());
+}
+
+TEST_F(OldCopyTest, VouchesForNoListUntilItHasPulledFromAllOtherReplicas) {
+  Start({.state = Ruled(1, {.counter = 4, .id = 54}),
+         .lives = {54, 55},
+         .dispute = {.other = kOther, .open = false}});
+  EXPECT_EQ(PartitionsInDoubt(), 8u);
+  EndPulls(/*failing=*/NodeOf(3));
+  EXPECT_EQ(PartitionsInDoubt(), 8u);
+  EXPECT_EQ(EndSaves(), std::nullopt);
+  Step(RepairInput{.request = RequestId(7)});
+  for (int i = 0; i < 2; ++i) EndPulls(std::nullopt);
+  EXPECT_EQ(PartitionsInDoubt(), 0u);
+  EXPECT_EQ(EndSaves(), Dispute{});
 }
 
 TEST(IdentityGuardTest, ARulingSettlesADisputeAndTheNextStartIsStillRuledOut) {
