@@ -22,7 +22,7 @@ enum class LossCause : std::uint8_t {
 };
 
 // A *loss*: seconds in which a bucket may lack acknowledged events. A *lost chunk* is listed in its
-// manifest, and provably on no node. Design: docs/design/0031-losses.md.
+// manifest, and provably on no node. Design: docs/design/0032-losses.md.
 struct BucketLoss {
   EpochRange seconds = {.first = Epoch(), .limit = Epoch(kMaxEpoch)};
   LossCause cause = LossCause::kLostChunk;
