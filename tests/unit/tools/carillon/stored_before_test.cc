@@ -158,6 +158,7 @@ TEST_F(StoredBeforeTest, ASuccessorIsCommittedAgainWithItsPredecessorsRemovalAnd
   ChunkKey unrelated = key;
   unrelated.type = "API";
   key.number = NextChunkNumber(key.number);
+  lines_[key.number] = lines_[predecessor.number];
   removed_ = {unrelated, predecessor, RestoreMarkOf(key)};
   EXPECT_THAT(Load({{1, "a"}, {1, "b"}}), IsEmpty());
   EXPECT_THAT(confirmed_removals_, ElementsAre(predecessor.number, removed_.back().number));
