@@ -32,9 +32,9 @@ class FullDiskMeasured(full_disk_test.FullDiskCase):
             return (node.metric("carillon_merged_bytes_total"),
                     node.metric("carillon_log_appended_bytes_total") - stored)
 
-        # About as many blobs stay in the long run.
+        # The blobs that stay in the long run: the next type to go has the most.
         self.load(node, BLOBS_PER_SECOND * DELETE_EVERY_SECONDS * TYPES // 2,
-                  lambda _: f"t{self.random.randrange(TYPES)}")
+                  lambda _: f"t{int(self.random.triangular(0, TYPES, 0))}")
         self.leave_free(node, full_disk_test.DISK_BYTES * 7 // 100)
         before = totals()
         answers, free = [], []
