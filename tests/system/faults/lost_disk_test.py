@@ -52,7 +52,8 @@ class LostDiskTest(cluster.ClusterTest):
         return int(done.stdout.splitlines()[-1]), done.stderr
 
     def losses(self):
-        return json.loads(self.node.node.output("--format", "json", "bucket", "show", "one")).get("losses", [])
+        shown = self.node.node.output("--format", "json", "bucket", "show", "one")
+        return json.loads(shown).get("losses", [])
 
     def await_loss(self, cause):
         self.wait_until(lambda: any("to" in one for one in self.losses()), "the loss has an end")
@@ -152,9 +153,11 @@ class LostDiskTest(cluster.ClusterTest):
         self.wait_until(lambda: after.numbers() == set(ALL), "the hook has what returned")
         self.consume("current", ALL)
         self.assertEqual(len(before.events), len(ALL), "a loss is no change of its seconds")
-        self.assertIn(b"every chunk", self.assert_done(self.cli("bucket", "close-loss", "one")).stdout)
+        closed = self.assert_done(self.cli("bucket", "close-loss", "one"))
+        self.assertIn(b"every chunk", closed.stdout)
         self.assertEqual(self.sql("sum(n)"), (sum(ALL), b""))
-        self.wait_until(lambda: b"all is well" in self.node.cli("ring", "status").stdout, "all is well")
+        self.wait_until(lambda: b"all is well" in self.node.cli("ring", "status").stdout,
+                        "all is well")
 
     def consume_in_python(self, wanted):
         got = self.got["python"]
