@@ -1,10 +1,11 @@
 """Prints what a hook costs on five nodes in namespaces, at 200 chunks a second.
 
-Each node has a program in its own namespace, which sleeps 0.8 s for each chunk. The traffic is that
-of the interfaces between the nodes, less that of the same writes without a hook. A hook on one node
-cannot keep up with such a program, so its programs do not sleep.
+Each node has a program in its own namespace, which sleeps 0.8 s for each chunk.
 
-CARILLON_HOOK_SECONDS: how long the hook on all nodes runs; by default 120.
+* TrafficCase delivers stored seconds, so that the interfaces between the nodes carry no writes. A
+  hook on one node would need 160 s for each second, so its programs do not sleep.
+* LagCase delivers seconds as they are written, for CARILLON_HOOK_SECONDS, by default 120. Its
+  figures need an idle machine.
 """
 
 import base64
@@ -22,9 +23,11 @@ from harness import cluster, namespaces, network, support
 NODES = 5
 CHUNKS_PER_SECOND = 200
 CHUNK_BYTES = 50_000
+CONNECTIONS = 20  # of the logger, for each second
 SLEEP_PER_CHUNK = 0.8
 SECONDS = int(os.environ.get("CARILLON_HOOK_SECONDS", 120))
-SHORT_SECONDS = min(SECONDS, 15)  # without a hook, and of the hook on one node
+STORED_SECONDS = 10
+ALL_NODES = ("--all-nodes", "--parallel", 64)
 MAX_TRAFFIC = 0.05
 MAX_IMBALANCE = 1.5
 PORT = 9000
@@ -73,49 +76,52 @@ class ArithmeticCase(network.NetworkTest):
         received = sum(counters(space.name)["rx"]["bytes"] for space in self.namespaces.values())
         return received - counters(f"{self.network.name}test")["tx"]["bytes"]
 
-    def write_second(self, client, second):
+    def put_chunks(self, second, connection):
+        """Stores that connection's part of a second, and returns its lines of the commit."""
         chunks = []
-        for number in range(CHUNKS_PER_SECOND):
-            key = f"{second}:1:c:WEB::chunk{number + 1 << 32}"
-            answer = client.put_chunk(key, self.value, "shop")
-            self.assertEqual(answer.status, 201, answer)
-            stored = answer.json()
-            chunks.append({"key": key, "events": 1, "raw_bytes": len(self.event),
-                           "value_bytes": len(self.value), "value_crc32c": stored["value_crc32c"]})
-        answer = client.request("POST", f"/v1/seconds/{second}-1", json.dumps({"chunks": chunks}),
-                                bucket="shop")
+        with self.members[connection % NODES].client() as client:
+            for number in range(connection, CHUNKS_PER_SECOND, CONNECTIONS):
+                key = f"{second}:1:c:WEB::chunk{number + 1 << 32}"
+                answer = client.put_chunk(key, self.value, "shop")
+                self.assertEqual(answer.status, 201, answer)
+                chunks.append({"key": key, "events": 1, "raw_bytes": len(self.event),
+                               "value_bytes": len(self.value),
+                               "value_crc32c": answer.json()["value_crc32c"]})
+        return chunks
+
+    def write_second(self, second):
+        """Sends a second while it lasts. Returns how long after its end it was committed."""
+        time.sleep(max(0, second - time.time()))
+        with concurrent.futures.ThreadPoolExecutor(CONNECTIONS) as pool:
+            parts = pool.map(self.put_chunks, [second] * CONNECTIONS, range(CONNECTIONS))
+            body = json.dumps({"chunks": [chunk for part in parts for chunk in part]})
+        with self.members[second % NODES].client() as client:
+            answer = client.request("POST", f"/v1/seconds/{second}-1", body, bucket="shop")
         self.assertEqual(answer.status, 201, answer)
+        return max(0, time.time() - second - 1)
 
-    def write(self, first, seconds):
-        """Sends each second while it lasts. The nodes take turns."""
-        def write_through(index):
-            with self.members[index].client() as client:
-                for second in range(first + index, first + seconds, NODES):
-                    time.sleep(max(0, second - time.time()))
-                    self.write_second(client, second)
-                    self.write_lag = max(self.write_lag, time.time() - second - 1)
+    def write(self, seconds):
+        """Returns the longest lag of a commit."""
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            return max(pool.map(self.write_second, seconds))
 
-        self.write_lag = 0
-        with concurrent.futures.ThreadPoolExecutor(NODES) as pool:
-            list(pool.map(write_through, range(NODES)))
+    def create_hook(self, name, seconds, sleep, *flags):
+        for program in self.programs:
+            program.sleep, program.calls = sleep, []
+        self.output("--bucket", "shop", "hook", "create", name, f"http://127.0.0.1:{PORT}/",
+                    "--events", "--store", f"sums:{name}", "--since", seconds[0], *flags)
 
-    def run_phase(self, name, seconds, *flags):
-        """Returns the bytes between the nodes for each byte of a chunk. No name: no hook."""
-        first = int(time.time()) + 3
-        if name:
-            self.output("--bucket", "shop", "hook", "create", name, f"http://127.0.0.1:{PORT}/",
-                        "--events", "--store", f"sums:{name}", "--since", first, *flags)
-        before = self.bytes_between_nodes()
-        self.write(first, seconds)
-        if name:
-            self.wait_until(lambda: self.stored_chunks(name) ==
-                            dict.fromkeys(range(first, first + seconds), CHUNKS_PER_SECOND),
-                            "every chunk is counted once")
-            self.output("hook", "remove", name)
-        else:
-            time.sleep(3)  # as long as a hook needs for the last second
-        moved = self.bytes_between_nodes() - before
-        return moved / (seconds * CHUNKS_PER_SECOND * len(self.value))
+    def await_results(self, name, seconds):
+        """Returns the chunks that each program has had."""
+        def chunks():
+            return [sum(program.calls) for program in self.programs]
+
+        self.wait_until(lambda: sum(chunks()) >= len(seconds) * CHUNKS_PER_SECOND,
+                        "the programs have had all chunks", 300)
+        self.wait_until(
+            lambda: self.stored_chunks(name) == dict.fromkeys(seconds, CHUNKS_PER_SECOND),
+            "every chunk is counted once")
+        return chunks()
 
     def stored_chunks(self, name):
         time.sleep(1)
@@ -126,7 +132,8 @@ class ArithmeticCase(network.NetworkTest):
     def watch_results(self, lags):
         """Notes how long after its end each second's result can be read."""
         tail = subprocess.Popen([support.CLI, "--endpoint", self.members[0].grpc, "--bucket",
-                                 "sums", "tail"], stdout=subprocess.PIPE)
+                                 "sums", "tail"], stdout=subprocess.PIPE,
+                                preexec_fn=support.die_with_parent)
         self.addCleanup(tail.stdout.close)
         self.addCleanup(tail.wait)
         self.addCleanup(tail.kill)
@@ -138,7 +145,7 @@ class ArithmeticCase(network.NetworkTest):
 
         threading.Thread(target=note, daemon=True).start()
 
-    def measure(self, n_val):
+    def prepare(self, n_val):
         self.make_cluster(NODES)
         self.output("bucket", "create", "shop", "--n-val", n_val)
         self.output("bucket", "create", "sums")
@@ -148,31 +155,53 @@ class ArithmeticCase(network.NetworkTest):
             client.request("PUT", f"/v1/chunks/{key}", self.event, commit=1)
             self.value = client.get_chunk(key).body
         with concurrent.futures.ThreadPoolExecutor(1) as pool:  # its thread enters the namespaces
-            programs = list(pool.map(Program, self.namespaces.values()))
-        for program in programs:
+            self.programs = list(pool.map(Program, self.namespaces.values()))
+        for program in self.programs:
             self.addCleanup(program.server_close)
             self.addCleanup(program.shutdown)
-        lags = {}
+
+
+class TrafficCase(ArithmeticCase):
+    def measure(self, n_val):
+        self.prepare(n_val)
+        seconds = range(int(time.time()) - STORED_SECONDS, int(time.time()))[:STORED_SECONDS]
+        for second in seconds:
+            self.write_second(second)
+        self.await_well()
+        for name, sleep, flags in (("one", 0, ()), ("all", SLEEP_PER_CHUNK, ALL_NODES)):
+            before = self.bytes_between_nodes()
+            self.create_hook(name, seconds, sleep, *flags)
+            chunks = self.await_results(name, seconds)
+            moved = self.bytes_between_nodes() - before
+            self.output("hook", "remove", name)
+            traffic = moved / (len(seconds) * CHUNKS_PER_SECOND * len(self.value))
+            imbalance = max(chunks) * NODES / sum(chunks)
+            self.say(f"n_val {n_val}, hook on {name}: {traffic:.1%} of the chunks' bytes between "
+                     f"nodes; the busiest node has {imbalance:.2f} x the mean")
+        self.assertLess(traffic, MAX_TRAFFIC)
+        self.assertLessEqual(imbalance, MAX_IMBALANCE)
+
+    def test_one_replica(self):
+        self.measure(1)
+
+    def test_three_replicas(self):
+        self.measure(3)
+
+
+class LagCase(ArithmeticCase):
+    def measure(self, n_val):
+        self.prepare(n_val)
+        lags, first = {}, int(time.time()) + 3
+        seconds = range(first, first + SECONDS)
         self.watch_results(lags)
-        writes = self.run_phase(None, SHORT_SECONDS)
-        figures = {}
-        for name, sleep, seconds, flags in (
-                ("one", 0, SHORT_SECONDS, []),
-                ("all", SLEEP_PER_CHUNK, SECONDS, ["--all-nodes", "--parallel", 64])):
-            lags.clear()
-            for program in programs:
-                program.sleep, program.calls = sleep, []
-            added = self.run_phase(name, seconds, *flags) - writes
-            chunks = [sum(program.calls) for program in programs]
-            figures[name] = added, max(chunks) * NODES / sum(chunks)
-            ordered = sorted(lags.values())
-            self.say(f"n_val {n_val}, hook on {name}, {seconds} s: adds {added:.1%} of the chunks' "
-                     f"bytes to {writes:.1%}; busiest node {figures[name][1]:.2f} x the mean; "
-                     f"{sum(chunks) / seconds / CHUNKS_PER_SECOND:.2f} deliveries a chunk; results "
-                     f"after {ordered[len(ordered) // 2]:.1f} s, at most {ordered[-1]:.1f} s; "
-                     f"commits after at most {self.write_lag:.1f} s")
-        self.assertLess(figures["all"][0], MAX_TRAFFIC)
-        self.assertLessEqual(figures["all"][1], MAX_IMBALANCE)
+        self.create_hook("all", seconds, SLEEP_PER_CHUNK, *ALL_NODES)
+        write_lag = self.write(seconds)
+        self.await_results("all", seconds)
+        self.wait_until(lambda: len(lags) == SECONDS, "the tail has all results")
+        ordered = sorted(lags.values())
+        self.say(f"n_val {n_val}, {SECONDS} s: a result is read {ordered[SECONDS // 2]:.1f} s "
+                 f"after its second, at most {ordered[-1]:.1f} s; a commit ends after at most "
+                 f"{write_lag:.1f} s")
 
     def test_one_replica(self):
         self.measure(1)
