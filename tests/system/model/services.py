@@ -3,7 +3,7 @@
 import os
 
 from harness import hook_program, ports, process
-from model import copies, reads
+from model import copies, reads, sum_hook
 from model.nodes import Cluster
 from model.world import accepted
 
@@ -133,3 +133,5 @@ def start(world):
     world.cleanup.callback(lambda: [service.kill() for service in world.services.values()])
     for one in ALWAYS + [one for one in OPTIONAL if one.__name__ in world.plan["followers"]]:
         one(world, world.events)
+    if "hook" in world.plan["followers"]:
+        sum_hook.start(world, world.events)
