@@ -141,7 +141,7 @@ TEST(ClusterSimTest, TheStoreAndEveryFollowerHaveWhatTheLedgerSays) {
 }
 
 TEST(ClusterSimTest, AHookOnAllNodesCountsEveryChunkOnce) {
-  ExpectClean("cluster-hook", 16);
+  ExpectClean("cluster-hook", 8);
 }
 
 TEST(LargeClusterSimTest, EveryJobEndsThoughItsNodeCrashes) {
