@@ -10,18 +10,15 @@
 #include "base/text/units.h"
 #include "client/admin/cluster_admin.h"
 #include "client/read/client_bucket_store.h"
+#include "feed/services/cluster/remaining_loss.h"
 #include "tools/carillon/verbs/bucket_verbs.h"
 
 namespace carillon {
 namespace {
 
 // What the open losses of a bucket still lack, as far as manifests tell.
-struct StillLost {
+struct StillLost : LostTally {
   Epoch before;  // the end of the last loss
-  std::uint64_t chunks = 0;
-  std::uint64_t events = 0;
-  Epoch first = Epoch(kMaxEpoch);
-  Epoch last;
 };
 
 // Cost: a list of all seconds in the losses, with a lookup for each chunk.
@@ -38,12 +35,7 @@ StatusOr<StillLost> FindStillLost(Client* client, const NamedBucket& bucket) {
     lost.before = std::max(lost.before, loss.seconds.limit);
   }
   const auto count = [&](const SecondsAnswer& page) {
-    for (const ChunkInfo& chunk : page.lost) {
-      ++lost.chunks;
-      lost.events += chunk.events;
-      lost.first = std::min(lost.first, chunk.key.epoch);
-      lost.last = std::max(lost.last, chunk.key.epoch);
-    }
+    for (const ChunkInfo& chunk : page.lost) lost.Add(chunk);
     return OkStatus();
   };
   ClientBucketStore store(client);
@@ -55,9 +47,9 @@ StatusOr<StillLost> FindStillLost(Client* client, const NamedBucket& bucket) {
 
 std::string DescribeStillLost(const std::string& bucket, const StillLost& lost) {
   if (lost.chunks == 0) return fmt::format("bucket {} has every chunk that it lists", bucket);
-  return fmt::format("bucket {} still lacks {} in {}, between {} and {}", bucket,
+  return fmt::format("bucket {} still lacks {} in {}, from {} to {}", bucket,
                      Counted(lost.events, "event"), Counted(lost.chunks, "chunk"),
-                     FormatTime(lost.first), FormatTime(lost.last));
+                     FormatTime(lost.seconds.first), FormatTime(lost.seconds.limit));
 }
 
 Status CloseLossOf(Session* session, const std::string& name, bool yes) {
@@ -73,7 +65,7 @@ Status CloseLossOf(Session* session, const std::string& name, bool yes) {
     }
     if (!Confirm(text + ". Give them up?")) return Cancelled("nothing was changed");
   }
-  const Status closed = admin->CloseLosses(name, lost.before, lost.first).status();
+  const Status closed = admin->CloseLosses(name, lost.before, lost.seconds.first).status();
   if (closed.code() != StatusCode::kAlreadyExists) RETURN_IF_ERROR(closed);
   if (session->json()) {
     JsonWriter json;
