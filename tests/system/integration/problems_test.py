@@ -147,7 +147,12 @@ class OneNodeTest(Problems, support.NodeTest):
         self.stop(node)
         self.assertIn(b"is missing", support.run_cli(*problem["next"].split()[1:]).stdout)
         self.assert_done(support.run_cli("segment", "accept-loss", self.directory, "--yes"))
-        self.await_all_well(self.start())
+        node = self.start()
+        problem = self.await_problems(node, "loss")["loss"]
+        self.assertIn("events", problem["buckets"])
+        close = problem["next"].rpartition("`carillon ")[2].rstrip("`").split()
+        self.wait_until(lambda: node.cli(*close, "--yes").returncode == 0, "the loss is closed")
+        self.await_all_well(node)
 
     def test_a_directory_that_is_emptied_under_its_node_takes_no_more_writes(self):
         node = self.start()
