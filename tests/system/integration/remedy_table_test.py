@@ -1,0 +1,108 @@
+"""Each kind of problem has a test that follows its remedy, or a reason why it has none.
+
+Such a test causes the problem, does what the message or MONITORING says, and sees the problem end.
+"""
+
+import ast
+import pathlib
+import unittest
+
+from harness import problem_kinds, support
+
+# By the file in tests/system, and then by the kind.
+FOLLOWED = {
+    "faults/bad_batch_test": {
+        "follower_fails": "test_the_group_continues_and_is_a_problem_until_the_batch_is_set_aside"},
+    "faults/early_removal_test": {
+        "removed_early": "test_ring_repair_copies_events_back_when_the_node_has_room_again"},
+    "faults/full_disk_test": {"disk_full": "test_deleting_what_the_problem_names_frees_it"},
+    "faults/hung_disk_test": {
+        "degraded": "test_a_withdrawn_node_serves_the_only_copies",
+        "disk_hangs": "test_other_replicas_do_the_work_until_the_disk_returns"},
+    "faults/installation_test": {
+        "gossip_blocked": "test_a_cluster_forms_and_heals_without_udp_and_names_the_port"},
+    "faults/lost_disk_test": {
+        "loss": "test_readers_are_told_followers_go_on_and_a_refill_reaches_each_once"},
+    "faults/outcomes_test": {
+        "collector": "test_a_collector_that_cannot_store_is_not_ready",
+        "connections_refused":
+            "test_refused_connections_and_unknown_causes_are_reported_until_they_end",
+        "writes_fail": "test_failing_blobs_name_their_bucket"},
+    "faults/snapshot_test": {"refused": "test_it_keeps_its_events_and_copies_the_later_ones"},
+    "faults/stuck_collector_test": {
+        "agent_stuck": "test_an_agent_with_a_full_disk_behind_a_collector",
+        "backlog": "test_a_path_that_loses_large_packets"},
+    "integration/agent_test": {
+        "user_agent_rules": "test_rules_that_are_not_there_are_reported_and_tried_again"},
+    "integration/backup_test": {
+        "copy_failing": "test_the_cluster_reports_a_service_that_has_stopped"},
+    "integration/certificates_test": {
+        "certificate_expires": "test_an_expiry_is_announced_until_the_certificate_is_renewed",
+        "certificate_not_reloaded":
+            "test_all_protocols_keep_the_old_pair_until_the_new_one_is_whole"},
+    "integration/formation_test": {
+        "forming": "test_a_cluster_refuses_writes_until_it_has_its_copies"},
+    "integration/problems_test": {
+        "bucket_closed": "test_a_closed_bucket_is_named_with_the_command_that_ends_it",
+        "clock": "test_a_clock_that_is_wrong_by_seconds_is_named",
+        "damaged": "test_damage_without_a_good_copy_is_named_until_the_chunk_is_put_again",
+        "data_lost": "test_a_lost_segment_is_named_until_the_loss_is_accepted",
+        "disk_failed": "test_a_node_without_its_directory_of_segments_takes_no_more_writes",
+        "over_quota": "test_a_quota_is_named_until_it_is_lifted"},
+    "integration/repairs_test": {
+        "alone": "test_an_empty_disk_returns_with_the_command_that_its_refusal_names"},
+    "integration/replicate_test": {
+        "copy_deletions":
+            "test_a_deletion_that_the_sources_ttl_hides_is_a_problem_until_it_is_repeated",
+        "copy_silent": "test_conflicts_and_a_stopped_service_are_problems"},
+    "integration/same_verdict_test": {
+        "handshakes_fail": "test_a_client_that_refuses_the_certificate_is_named",
+        "restarting": "test_a_node_that_keeps_restarting_is_named"},
+    "integration/silence_test": {
+        "collector_silent": "test_a_dead_collector_is_named_until_it_is_forgotten",
+        "source_unreadable": "test_a_source_that_cannot_be_read_is_named_with_the_reason"},
+    "integration/writers_test": {
+        "writer_behind": "test_the_first_command_names_the_one_of_fifty_loggers_that_is_behind"},
+    "integration/wrong_clocks_test": {
+        "collector_clock": "test_a_collector_stamps_judges_and_seals_by_the_clusters_time"},
+}
+
+NOT_FOLLOWED = {
+    "catching_up": "It names no action, and ends by itself.",
+    "stopping": "It names no action, and ends with the process.",
+    "columns_behind": "The remedy is more cores or nodes, and all nodes of a test share its cores.",
+    "frozen": "No system test makes two states of one version. tests/unit/ring/"
+              "force_recover_test.cc follows the remedy without processes.",
+    **dict.fromkeys((
+        "away", "certificate_expired", "certificate_unfit", "collector_refused",
+        "columns_lack_room", "copy_conflicts", "dead_letters", "disk_slow", "duplicate",
+        "follower_missed", "follower_waits", "gossip_key", "ids_unchecked", "no_majority",
+        "reads_fail", "reads_partial", "replicas_down",
+    ), "A test causes it, but does not see it end."),
+    **dict.fromkeys((
+        "address_unusable", "copy_behind", "disk_low", "export_near_ttl", "few_homes",
+        "file_unreadable", "follower_lags", "moves", "overloaded", "suspect", "unreported",
+        "watermark_stands",
+    ), "No system test looks for it."),
+}
+
+
+def tests_in(file):
+    source = pathlib.Path(support.REPOSITORY, "tests/system", f"{file}.py").read_text("utf-8")
+    return {node.name for node in ast.walk(ast.parse(source))
+            if isinstance(node, ast.FunctionDef) and node.name.startswith("test_")}
+
+
+class RemedyTableTest(unittest.TestCase):
+    def test_every_kind_is_listed_once(self):
+        followed = [kind for tests in FOLLOWED.values() for kind in tests]
+        self.assertCountEqual([*followed, *NOT_FOLLOWED],
+                              [kind.name for kind in problem_kinds.read()])
+
+    def test_every_named_test_exists(self):
+        for file, tests in FOLLOWED.items():
+            self.assertEqual(set(tests.values()) - tests_in(file), set(), file)
+
+
+if __name__ == "__main__":
+    support.main()
