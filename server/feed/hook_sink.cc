@@ -134,7 +134,11 @@ Status HookSink::NoteEnd(const std::optional<std::string>& trouble) {
   if (trouble) hour->delivered.trouble = *trouble;
   if (state_.shares) {
     state_.noted_nodes = state_.shares->DescribeNodes();
-    hour->delivered.trouble = state_.trouble.empty() ? state_.noted_nodes : state_.trouble;
+    // The error of a failed second is mostly that of one of the nodes.
+    const std::string& nodes = state_.noted_nodes;
+    const bool is_named = nodes.find(state_.trouble) != std::string::npos;
+    hour->delivered.trouble =
+        is_named ? nodes : state_.trouble + (nodes.empty() ? "" : "; ") + nodes;
   }
   hour->is_changed = true;
   state_.noted_end = end;

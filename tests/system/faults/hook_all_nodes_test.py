@@ -103,6 +103,13 @@ class AllNodesTest(AllNodesCase):
         self.await_sums("single")
         self.wait_until(lambda: self.status()["trouble"] == "", "the node has recovered")
 
+    def test_the_status_names_each_node_when_all_programs_fail(self):
+        program = self.program(answer=sum_of_share, fails=lambda query: True)
+        self.put(range(3))
+        self.create_sums(program)
+        self.wait_until(lambda: all(f"node{n}: HTTP 503" in self.status()["trouble"]
+                                    for n in (1, 2, 3)), self.status)
+
     def test_calls_overlap_up_to_the_limit_and_a_slow_node_is_named(self):
         held, release = [], threading.Event()
         self.addCleanup(release.set)
