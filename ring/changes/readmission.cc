@@ -40,9 +40,7 @@ Status CheckOtherReplicas(const ClusterState& state, const ChangePlan& plan,
                           const PlanFacts& facts) {
   const Status enough = CheckSources(state, facts, plan);
   if (enough.ok()) return enough;
-  return FailedPrecondition(
-      "data may be lost: {}; start the other nodes that are down, or give --accept-loss",
-      Message(enough));
+  return Annotate(enough, "data may be lost");
 }
 
 }  // namespace
