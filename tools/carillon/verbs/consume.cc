@@ -134,7 +134,7 @@ class Consumer {
     }
     if (options_.command.empty()) return Finish();
     stop_.SetExit(StopSignal::Exit::kWhenDone);
-    const Status status = events_.empty() ? OkStatus() : Execute();
+    const Status status = events_.empty() && skipped_.lost.empty() ? OkStatus() : Execute();
     stop_.SetExit(StopSignal::Exit::kSoon);
     has_failed_ = !status.ok();
     return status.ok() ? Finish() : status;
