@@ -2,6 +2,7 @@
 
 import json
 import os
+import subprocess
 import time
 import unittest
 
@@ -50,6 +51,10 @@ class ColumnRoomTest(support.NodeTest):
         self.assertIn(b"\nall is well\n", node.output("ring", "status"))
         with node.client() as client:
             self.assertFalse(client.request("GET", "/v1/ring").json()["degraded"])
+        subprocess.run(["mount", "-o", f"remount,size={100 * DISK_BYTES}", node.directory],
+                       check=True)
+        self.wait_until(lambda: b"no room for the column files" not in node.cli("status").stdout,
+                        "a larger disk ends the advice", 200)
 
 
 if __name__ == "__main__":

@@ -78,6 +78,10 @@ class RackTest(cluster.ClusterTest):
         members[2].kill()
         self.await_status(reader, b"lists and queries are partial: node3 may hold")
         self.assertTrue(self.count(reader)["partial"])
+        members[2].start()
+        self.wait_until(lambda: b"lists and queries are partial"
+                        not in reader.cli("ring", "status").stdout, "the problem has ended")
+        self.wait_until(lambda: not self.count(reader)["partial"], "a complete result")
 
     def test_commands_warn_of_a_partial_list(self):
         members = self.make_racks()

@@ -1,6 +1,7 @@
 """Rings that speak TLS: made so from nothing, and led there while they run."""
 
 import os
+import shutil
 
 from harness import cluster, support
 
@@ -66,8 +67,9 @@ class TlsTest(cluster.ClusterTest):
     def test_gossip_without_a_key_is_reported(self):
         self.speak_tls()
         first, second, third = (self.make_member(f"node{number}") for number in (1, 2, 3))
+        kept = os.path.join(self.root, "gossip.key")
         for member in (first, second, third):
-            os.unlink(os.path.join(self.certs, member.name, "gossip.key"))
+            os.replace(os.path.join(self.certs, member.name, "gossip.key"), kept)
         self.assert_done(first.start().cli("ring", "status"))
         second.start(join=first)
         self.wait_until(lambda: first.cli("ring", "status").stdout.count(b"same gossip.key") == 2,
@@ -75,6 +77,10 @@ class TlsTest(cluster.ClusterTest):
         self.members += [first, second, third.start(join=first)]
         self.change_ring(first)
         self.wait_until(lambda: first.cli("ring", "status").returncode == 0, "it is only advice")
+        for member in self.members:
+            shutil.copy(kept, os.path.join(self.certs, member.name, "gossip.key"))
+        self.restart_all("require")
+        self.wait_until(lambda: b"gossip" not in first.cli("ring", "status").stdout, "it has ended")
 
     def test_a_ring_that_begins_with_tls_takes_no_strangers(self):
         self.speak_tls()

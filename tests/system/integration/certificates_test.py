@@ -142,7 +142,10 @@ class CertificatesTest(support.NodeTest):
     def test_a_single_node_starts_with_a_certificate_that_serves_its_clients(self):
         self.issue_node()
         self.sign(self.live / "node", self.certs / "ca", "n1", OF_NODE)
-        self.await_status(self.start_node(), PROBLEMS, "a node needs 'node:NAME'")
+        node = self.start_node()
+        self.await_status(node, PROBLEMS, "a node needs 'node:NAME'")
+        self.issue_node()
+        self.await_status(node, 0, "")
 
     def test_an_expiry_is_announced_until_the_certificate_is_renewed(self):
         self.issue_node("--days", 20)
@@ -180,6 +183,11 @@ class CertificatesTest(support.NodeTest):
         with node.client() as client:
             self.assertEqual(client.get("/readyz").status, 503)
         self.wait_until(lambda: "node.crt expired at" in node.log(), node.log)
+        self.issue_node()
+        self.wait_until(lambda: b"node.crt" not in self.ask(node, "ring", "status").stdout,
+                        node.log)
+        with node.client() as client:
+            self.assertEqual(client.get("/readyz").status, 200)
 
     def await_failure(self, node, cause):
         def said():

@@ -59,6 +59,8 @@ class DeadLettersTest(support.NodeTest):
         running = self.start_collector()
         events = collector.await_events(self.node, 3, bucket="nowhere")
         self.assertEqual(sorted(one["n"] for one in events), [0, 1, 2])
+        self.wait_until(lambda: b"all is well" in self.node.cli("ring", "status").stdout,
+                        "the advice has ended")
         self.assertEqual(running.stop(), 0, running.log())
 
 

@@ -13,9 +13,12 @@ from harness import problem_kinds, support
 FOLLOWED = {
     "faults/bad_batch_test": {
         "follower_fails": "test_the_group_continues_and_is_a_problem_until_the_batch_is_set_aside"},
+    "faults/column_room_test": {
+        "columns_lack_room": "test_columns_at_their_limit_leave_the_cluster_well"},
     "faults/early_removal_test": {
         "removed_early": "test_ring_repair_copies_events_back_when_the_node_has_room_again"},
     "faults/full_disk_test": {"disk_full": "test_deleting_what_the_problem_names_frees_it"},
+    "faults/hang_table_test": {"disk_slow": "test_reads_crawl"},
     "faults/hung_disk_test": {
         "degraded": "test_a_withdrawn_node_serves_the_only_copies",
         "disk_hangs": "test_other_replicas_do_the_work_until_the_disk_returns"},
@@ -28,18 +31,49 @@ FOLLOWED = {
         "connections_refused":
             "test_refused_connections_and_unknown_causes_are_reported_until_they_end",
         "writes_fail": "test_failing_blobs_name_their_bucket"},
+    "faults/rack_test": {"reads_partial": "test_the_repair_of_a_rack_keeps_queries_complete"},
+    "faults/remedies_test": {
+        "address_unusable": "test_a_wildcard_address_is_replaced",
+        "away": "test_stopped_nodes_are_started",
+        "collector_refused": "test_the_missing_bucket_of_a_collector_is_created",
+        "copy_behind": "test_a_replication_that_is_behind_gets_more_bandwidth",
+        "copy_conflicts": "test_a_conflict_ends_by_the_steps_of_the_manual",
+        "disk_low": "test_a_nearly_full_disk_is_enlarged",
+        "duplicate": "test_the_named_one_of_two_processes_is_stopped",
+        "export_near_ttl": "test_an_export_near_the_ttl_is_started",
+        "few_homes": "test_the_named_commands_give_a_small_ring_its_replicas",
+        "file_unreadable": "test_an_unreadable_file_gets_its_rights_back",
+        "follower_lags": "test_a_group_that_lags_gets_a_consumer",
+        "follower_missed": "test_a_follower_that_missed_events_is_advice_for_a_day_after_its_start",
+        "follower_waits": "test_a_consumer_that_hangs_continues",
+        "frozen": "test_the_survivors_of_two_histories_are_recovered_by_force",
+        "ids_unchecked": "test_the_quota_of_the_claims_is_lifted",
+        "moves": "test_the_named_commands_give_a_small_ring_its_replicas",
+        "no_majority": "test_stopped_nodes_are_started",
+        "overloaded": "test_the_disk_that_an_overloaded_node_waits_for_is_mended",
+        "reads_fail": "test_stopped_nodes_are_started",
+        "replicas_down": "test_stopped_nodes_are_started",
+        "suspect": "test_a_node_that_does_not_respond_continues",
+        "unreported": "test_a_node_that_does_not_respond_continues",
+        "watermark_stands": "test_a_writer_that_seals_nothing_new_sends_its_last_seal"},
     "faults/snapshot_test": {"refused": "test_it_keeps_its_events_and_copies_the_later_ones"},
     "faults/stuck_collector_test": {
         "agent_stuck": "test_an_agent_with_a_full_disk_behind_a_collector",
         "backlog": "test_a_path_that_loses_large_packets"},
+    "faults/tls_test": {"gossip_key": "test_gossip_without_a_key_is_reported"},
     "integration/agent_test": {
         "user_agent_rules": "test_rules_that_are_not_there_are_reported_and_tried_again"},
     "integration/backup_test": {
         "copy_failing": "test_the_cluster_reports_a_service_that_has_stopped"},
     "integration/certificates_test": {
+        "certificate_expired": "test_a_certificate_that_expires_in_a_running_node_is_critical",
         "certificate_expires": "test_an_expiry_is_announced_until_the_certificate_is_renewed",
         "certificate_not_reloaded":
-            "test_all_protocols_keep_the_old_pair_until_the_new_one_is_whole"},
+            "test_all_protocols_keep_the_old_pair_until_the_new_one_is_whole",
+        "certificate_unfit":
+            "test_a_single_node_starts_with_a_certificate_that_serves_its_clients"},
+    "integration/dead_letters_test": {
+        "dead_letters": "test_an_operator_sees_sends_again_and_drops_them"},
     "integration/formation_test": {
         "forming": "test_a_cluster_refuses_writes_until_it_has_its_copies"},
     "integration/problems_test": {
@@ -71,19 +105,6 @@ NOT_FOLLOWED = {
     "catching_up": "It names no action, and ends by itself.",
     "stopping": "It names no action, and ends with the process.",
     "columns_behind": "The remedy is more cores or nodes, and all nodes of a test share its cores.",
-    "frozen": "No system test makes two states of one version. tests/unit/ring/"
-              "force_recover_test.cc follows the remedy without processes.",
-    **dict.fromkeys((
-        "away", "certificate_expired", "certificate_unfit", "collector_refused",
-        "columns_lack_room", "copy_conflicts", "dead_letters", "disk_slow", "duplicate",
-        "follower_missed", "follower_waits", "gossip_key", "ids_unchecked", "no_majority",
-        "reads_fail", "reads_partial", "replicas_down",
-    ), "A test causes it, but does not see it end."),
-    **dict.fromkeys((
-        "address_unusable", "copy_behind", "disk_low", "export_near_ttl", "few_homes",
-        "file_unreadable", "follower_lags", "moves", "overloaded", "suspect", "unreported",
-        "watermark_stands",
-    ), "No system test looks for it."),
 }
 
 
