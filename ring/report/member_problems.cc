@@ -11,6 +11,7 @@
 #include "base/model/problem_table.h"
 #include "base/text/controls.h"
 #include "base/text/units.h"
+#include "ring/state/bucket_ttl.h"
 
 namespace carillon {
 namespace {
@@ -109,6 +110,14 @@ std::size_t SureCopiesOf(const ClusterState& state, const std::string& name) {
 bool HasOtherReplicas(const ClusterState& state, const std::string& name) {
   const BucketProperties* bucket = state.FindBucket(name);
   return bucket != nullptr && bucket->n_val > 1 && state.placement.front().homes.size() > 1;
+}
+
+// Whether an admin has closed losses at both ends of `seconds`, and none is open between them.
+bool IsGivenUp(const ClusterState& state, const std::string& bucket, const EpochRange& seconds) {
+  const BucketEdges edges = EdgesOf({.losses = RecordedTtlPast(state, bucket).losses}, 0);
+  return seconds.first < seconds.limit && edges.LossesIn(seconds).empty() &&
+         edges.ExcusesMissingChunkAt(seconds.first) &&
+         edges.ExcusesMissingChunkAt(Epoch(seconds.limit.value() - 1));
 }
 
 }  // namespace
@@ -259,6 +268,7 @@ ClusterProblems ProblemsOfDamage(const ClusterState& state, const std::string& n
   ClusterProblems problems;
   for (const auto& [bucket, damage] : facts.buckets) {
     const bool may_heal = HasOtherReplicas(state, bucket) && !facts.has_lasted;
+    if (!may_heal && IsGivenUp(state, bucket, damage.seconds)) continue;
     const std::string found =
         fmt::format("{} has {}", node, Counted(damage.records, "damaged record"));
     problems.push_back(
@@ -266,9 +276,10 @@ ClusterProblems ProblemsOfDamage(const ClusterState& state, const std::string& n
          .severity = may_heal ? Severity::kWarning : Severity::kCritical,
          .node = node,
          .buckets = {bucket},
-         .text = found + (may_heal ? ", which it repairs from other replicas"
-                                   : " without a good copy: put the chunks again, or delete their "
-                                     "seconds"),
+         .text = found +
+                 (may_heal ? ", which it repairs from other replicas"
+                           : " without a good copy: read their seconds, which records a loss, and "
+                             "then refill or close that loss"),
          .next = may_heal ? repair
                           : fmt::format("carillon read --bucket {} --from {} --to {} > /dev/null",
                                         bucket, damage.seconds.first, damage.seconds.limit)});

@@ -211,6 +211,26 @@ class LostDiskTest(cluster.ClusterTest):
         self.put([11])
         self.consume("behind", ALL)
 
+    def test_damage_without_a_copy_ends_by_its_remedies_and_needs_no_deletion(self):
+        def problems():
+            status = self.node.cli("--format", "json", "ring", "status").stdout
+            return {one["kind"]: one for one in json.loads(status)["problems"]}
+
+        self.begin(1)
+        self.put(ALL)
+        self.node.stop()
+        self.damage(b'{"n": 11}')
+        self.node.start()
+        self.read()
+        self.wait_until(lambda: "good copy" in problems().get("damaged", {}).get("text", ""),
+                        problems)
+        self.assertNotIn("delet", problems()["damaged"]["text"])
+        self.await_loss("a listed chunk is on no node")
+        self.assert_done(self.cli("bucket", "close-loss", "one", "--yes"))
+        self.wait_until(lambda: not {"damaged", "loss"} & set(problems()), problems)
+        numbers, done = self.read()
+        self.assertEqual((numbers, done.returncode), ([n for n in ALL if n != 11], 0))
+
     def damage(self, text):
         for path in glob.glob(self.node.directory + "/segments/*.seg"):
             with open(path, "r+b") as file:
