@@ -73,6 +73,7 @@ class Bucket:
         self.earlier_ttls = []  # pairs of a ttl and the time when it was replaced
         self.events = {}  # by k
         self.copies = {}  # and followers, by kind
+        self.has_damage = False  # column files and caches may still have the damaged events
         self.has_view = False
         self.has_loss = False  # the cluster has recorded one, or may have, and it is not closed
 
@@ -151,8 +152,8 @@ class Bucket:
         is_certain = not (event.deletions or event.is_unsure or event.is_spooled or event.is_lost)
         return is_certain and self.shows(event, time)
 
-    def may_have(self, event, time, with_lost=False):
-        is_gone = event.deletions or (event.is_lost and not with_lost)
+    def may_have(self, event, time):
+        is_gone = event.deletions or (event.is_lost and not self.has_damage)
         return ((event.is_unsure or not is_gone)
                 and min(event.gone_by, event.second + self.ttl + 1) >= time - SLACK)
 
@@ -173,15 +174,13 @@ class Bucket:
                 errors["deleted" if event.deletions else gone].append(k)
         return errors
 
-    def errors_of_groups(self, rows, key_of, is_wanted, began, ended, with_lost=False):
-        """The same for rows of a key, a count, and optionally the sum of k.
-
-        `with_lost`: the rows may count lost events."""
+    def errors_of_groups(self, rows, key_of, is_wanted, began, ended):
+        """The same for rows of a key, a count, and optionally the sum of k."""
         least, most = collections.defaultdict(list), collections.defaultdict(list)
         for event in filter(is_wanted, self.events.values()):
             if self.must_have(event, ended):
                 least[key_of(event)].append(event.k)
-            if self.may_have(event, began, with_lost):
+            if self.may_have(event, began):
                 most[key_of(event)].append(event.k)
         found, errors = {row[0]: row[1:] for row in rows}, {}
         for key in found.keys() | least.keys():

@@ -1,5 +1,6 @@
 """What the drill does to disks and nodes, and the admin's steps in the manual."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -16,7 +17,11 @@ def stop(node):
 
 def chunks_in(segments, bucket):
     """Pairs of a file and a line of `carillon segment dump`."""
-    return [(path, record) for path in sorted(segments)
+    def has_name(path):
+        with contextlib.suppress(FileNotFoundError):  # it was merged
+            return bucket.name.encode() in path.read_bytes()
+
+    return [(path, record) for path in sorted(segments) if has_name(path)
             for record in map(json.loads, programs.run_cli("--format", "json", "segment", "dump",
                                                            path).stdout.splitlines())
             if record.get("type") == "chunk" and record["key"].startswith(f"{bucket.name} ")]

@@ -231,11 +231,14 @@ def damage_chunks(world):
     with followers_behind(world):
         disks.damage(world, node, buckets_of(world))
     assess(world, lost_replicas=1)
+    bucket = world.buckets["single"]
+    bucket.has_damage = True
     compare(world)
     refill(world, ["restore"])
-    if world.buckets["single"].lost_events():
+    if bucket.lost_events():
         disks.accept_loss(world, node)
     world.settle()
+    bucket.has_damage = False
 
 
 def compare(world):

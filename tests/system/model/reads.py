@@ -138,14 +138,14 @@ class Reading:
         return self._groups(rows, lambda event: event.k % 11, lambda event: event.k % 3 == f)
 
     def view(self):
-        """A view stops updating an hour once some of its events have expired. It may keep what it
-        has counted of lost events."""
+        """A view stops updating an hour once some of its events have expired or are lost."""
         self.first, self.limit = self.bucket.origin, FOREVER
         rows = self._sql("SELECT extract(epoch FROM t)::bigint, u, sum(c), sum(s) "
                          f"FROM {self.bucket.name_of('v')} "
                          f"WHERE t >= to_timestamp({self.bucket.origin}) GROUP BY 1, 2")
         now = self.world.now()
-        frozen = {one.hour for one in self.bucket.events.values() if one.stored_until < now + SLACK}
+        frozen = {one.hour for one in self.bucket.events.values()
+                  if one.stored_until < now + SLACK or one.is_lost}
 
         def is_updated(hour):
             return hour not in frozen and hour + self.bucket.ttl > now + SLACK
@@ -153,7 +153,7 @@ class Reading:
         return self.bucket.errors_of_groups(
             [((hour, user), *sums) for hour, user, *sums in rows if is_updated(hour)],
             lambda event: (event.hour, event.user),
-            lambda event: is_updated(event.hour), self.began, now, with_lost=True)
+            lambda event: is_updated(event.hour), self.began, now)
 
 
 WAYS = [way for name, way in vars(Reading).items()
