@@ -8,6 +8,8 @@ import re
 from model import files, reads
 from model.world import Refusal
 
+REPORT = f"{reads.LOSS_WARNING.pattern}|DATA_LOSS|no node stores it|is damaged"
+
 
 def recorded(world, bucket):
     """The first second and the limit of each open loss. An undated loss has no limit."""
@@ -81,8 +83,7 @@ def check_is_reported(world, copy):
             event.k not in copy.had and not (event.deletions or event.is_given_up)
             for event in copy.bucket.lost_events()):
         log = pathlib.Path(world.path(f"{copy.name}.log"))
-        if not re.search(f"{reads.LOSS_WARNING.pattern}|no node stores|are lost",
-                         log.read_text("utf-8")):
+        if not re.search(REPORT, log.read_text("utf-8")):
             raise AssertionError(f"{copy.name} has passed lost events in silence")
 
 
