@@ -226,7 +226,7 @@ def empty_disk(world):
 
 
 def damage_chunks(world):
-    """Other replicas repair the damage. With n_val 1, a refill or an admin ends it."""
+    """Other replicas repair the damage. With n_val 1, it is refilled, or its loss is closed."""
     node = prepare(world, replicas=2)
     with followers_behind(world):
         disks.damage(world, node, buckets_of(world))
@@ -236,7 +236,7 @@ def damage_chunks(world):
     compare(world)
     refill(world, ["restore"])
     if bucket.lost_events():
-        disks.accept_loss(world, node)
+        losses.close(world)
     world.settle()
     bucket.has_damage = False
 
