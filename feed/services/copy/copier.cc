@@ -160,11 +160,13 @@ Status Copier::RunPass(HourSchedule* schedule) {
   for (const auto& task : schedule->DueTasks(clock_->Now(), now)) {
     const bool is_current = task.hour == now / kHourSeconds;
     const std::uint64_t left_out = totals_.left_out;
+    const std::uint64_t lost = totals_.lost;
     ASSIGN_OR_RETURN(const bool is_whole, is_current ? CopyCurrentHour(task)
                                                      : CopyHour(task, {EpochsOfHour(task.hour)}));
     // An hour that the source hides stays due. That is no error: this clock may be the wrong one.
     const bool is_hidden = !is_whole && totals_.left_out == left_out;
     if (!is_hidden) schedule->HandleCompared(task, is_whole, clock_->Now());
+    if (totals_.lost > lost) schedule->HandlePassedLoss(task.hour);
     ++totals_.compared_hours;
   }
   return OkStatus();
@@ -173,12 +175,14 @@ Status Copier::RunPass(HourSchedule* schedule) {
 StatusOr<bool> Copier::CopyHour(const HourSchedule::Task& task,
                                 const std::vector<EpochRange>& ranges) {
   bool is_whole = true;
+  const std::uint64_t lost = totals_.lost;
   for (const EpochRange& range : ranges) {
     ASSIGN_OR_RETURN(const bool is_copied, CopyRange(range));
     is_whole = is_whole && is_copied;
   }
+  const bool has_all = is_whole && totals_.lost == lost;
   RETURN_IF_ERROR(
-      target_->FinishHour(task.hour, is_whole ? std::optional(task.source_token) : std::nullopt));
+      target_->FinishHour(task.hour, has_all ? std::optional(task.source_token) : std::nullopt));
   return is_whole;
 }
 

@@ -38,12 +38,19 @@ void HourSchedule::HandleCompared(const Task& task, bool is_whole, Instant now) 
   Hour& hour = found->second;
   hour.is_finished = is_whole && HasSameTokens(hour.seen, task);
   hour.is_incomplete = !is_whole;
+  hour.awaits_refill = false;
   hour.compared_at = now;
+}
+
+void HourSchedule::HandlePassedLoss(std::uint64_t hour) {
+  const auto found = hours_.find(hour);
+  if (found != hours_.end()) found->second.awaits_refill = true;
 }
 
 Duration HourSchedule::RestOf(const Hour& hour, std::uint64_t now_seconds) const {
   Duration rest{};
   if (hour.is_busy) rest = options_.busy_rest;
+  if (hour.is_finished) rest = std::chrono::minutes(1);  // it awaits a refill
   if (hour.is_incomplete) rest = std::max(rest, options_.retry_rest);
   if (EpochsOfHour(hour.seen.hour).limit.value() + options_.old_after_seconds < now_seconds) {
     rest = std::max(rest, options_.old_rest);
@@ -55,7 +62,7 @@ std::vector<HourSchedule::Task> HourSchedule::DueTasks(Instant now,
                                                        std::uint64_t now_seconds) const {
   std::vector<Task> due;
   for (const auto& [number, hour] : hours_) {
-    if (hour.is_finished) continue;
+    if (hour.is_finished && !hour.awaits_refill) continue;
     if (hour.compared_at && now - *hour.compared_at < RestOf(hour, now_seconds)) continue;
     due.push_back(hour.seen);
   }

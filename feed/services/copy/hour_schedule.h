@@ -46,6 +46,10 @@ class HourSchedule {
   void HandleTokens(const SideTokens& source, const SideHours& target);
   // The hour was compared, and the difference copied. `is_whole`: no chunk was left out.
   void HandleCompared(const Task& task, bool is_whole, Instant now);
+  // After HandleCompared: the target lacks a chunk of the hour that the source has lost. The hour
+  // counts as finished, but is due again every minute, because the refill of a damaged chunk
+  // changes no token.
+  void HandlePassedLoss(std::uint64_t hour);
 
   // The hours that must be compared and whose wait (Options) is over, newest first.
   std::vector<Task> DueTasks(Instant now, std::uint64_t now_seconds) const;
@@ -61,6 +65,7 @@ class HourSchedule {
     bool is_finished = false;
     bool is_busy = false;        // the last tokens differ from those before
     bool is_incomplete = false;  // its last comparison left out a chunk
+    bool awaits_refill = false;  // its last comparison passed a lost chunk
     std::optional<Instant> compared_at = {};
   };
   Duration RestOf(const Hour& hour, std::uint64_t now_seconds) const;

@@ -92,5 +92,19 @@ TEST_F(LostChunksTest, ASourcesLossRemovesNothingAndFinishesItsHour) {
   EXPECT_EQ(target_.Visible(), source_.Visible());
 }
 
+TEST_F(LostChunksTest, ARefillThatChangesNoTokenIsCopiedAMinuteLater) {
+  const ChunkKey key = source_.Add(kSecond, 77);
+  const auto damaged = source_.values.extract(key);
+  source_.recorded_losses = {BucketLoss()};
+  ASSERT_EQ(Pass(), OkStatus());
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(copier_.totals().compared_hours, 1);
+
+  source_.values[key] = damaged.mapped();
+  clock_.passed += std::chrono::minutes(1);
+  ASSERT_EQ(Pass(), OkStatus());
+  EXPECT_EQ(target_.values, source_.values);
+}
+
 }  // namespace
 }  // namespace carillon
