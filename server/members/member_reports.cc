@@ -13,6 +13,7 @@
 #include "base/text/json_writer.h"
 #include "net/frames/call.h"
 #include "ring/report/ring_json.h"
+#include "ring/report/ring_summary.h"
 #include "server/members/activity_report.h"
 #include "server/members/problem_reports.h"
 #include "server/members/writer_reports.h"

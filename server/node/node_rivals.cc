@@ -44,7 +44,7 @@ void Node::FollowOldDirectory() {
   ready_at_ = scene_.time.now;
   const std::vector<std::string> buckets = BucketsOnAtMost(1, *state_);
   if (buckets.empty()) return;
-  effects_->push_back(Alarm{
+  effects_->emplace_back(Alarm{
       .text = fmt::format("this data directory may be an old copy: buckets that acknowledge a "
                           "single replica may lack its newer events and deletions: {}",
                           fmt::join(buckets, ", "))});
@@ -77,7 +77,7 @@ Status Node::RecordRivalCommits(const SyncTarget& pull) {
   if (rivals.empty()) return OkStatus();
   const bool is_news = WithRivalCommits(*state_, rivals).ok();
   if (is_news || state_->level < kLevel9) {
-    effects_->push_back(Alarm{.text = TextOfRivalCommits(rivals)});
+    effects_->emplace_back(Alarm{.text = TextOfRivalCommits(rivals)});
   }
   if (!is_news) return OkStatus();
   Outbox out = OutboxOf(kRing);
