@@ -280,7 +280,8 @@ def of_postgres(reading, select, numbers=None, count=None):
         waiting.poll(lambda: not os.path.exists(os.path.join(folder, "data", "postmaster.pid")))
     outcome = of_command(done, numbers, count)
     # The search for the tables' columns comes first, and has its own warnings.
-    is_marked = b"WARNING:" in done.stderr.partition(b"the query begins")[2]
+    said = done.stderr.partition(b"the query begins")[2]
+    is_marked = b"WARNING:" in said or LOSS in said
     outcome.warning = "partial" if is_marked else ""
     return outcome
 

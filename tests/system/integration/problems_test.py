@@ -26,7 +26,7 @@ class Problems:
             found.clear()
             listed = json.loads(status.stdout)["problems"]
             found.update({one["kind"]: one for one in listed})
-            is_well = all("differ as much" in one["text"] or one["kind"] == "gossip_key"
+            is_well = all("differ as much" in one["text"] or one["kind"] in ("gossip_key", "loss")
                           for one in listed)
             self.assertEqual(status.returncode, 0 if is_well else 3, status)
             return set(kinds) <= set(found) if kinds else not found
@@ -131,7 +131,9 @@ class OneNodeTest(Problems, support.NodeTest):
             problem = self.await_problems(node, "damaged")["damaged"]
             self.assertEqual((problem["severity"], problem["buckets"]), ("critical", ["events"]))
             self.assertIn(key.encode(), node.cli(*problem["next"].split()[1:-2]).stderr)
+            self.await_problems(node, "loss")
             self.assertLess(client.put_chunk(key, value).status, 300)
+        self.assertIn(b"has every chunk", node.output("bucket", "close-loss", "events"))
         self.await_all_well(node)
 
     def test_a_lost_segment_is_named_until_the_loss_is_accepted(self):
