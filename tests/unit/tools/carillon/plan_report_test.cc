@@ -75,6 +75,7 @@ TEST(PlanReportTest, ShowsMembersMovesCostAndRisks) {
             "    1     0 B  order only: n2 n1 before: n1 n2  7\n"
             "\n"
             "4 partitions change, bytes 3.0 KB (the least possible: 3.0 KB), time 1 min 15 s\n"
+            "racks: r1 (n1), r2 (n2), r3 (n3)\n"
             "risk: partition 5 has one source\n"
             "plan 0b5f8a52 is saved; carry it out with:\n"
             "  carillon ring commit 0b5f8a52\n");
@@ -109,7 +110,7 @@ TEST(PlanReportTest, ListsEveryMoveForPrograms) {
   EXPECT_THAT(json, HasSubstr(R"({"plan":"0b5f8a52","version":0,"members":[{"name":"n1")"));
   EXPECT_THAT(json,
               HasSubstr(R"({"partition":0,"from":["n1","n2"],"to":["n3","n2"],"bytes":1000})"));
-  EXPECT_THAT(json, HasSubstr(R"("peak_bytes":3000,"free_bytes":5000})"));
+  EXPECT_THAT(json, HasSubstr(R"("peak_bytes":3000,"free_bytes":5000,"rack":"r3"})"));
   EXPECT_THAT(json, HasSubstr(R"("bytes_known":true,"bytes_moved":3000)"));
   EXPECT_THAT(json, HasSubstr(R"("seconds":75,"risks":["partition 5 has one source"]})"));
 }
