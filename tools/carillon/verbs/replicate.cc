@@ -247,16 +247,19 @@ Outcome RunReplicateRemove(Session* session, const std::string& name) {
   ASSIGN_OR_RETURN(const v1::Copy copy, FindNamedReplication(session, name));
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   ASSIGN_OR_RETURN(Client* const client, session->client());
-  // Its writer leaves, so that nothing in this cluster waits for the dc.
-  const Seal goodbye{.writer = copy.replication().writer() | Seal::kLeaves,
-                     .epoch = Seal::kNothing};
   RETURN_IF_ERROR(catalog->RemoveCopy(name));
   for (const v1::Deletion& one : copy.replication().deletions_to_repeat()) {
     PrintWarning(DescribeDeletionToRepeat(copy, one));
   }
-  // Otherwise the writer expires in 2 minutes.
-  (void)client->CommitSecond(
-      {.bucket = copy.bucket(), .epoch = Now(), .dc = copy.dc(), .seal = goodbye});
+  // Its writer leaves, so that nothing in this cluster waits for the dc; otherwise it expires in 2
+  // minutes. A killed service may have taken the next numbers since its last report.
+  constexpr std::uint64_t kWriterNumbers = 4;
+  for (std::uint64_t i = 0; i < kWriterNumbers; ++i) {
+    const Seal goodbye{.writer = ((copy.replication().writer() + i) % Seal::kMarks) | Seal::kLeaves,
+                       .epoch = Seal::kNothing};
+    (void)client->CommitSecond(
+        {.bucket = copy.bucket(), .epoch = Now(), .dc = copy.dc(), .seal = goodbye});
+  }
   if (session->json()) return session->out().Write(ReplicationJson(copy));
   return session->out().Write(fmt::format("removed replication {}; its events stay\n", name));
 }
