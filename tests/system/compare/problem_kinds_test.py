@@ -4,7 +4,7 @@ from harness import problem_kinds, releases, support
 from integration.problem_kinds_test import NodeWithProblem
 
 FIRST_WITH_ADVICE = 5  # the minor version
-ADVICE_OF_0_9 = ("agent_stuck", "handshakes_fail", "restarting", "watermark_stands",
+ADVICE_OF_0_9 = ("agent_stuck", "handshakes_fail", "loss", "restarting", "watermark_stands",
                  "writer_behind")
 
 
