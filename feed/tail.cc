@@ -203,7 +203,10 @@ void Tail::HandleChanges(const std::optional<BucketChanges>& changes, Instant no
     }
   } else if (!gap.empty()) {
     window_first_ = first_after_gap_;
-    const Epoch recent = std::max(window_first_, SecondsBefore(last, kTailRecentSeconds));
+    // A tail that has just resumed has no digests, and catches up in the order of the seconds.
+    const Epoch recent = polled_at_
+                             ? std::max(window_first_, SecondsBefore(last, kTailRecentSeconds))
+                             : window_first_;
     pending_.Add(SecondsFrom(recent));
     unchecked_.Add({.first = window_first_, .limit = std::min(recent, ceiling_)});
     notices_.push_back(fmt::format(
