@@ -58,7 +58,7 @@ class TailGapsTest(support.NodeTest):
         tail.send_signal(signal.SIGCONT)
         self.assertEqual([next(names), next(names)], ["live", "late"])
 
-    def test_a_resumed_stream_has_the_new_event_first(self):
+    def test_a_resumed_stream_catches_up_in_the_order_of_earlier_releases(self):
         def read(**query):
             with self.node.client() as client:
                 body = client.get("/v1/events", follow=1, with_="key", **query).body
@@ -71,7 +71,7 @@ class TailGapsTest(support.NodeTest):
                           if int(line.get("cursor", "0").partition(".")[0]) >= self.now)
         self.put_and_lose_the_log()
         names = [line["event"]["name"] for line in read(cursor=cursor, limit=4) if "event" in line]
-        self.assertEqual(names, ["live", "late", "old", "other"])
+        self.assertEqual(names, ["late", "old", "other", "live"])
 
 
 if __name__ == "__main__":
