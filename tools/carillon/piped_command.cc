@@ -48,9 +48,9 @@ bool AwaitPipeWriter(pid_t writer) {
   return result == 0;
 }
 
-Status RunPipeReader(const std::string& command, int read_end) {
+Status RunPipeReader(const std::string& command, int read_end, bool has_input) {
   // The first bytes prove that the writer runs, and that it ignores signals.
-  if ((PollPipe(read_end, -1) & POLLIN) == 0) {
+  if ((PollPipe(read_end, -1) & POLLIN) == 0 && has_input) {
     return Unavailable("cannot run cat, which writes the input of the command");
   }
   const std::string script = fmt::format("exec </dev/fd/{}; {}", read_end, command);
@@ -71,7 +71,7 @@ Status RunPipedCommand(const std::string& command, std::string_view input) {
   const StatusOr<pid_t> writer = StartPipeWriter(input, ends[1]);
   ::close(ends[1]);
   RETURN_IF_ERROR(writer.status());
-  const Status status = RunPipeReader(command, ends[0]);
+  const Status status = RunPipeReader(command, ends[0], !input.empty());
   if ((PollPipe(ends[0], 0) & POLLHUP) == 0) {
     // The command has left input unread, and a child of it may keep the pipe open for long.
     std::thread(AwaitPipeWriter, *writer).detach();

@@ -5,6 +5,7 @@ import glob
 import gzip
 import json
 import os
+import pathlib
 import shutil
 import time
 import warnings
@@ -230,6 +231,21 @@ class LostDiskTest(cluster.ClusterTest):
         self.wait_until(lambda: not {"damaged", "loss"} & set(problems()), problems)
         numbers, done = self.read()
         self.assertEqual((numbers, done.returncode), ([n for n in ALL if n != 11], 0))
+
+    def test_a_program_runs_for_a_batch_of_only_lost_chunks(self):
+        self.begin(1)
+        self.put([11])
+        self.node.stop()
+        self.damage(b'{"n": 11}')
+        self.node.start()
+        told = pathlib.Path(self.root, "told")
+
+        def has_run():
+            self.assert_done(self.cli("consume", "group", "--from", self.first, "--for", 2,
+                                      "--exec", f'echo "$CARILLON_LOST $(wc -c)" >>{told}'))
+            return told.exists()
+        self.wait_until(has_run, "the program has run")
+        self.assertEqual(told.read_text().splitlines()[0], "1 0")
 
     def damage(self, text):
         for path in glob.glob(self.node.directory + "/segments/*.seg"):
