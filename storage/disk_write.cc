@@ -395,6 +395,7 @@ void Disk::AppendPlanned(PlannedWrite* plan, std::vector<WriteOutcome>* outcomes
       appended_bytes_ += item.location.record_bytes;
       log_bytes_since_flush_ += item.location.record_bytes;
       space_.NoteWritten(item.location.record_bytes);
+      if (plan->leaving) space_.NoteCopied(item.location.record_bytes);
     }
   }
 }

@@ -71,6 +71,7 @@ bool Reclaimer::Step() {
 
 // True: call Step again at once.
 bool Reclaimer::PlanRound() {
+  space_->EndCopies();
   const bool has_punched = disk_->PunchStep();
   if (has_punched && options_->watermark_free > 0) return true;
   const bool knows_time = !options_->knows_time || options_->knows_time();

@@ -117,7 +117,9 @@ StatusOr<DiskSpace> SpaceGuard::Check() {
   ASSIGN_OR_RETURN(const DiskSpace space, files_->Space(directory_));
   const std::uint64_t kept = KeptBytes(space);
   const std::uint64_t reserve = ShareOf(space, rules_.min_free) / 2;
-  const bool is_low = space.free_bytes < kept;
+  DiskSpace after_merge = space;
+  after_merge.free_bytes += std::min(copied_bytes_.load(), reserve);
+  const bool is_low = after_merge.free_bytes < kept;
   Status error;
   if (has_failed_ && LacksInodes(space)) {
     error = ResourceExhausted("no inodes");
@@ -127,11 +129,12 @@ StatusOr<DiskSpace> SpaceGuard::Check() {
     if (probed.code() == StatusCode::kResourceExhausted) error = probed;
     has_failed_ = !error.ok();
   }
-  Publish(Diagnose(space, error), space);
+  Publish(Diagnose(error.ok() ? after_merge : space, error), space);
   const std::uint64_t limit = is_low ? kept - reserve : kept;
-  has_reserve_ = is_low && error.ok() && space.free_bytes > limit;
+  const std::uint64_t usable = is_low ? space.free_bytes : after_merge.free_bytes;
+  has_reserve_ = is_low && error.ok() && usable > limit;
   // The index grows too.
-  bytes_until_check_ = (space.free_bytes - std::min(space.free_bytes, limit)) / 2;
+  bytes_until_check_ = (usable - std::min(usable, limit)) / 2;
   if (!full()) PutBallast(space);
   return space;
 }

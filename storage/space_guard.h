@@ -34,6 +34,11 @@ class SpaceGuard {
   void NoteWritten(std::uint64_t bytes);
   void CheckIfDue();
 
+  // A merge copies records before it removes their old segment. Until EndCopies, Check counts the
+  // copied bytes as free, up to half of the share `min_free`. So a merge refuses no write.
+  void NoteCopied(std::uint64_t bytes) { copied_bytes_ += bytes; }
+  void EndCopies() { copied_bytes_ = 0; }
+
   // Lets the ballast go if the index would not find the space that it needs. Before it is opened.
   // False: that is still so.
   bool MakeRoomForIndex();
@@ -84,6 +89,7 @@ class SpaceGuard {
   std::atomic<DiskShortage> shortage_{DiskShortage::kNone};
   std::atomic<bool> has_reserve_{false};
   std::atomic<bool> has_failed_{false};  // a write has found no space, and no probe has since
+  std::atomic<std::uint64_t> copied_bytes_{0};
   mutable CheckedMutex mutex_;
   std::string cause_ CARILLON_GUARDED_BY(mutex_);
   std::uint64_t bytes_until_check_ = 0;

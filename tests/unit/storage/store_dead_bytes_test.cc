@@ -326,6 +326,24 @@ TEST_P(TightDiskTest, AFullDiskMergesSegmentsThatExpireSoonAndEachOnlyOnce) {
   EXPECT_EQ(store_->stats().merged_bytes, 0U);
 }
 
+TEST_P(TightDiskTest, TheCopyOfAMergeRefusesNoWrite) {
+  OpenAndLoad();
+  RemoveOneOf(10);
+  LeaveFree(0.053);
+  std::uint64_t least_free = FreeBytes();
+  for (int second = 0; second < 20; ++second) {
+    clock_.Advance(1);
+    do {
+      store_->Maintain(0);
+      least_free = std::min(least_free, FreeBytes());
+      ASSERT_FALSE(store_->stats().disk_full);
+    } while (store_->Expire(0));
+  }
+  EXPECT_LT(least_free, kCapacity / 20);
+  LeaveFree(0.049);
+  EXPECT_TRUE(store_->stats().disk_full);
+}
+
 TEST_P(TightDiskTest, EarlyRemovalWaitsForTheDeadBytes) {
   options_.watermark_free = 0.2;
   OpenAndLoad();
