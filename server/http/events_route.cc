@@ -131,6 +131,7 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
   const bool compresses =
       order->may_compress && AcceptWeight(request.accept_encoding, "zstd").value_or(0) > 0;
   if (compresses) response.headers.emplace_back("Content-Encoding", "zstd");
+  if (order->may_compress) response.headers.emplace_back("Vary", "Accept-Encoding");
   if (order->follows) {
     response.is_endless = true;
     response.headers.emplace_back("X-Accel-Buffering", "no");  // nginx would hold events back

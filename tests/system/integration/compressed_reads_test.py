@@ -53,6 +53,7 @@ class CompressedReadsTest(support.NodeTest):
     def read_compressed(self, query):
         response = self.open(f"compress=1&{query}", ZSTD)
         self.assertEqual((response.status, response.getheader("Content-Encoding")), (200, "zstd"))
+        self.assertEqual(response.getheader("Vary"), "Accept-Encoding")
         return response.read()
 
     def test_a_reader_receives_the_stored_frames(self):
