@@ -31,7 +31,9 @@ BUCKET = "events"
 HISTORY_S = 60
 TIMEOUT_S = 30
 RETRY_PAUSE_S = 1
-REMEMBERED_CHUNKS = 200_000  # a resumed stream may repeat recent chunks
+REMEMBERED_S = 900  # a resumed stream may repeat the chunks of ten minutes
+MIN_REMEMBERED_CHUNKS = 200_000
+MAX_DIGITS = 4300  # of Python's int
 REPEAT_STATUSES = (408, 429, *range(500, 600))
 
 
@@ -64,13 +66,22 @@ def lines_of(response: http.client.HTTPResponse) -> Iterator[bytes]:
         yield from lines
 
 
+def parsed(line: bytes) -> Any:
+    """An integer that is too long for Python becomes a string."""
+    try:
+        return json.loads(line)
+    except ValueError:
+        return json.loads(line, parse_int=lambda text: text if text[MAX_DIGITS:] else int(text))
+
+
 class Feeder:
     def __init__(self, first: int) -> None:
         self.first = first
         self.cursor = ""
         self.mark = first - 1
         self.held: dict[int, dict[str, list[Any]]] = {}  # events by second and chunk
-        self.delivered: collections.OrderedDict[str, None] = collections.OrderedDict()  # chunks
+        # The key of each delivered chunk, with the mark at that time.
+        self.delivered: collections.OrderedDict[str, int] = collections.OrderedDict()
 
     def follow(self, node: str) -> None:
         """Reads one stream until it breaks."""
@@ -80,7 +91,7 @@ class Feeder:
                                          headers=HEADERS)
         with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
             for line in lines_of(response):
-                self.handle(json.loads(line))
+                self.handle(parsed(line))
 
     def handle(self, line: dict[str, Any]) -> None:
         if "event" in line:
@@ -111,8 +122,9 @@ class Feeder:
                 self.remember(key)
 
     def remember(self, key: str) -> None:
-        self.delivered[key] = None
-        if len(self.delivered) > REMEMBERED_CHUNKS:
+        self.delivered[key] = self.mark
+        while (len(self.delivered) > MIN_REMEMBERED_CHUNKS
+               and next(iter(self.delivered.values())) < self.mark - REMEMBERED_S):
             self.delivered.popitem(last=False)
 
 
@@ -124,6 +136,7 @@ def main() -> None:
     if len(sys.argv) < 2:
         sys.exit("usage: python3 feeder.py HOST:PORT...")
     signal.signal(signal.SIGINT, signal.SIG_DFL)
+    sys.setrecursionlimit(2000)  # an event can have 1,000 levels
     feeder = Feeder(int(time.time()) - HISTORY_S)
     for node in itertools.cycle(sys.argv[1:]):
         try:

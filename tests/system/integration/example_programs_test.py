@@ -8,8 +8,11 @@ import subprocess
 import sys
 import threading
 import time
+from decimal import Decimal
 
 from harness import debian_python, ledger, support  # noqa: F401
+
+import carillon
 
 LINES = b'{"user":1}\n{"user":2}\n'
 
@@ -131,6 +134,23 @@ class FeederTest(support.NodeTest):
         assert_next(1, 3, 5)
         put(2, 0, b"", seal=7)
         assert_next(2)
+
+    def test_it_and_the_python_client_read_the_deepest_event_and_a_long_integer(self):
+        node = self.start()
+        second = int(time.time()) - 20
+        deep, digits = b'{"a":' * 1000 + b"1" + b"}" * 1000, "9" * 4301
+        with node.client() as client:
+            response = client.request("PUT", f"/v1/chunks/{second}:1:c:WEB::chunk{2**32}",
+                                      deep + b'\n{"a":%s,"b":2}' % digits.encode(), commit=1, seal=7)
+        self.assertEqual(response.status, 200)
+        feeder = self.spawn(sys.executable, ledger.FEEDER, node.http, stdout=subprocess.PIPE)
+        self.assertIn(b'[%s,{"a":"%s","b":2}]' % (deep, digits.encode()),
+                      next(line for line in feeder.stdout if b'"a"' in line))
+        with carillon.Client(node.grpc) as client:
+            value, long = client.read("-1h")
+        for _ in range(1000):
+            value = value["a"]
+        self.assertEqual((value, long), (1, {"a": Decimal(digits), "b": 2}))
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import inspect
+import json
 import os
 import random
 import string
@@ -17,7 +18,7 @@ import carillon
 import crc32c
 import grpc
 import hpack
-from carillon import _channel, _checksum, _hpack, _messages, _times
+from carillon import _channel, _checksum, _hpack, _lines, _messages, _times
 from google.protobuf import descriptor_pb2, descriptor_pool
 
 
@@ -148,6 +149,23 @@ class WithoutNodesTest(unittest.TestCase):
     def test_a_secret_goes_to_another_machine_only_with_tls(self):
         with self.assertRaisesRegex(ValueError, "needs TLS"):
             carillon.Client("node.invalid:1", token="t")  # a client connects only at its first call
+
+
+class LinesTest(unittest.TestCase):
+    def test_the_parser_of_unusual_lines_agrees_with_json(self):
+        def outcome(parse, text):
+            try:
+                return parse(text)
+            except ValueError:
+                return "invalid"
+
+        chooser = random.Random(1)
+        pieces = ["{", "}", "[", "]", ",", ":", " ", '"a"', '"b":', "1", "2.5", "null"]
+        texts = ["".join(chooser.choices(pieces, k=chooser.randrange(9))) for _ in range(50_000)]
+        for text in [' { "a" : [ {} , [] , {"b":1,"b":[2]} ] , "c" : "]" } ', *texts]:
+            self.assertEqual(outcome(lambda one: _lines._Parser(one).parse(), text),
+                             outcome(json.loads, text), text)
+        self.assertRaises(ValueError, _lines.parse_line, b"[" * 100_000 + b"]" * 100_000)
 
 
 if __name__ == "__main__":
