@@ -9,7 +9,7 @@ dependencies:
   - clangxx
   - gcc
   - gxx
-  - mold
+  - lld
   - ccache
   - cmake>=3.25
   - ninja

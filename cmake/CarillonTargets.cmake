@@ -33,11 +33,16 @@ if(CCACHE)
 endif()
 # malloc asks for transparent huge pages, which saves the compiler page faults and TLB misses.
 list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
-find_program(MOLD mold)
-# A cross GCC looks for a linker with the target's prefix, which mold's package lacks.
-if(MOLD AND NOT (CMAKE_CROSSCOMPILING AND CMAKE_CXX_COMPILER_ID STREQUAL GNU))
-  add_link_options(-fuse-ld=mold)
-endif()
+# The fastest linker that works with both compilers. mold 2.40 cannot read a linker script of GCC 16.
+include(CheckLinkerFlag)
+foreach(linker mold lld)
+  check_linker_flag(C -fuse-ld=${linker} CARILLON_C_LINKS_WITH_${linker})
+  check_linker_flag(CXX -fuse-ld=${linker} CARILLON_CXX_LINKS_WITH_${linker})
+  if(CARILLON_C_LINKS_WITH_${linker} AND CARILLON_CXX_LINKS_WITH_${linker})
+    add_link_options(-fuse-ld=${linker})
+    break()
+  endif()
+endforeach()
 
 add_library(carillon_options INTERFACE)
 target_include_directories(carillon_options INTERFACE ${PROJECT_SOURCE_DIR})
