@@ -15,12 +15,14 @@
 #include <time.h>
 #include <unistd.h>
 
+// The process has the shifts 0 and CARILLON_CLOCK_BRANCH.
 struct Ahead {
-  volatile int64_t wall_seconds, steady_seconds;
+  volatile int64_t passed_seconds, wall_shifts[256];
 };
 
 static const struct Ahead kUnmoved;
 static const struct Ahead* ahead = &kUnmoved;
+static long branch;
 
 __attribute__((constructor)) static void MapFile(void) {
   const char* path = getenv("CARILLON_CLOCK_FILE");
@@ -29,6 +31,8 @@ __attribute__((constructor)) static void MapFile(void) {
   const void* mapped = mmap(NULL, sizeof(struct Ahead), PROT_READ, MAP_SHARED, fd, 0);
   if (mapped == MAP_FAILED) abort();
   ahead = mapped;
+  const char* number = getenv("CARILLON_CLOCK_BRANCH");
+  if (number != NULL) branch = strtol(number, NULL, 10);
   close(fd);
 }
 
@@ -38,11 +42,12 @@ static int64_t SecondsAhead(clockid_t clock) {
   switch (clock) {
     case CLOCK_REALTIME:
     case CLOCK_REALTIME_COARSE:
-      return ahead->wall_seconds;
+      return ahead->passed_seconds + ahead->wall_shifts[0] +
+             (branch == 0 ? 0 : ahead->wall_shifts[branch]);
     case CLOCK_MONOTONIC:
     case CLOCK_MONOTONIC_COARSE:
     case CLOCK_BOOTTIME:
-      return ahead->steady_seconds;
+      return ahead->passed_seconds;
     default:
       return 0;
   }
@@ -69,7 +74,7 @@ int clock_gettime(clockid_t clock, struct timespec* now) {
 int gettimeofday(struct timeval* now, void* zone) {
   REAL(gettimeofday);
   const int result = real(now, zone);
-  if (result == 0) now->tv_sec += ahead->wall_seconds;
+  if (result == 0) now->tv_sec += SecondsAhead(CLOCK_REALTIME);
   return result;
 }
 

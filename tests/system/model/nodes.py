@@ -68,7 +68,7 @@ class Cluster:
     def new_node(self):
         node = Node(self.root, f"n{len(self.everyone)}", CONFIG)
         node.program = os.path.join(self.programs, "carillond")
-        node.moved_clock = self.clock.branch(os.path.join(self.root, f"{node.name}.clock"))
+        node.moved_clock = self.clock.branch()
         node.further_disks = [node.directory + "-second"] if self.has_second_disks else []
         self.everyone.append(node)
         return node

@@ -63,7 +63,7 @@ class World:
                          else programs.BINARIES)
         self.cluster = Cluster(self.path("cluster"), self.programs, self.clock)
         self.cluster.has_second_disks = plan.get("second_disks", False)
-        self.service_clock = self.clock.branch("service.clock")
+        self.service_clock = self.clock.branch()
         self.chance = random.Random(0)  # each step has its own, so a replay may leave steps out
         self.buckets = {name: Bucket(name, plan["ttl"], self.origin) for name in ("events", "side")}
         self.numbers = itertools.count(1)  # of events
