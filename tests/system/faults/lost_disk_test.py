@@ -211,6 +211,8 @@ class LostDiskTest(cluster.ClusterTest):
         self.assertNotIn(WARNING, self.cli("read", "--from", self.first + 6).stderr)
         self.put([11])
         self.consume("behind", ALL)
+        self.node.node.output("bucket", "set", "one", "--ttl", "1m", "--yes")
+        self.assertEqual(self.losses(), [], "the ttl has passed it")
 
     def test_damage_without_a_copy_ends_by_its_remedies_and_needs_no_deletion(self):
         def problems():

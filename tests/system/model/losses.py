@@ -67,6 +67,7 @@ def check_recorded(world, bucket):
             return f"bucket {bucket.name} has lost nothing, but has the losses {losses}"
         if outside := [event.k for event in bucket.lost_events()
                        if not (event.deletions or event.is_given_up)
+                       and bucket.shows(event, world.now())
                        and not any(first <= event.second < limit for first, limit in losses)]:
             return bucket.describe({f"lost outside the losses {losses}": outside}, world.now())
         if any(limit == math.inf for _, limit in losses):

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string_view>
 
+#include "base/model/epoch_set.h"
 #include "base/model/expiry.h"
 #include "base/model/loss_warning.h"
 #include "base/model/system_buckets.h"
@@ -107,6 +108,13 @@ v1::BucketSize SizeOf(const Sizes& sizes, const std::string& bucket) {
   return sizes.contains(bucket) ? sizes.at(bucket) : v1::BucketSize();
 }
 
+// The cluster keeps the record of an expired loss while a longer ttl could show its seconds again.
+std::vector<BucketLoss> UnexpiredLosses(const NamedBucket& bucket) {
+  std::vector<BucketLoss> losses = bucket.EdgesOrUnknown(Now().value()).LossesIn(kEveryEpoch);
+  std::erase_if(losses, [](const auto& loss) { return loss.cause == LossCause::kEarlyRemoval; });
+  return losses;
+}
+
 void WriteLossesJson(const std::vector<BucketLoss>& losses, JsonWriter* json) {
   if (losses.empty()) return;
   json->Key("losses").BeginArray();
@@ -139,7 +147,7 @@ void WriteJson(const NamedBucket& bucket, JsonWriter* json,
     if (size.has_disk_bytes()) json->Field("disk_bytes", size.disk_bytes());
     if (size.has_cluster_bytes()) json->Field("cluster_bytes", size.cluster_bytes());
   }
-  if (bucket.edges) WriteLossesJson(bucket.edges->losses, json);
+  WriteLossesJson(UnexpiredLosses(bucket), json);
   json->Key("system").Bool(IsSystemBucket(bucket.name, of)).EndObject();
 }
 
@@ -189,7 +197,7 @@ Outcome PrintOne(Session* session, const NamedBucket& bucket) {
     for (const auto& [name, definition] : of.log_columns) {
       more += fmt::format("{} = {}\n", name, definition);
     }
-    for (const BucketLoss& loss : bucket.EdgesOrUnknown(Now().value()).losses) {
+    for (const BucketLoss& loss : UnexpiredLosses(bucket)) {
       more += DescribeLoss(bucket.name, loss) + "\n";
     }
     // A pipe gets what earlier releases printed.
