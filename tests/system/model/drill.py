@@ -285,6 +285,8 @@ def sources_of(world, bucket, way):
         backup = bucket.copies["backup"]
         return [(["restore", world.path(backup.name), "--yes"], backup.had)]
     if way == "replicate":
+        for k in bucket.copies["replica"].exempt:  # it also copies the replica's own deletions
+            bucket.events[k].is_unsure = True
         return [(["replicate", world.target.endpoints(), "--dc", 1, "--once"],
                  bucket.copies["replica"].had)]
     # A load would also store the deleted events again.
