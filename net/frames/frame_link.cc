@@ -117,8 +117,9 @@ void FrameLink::HandleResolved(std::uint64_t attempt, const tcp::resolver::resul
       socket_, found,
       [self = shared_from_this(), attempt](const boost::system::error_code& error,
                                            const tcp::endpoint& /*at*/) {
-        if (error) return self->Fail(attempt, Unavailable("{}", error.message()));
-        self->HandleConnected(attempt);
+        if (!error) return self->HandleConnected(attempt);
+        self->Fail(attempt, Unavailable("{}", error.message()),
+                   /*was_refused=*/error == boost::asio::error::connection_refused);
       });
 }
 
@@ -195,13 +196,13 @@ void FrameLink::SendLoginIfNew() {
   login_ = std::move(login);
 }
 
-void FrameLink::Fail(std::uint64_t attempt, const Status& why) {
+void FrameLink::Fail(std::uint64_t attempt, const Status& why, bool was_refused) {
   std::unique_lock lock(mutex_);
   if (!connecting_ || attempt != attempt_) return;
   connecting_ = false;
   last_failure_ = why;
-  rest_until_ = SystemClock().Now() + rest_;
-  rest_ = std::min(rest_ * 2, kMaxRest);
+  rest_until_ = SystemClock().Now() + (was_refused ? kRestAfterRefusal : rest_);
+  rest_ = was_refused ? kFirstRest : std::min(rest_ * 2, kMaxRest);
   Ended ended = TakeAll();
   lock.unlock();
   EndAll(std::move(ended), why);

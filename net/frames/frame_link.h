@@ -39,6 +39,9 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   static constexpr Duration kConnectTimeout = std::chrono::seconds(2);
   static constexpr Duration kFirstRest = std::chrono::milliseconds(100);
   static constexpr Duration kMaxRest = std::chrono::seconds(2);
+  // After a refused connection, which costs no wait. A node that restarts must not get the old
+  // refusal once it has announced itself.
+  static constexpr Duration kRestAfterRefusal = std::chrono::milliseconds(20);
   static constexpr Duration kSilence = std::chrono::seconds(13);
   static constexpr std::size_t kMaxWaitingBytes = std::size_t{64} << 20;  // while it connects
   static constexpr Duration kNoTlsFor = std::chrono::seconds(30);         // where it was not spoken
@@ -85,7 +88,7 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   void HandleGreeted(std::uint64_t attempt, const std::shared_ptr<FrameConnection>& connection);
   void SendLoginIfNew();
   void AbandonAttempt(std::uint64_t attempt);
-  void Fail(std::uint64_t attempt, const Status& why);
+  void Fail(std::uint64_t attempt, const Status& why, bool was_refused = false);
   void HandleFrame(Frame frame);
   void HandleClosed(std::uint64_t attempt, const Status& why);
   bool IsUnanswered(Instant now);

@@ -42,6 +42,23 @@ class RestartTest(cluster.ClusterTest):
             member.kill()
         self.await_ready(members[0].start())
 
+    def test_a_ready_node_gets_no_refusal_from_before_its_start(self):
+        first, second, third = self.make_cluster(3)
+        third.kill()
+
+        def read():
+            with first.client() as client:
+                return client.get("/v1/events", from_="-5s", strict=1).status
+
+        for down_seconds in (1.7, 2):
+            self.assertEqual(second.stop(), 0)
+            until = time.monotonic() + down_seconds
+            while time.monotonic() < until:  # the links of `first` to it fail again and again
+                read()
+                first.cli("ring", "status")
+            self.await_ready(second.start())
+            self.assertEqual(read(), 200)
+
     def test_a_node_that_keeps_restarting_is_named(self):
         clock = moved_clock.MovedClock.for_test(self)
         node = self.start()
