@@ -122,7 +122,9 @@ QueryOptions QueryOptionsOf(const ServerConfig& config, const ServerCoreOptions&
           .column_directories = core.directories,
           .column_percent = config.columns_percent,
           .column_threads = core.memory.column_threads,
-          .min_free = std::max(core.store.min_free, core.store.watermark_free)};
+          .disk_limit = {.min_free = std::max(core.store.min_free, core.store.watermark_free),
+                         .ballast_bytes = core.store.ballast_bytes,
+                         .index_bytes = core.store.index_bytes}};
 }
 
 // One for each core: they read, check, encrypt, and send the chunks of their connections.

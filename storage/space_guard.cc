@@ -18,22 +18,29 @@ bool LacksInodes(const DiskSpace& space) {
   return space.free_inodes.value_or(kMinFreeInodes) < kMinFreeInodes;
 }
 
+std::string BallastPath(const std::string& directory) {
+  return directory + "/ballast";
+}
+
+std::uint64_t BallastBytes(const SpaceGuard::Rules& rules, const DiskSpace& space) {
+  if (rules.ballast_bytes == 0) return 0;
+  return std::max(std::min(rules.ballast_bytes, space.total_bytes / 100),
+                  std::min(rules.index_bytes, space.total_bytes / 10));
+}
+
 }  // namespace
 
 SpaceGuard::SpaceGuard(FileSystem* files, std::string directory, const Rules& rules)
     : files_(files), directory_(std::move(directory)), rules_(rules) {}
 
-std::uint64_t SpaceGuard::BallastBytes(const DiskSpace& space) const {
-  if (rules_.ballast_bytes == 0) return 0;
-  return std::max(std::min(rules_.ballast_bytes, space.total_bytes / 100),
-                  std::min(rules_.index_bytes, space.total_bytes / 10));
+std::uint64_t SpaceGuard::KeptBytes(FileSystem* files, const std::string& directory,
+                                    const Rules& rules, const DiskSpace& space) {
+  return ShareOf(space, rules.min_free) +
+         (files->Exists(BallastPath(directory)) ? 0 : BallastBytes(rules, space));
 }
 
-// The space of a released ballast is for upkeep, so new data waits until there is room for the
-// ballast again.
-std::uint64_t SpaceGuard::KeptBytes(const DiskSpace& space) const {
-  const std::uint64_t ballast = files_->Exists(BallastPath()) ? 0 : BallastBytes(space);
-  return ShareOf(space, rules_.min_free) + ballast;
+std::uint64_t SpaceGuard::Reserve(const DiskSpace& space) const {
+  return files_->Exists(BallastPath(directory_)) ? BallastBytes(rules_, space) : 0;
 }
 
 StatusOr<std::uint64_t> SpaceGuard::Room() const {
@@ -51,7 +58,8 @@ StatusOr<std::uint64_t> SpaceGuard::Room() const {
 
 // A quota must have room for a released ballast, too.
 std::uint64_t SpaceGuard::ProbeBytes(const DiskSpace& space) const {
-  return std::min(kMaxProbeBytes, space.total_bytes / 64) + BallastBytes(space) - Reserve(space);
+  return std::min(kMaxProbeBytes, space.total_bytes / 64) + BallastBytes(rules_, space) -
+         Reserve(space);
 }
 
 Status SpaceGuard::Probe(const DiskSpace& space) {
@@ -75,7 +83,7 @@ SpaceGuard::Diagnosis SpaceGuard::Diagnose(const DiskSpace& space, const Status&
   if (space.free_bytes < KeptBytes(space)) {
     return {.shortage = DiskShortage::kBytes,
             .cause = fmt::format("it must keep {:g} % free, and {} for maintenance (ballast_mib)",
-                                 rules_.min_free * 100, FormatBytes(BallastBytes(space)))};
+                                 rules_.min_free * 100, FormatBytes(BallastBytes(rules_, space)))};
   }
   if (error.ok()) return {};
   if (space.free_bytes <= ProbeBytes(space)) {
@@ -149,8 +157,8 @@ void SpaceGuard::CheckIfDue() {
 }
 
 void SpaceGuard::PutBallast(const DiskSpace& space) {
-  const std::string path = BallastPath();
-  const std::uint64_t bytes = BallastBytes(space);
+  const std::string path = BallastPath(directory_);
+  const std::uint64_t bytes = BallastBytes(rules_, space);
   if (bytes == 0 || files_->Exists(path) || space.free_bytes < 2 * bytes) return;
   const auto file = files_->Create(path);
   if (!file.ok()) return;
@@ -178,7 +186,7 @@ void SpaceGuard::HandleNoSpace(const Status& error) {
 }
 
 void SpaceGuard::ReleaseBallast() {
-  const std::string path = BallastPath();
+  const std::string path = BallastPath(directory_);
   if (!files_->Exists(path)) return;
   const Status status = files_->Remove(path);
   LogError(

@@ -20,6 +20,11 @@ class SpaceGuard {
     std::uint64_t ballast_bytes = 0;  // at most 1 % of the disk; 0: none
     std::uint64_t index_bytes = 0;    // the ballast is no smaller, but at most a tenth of the disk
   };
+  // The free bytes of `directory` below which new data is refused. The space of a released ballast
+  // is for upkeep, so new data waits until there is room for the ballast again.
+  static std::uint64_t KeptBytes(FileSystem* files, const std::string& directory,
+                                 const Rules& rules, const DiskSpace& space);
+
   // `files` outlives the guard.
   SpaceGuard(FileSystem* files, std::string directory, const Rules& rules);
 
@@ -54,12 +59,11 @@ class SpaceGuard {
   StatusOr<std::uint64_t> Room() const;
 
   // The bytes that ReleaseBallast would free.
-  std::uint64_t Reserve(const DiskSpace& space) const {
-    return files_->Exists(BallastPath()) ? BallastBytes(space) : 0;
-  }
+  std::uint64_t Reserve(const DiskSpace& space) const;
 
-  // The free bytes below which new data is refused.
-  std::uint64_t KeptBytes(const DiskSpace& space) const;
+  std::uint64_t KeptBytes(const DiskSpace& space) const {
+    return KeptBytes(files_, directory_, rules_, space);
+  }
 
   DiskShortage shortage() const { return shortage_.load(std::memory_order_relaxed); }
   bool full() const { return shortage() != DiskShortage::kNone; }
@@ -74,8 +78,6 @@ class SpaceGuard {
     std::string cause = {};
   };
 
-  std::string BallastPath() const { return directory_ + "/ballast"; }
-  std::uint64_t BallastBytes(const DiskSpace& space) const;
   std::uint64_t ProbeBytes(const DiskSpace& space) const;
   Status Probe(const DiskSpace& space);
   // `error`: OK, or the failure of a write.

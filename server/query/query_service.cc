@@ -138,7 +138,7 @@ QueryService::QueryService(NodeLoop* node, const Store* store, NodeRuntime* runt
       column_keeper_(std::make_unique<ColumnKeeper>(
           parts_, store, columns_.get(),
           ColumnKeeper::Options{.percent = options.column_percent,
-                                .min_free = options.min_free,
+                                .disk_limit = options.disk_limit,
                                 .threads = std::min(options.column_threads, ThreadsOf(options))})),
       count_keeper_(std::make_unique<CountKeeper>(
           parts_, store,

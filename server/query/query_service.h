@@ -18,6 +18,7 @@
 #include "ring/report/problem.h"
 #include "server/local/local_store.h"
 #include "server/query/compute/chunk_computer.h"
+#include "storage/space_guard.h"
 
 namespace carillon {
 
@@ -101,8 +102,8 @@ struct QueryOptions {
   // The directories of column files, and the percentage of the disks that they may use.
   std::vector<std::string> column_directories = {};  // none: there are no such files
   std::uint64_t column_percent = 0;
-  std::size_t column_threads = 1;  // at most; there is also at most one for each scan thread
-  double min_free = 0;             // of a disk: below it new data is refused
+  std::size_t column_threads = 1;     // at most; there is also at most one for each scan thread
+  SpaceGuard::Rules disk_limit = {};  // at which events are refused or removed
 };
 
 // The parts of a node that a query uses. All outlive the query.

@@ -268,16 +268,17 @@ std::uint64_t ColumnFiles::UsedOn(const std::string& directory) const {
   return used;
 }
 
-std::uint64_t ColumnFiles::RoomFor(std::uint64_t percent, double min_free) const {
+std::uint64_t ColumnFiles::RoomFor(std::uint64_t percent, const SpaceGuard::Rules& limit) const {
   // Most files go before the node warns of a nearly full disk, and the rest before it is full.
   constexpr double kEarlyMargin = 0.1;
   constexpr double kLastMargin = 0.02;
   constexpr std::uint64_t kLastPercent = 10;
-  return std::max(RoomBeside(percent, min_free + kEarlyMargin),
-                  RoomBeside(std::min(percent, kLastPercent), min_free + kLastMargin));
+  return std::max(RoomBeside(percent, limit, kEarlyMargin),
+                  RoomBeside(std::min(percent, kLastPercent), limit, kLastMargin));
 }
 
-std::uint64_t ColumnFiles::RoomBeside(std::uint64_t percent, double free_share) const {
+std::uint64_t ColumnFiles::RoomBeside(std::uint64_t percent, const SpaceGuard::Rules& limit,
+                                      double margin) const {
   std::uint64_t used = 0;
   std::uint64_t share = 0;
   std::uint64_t free = 0;
@@ -287,8 +288,9 @@ std::uint64_t ColumnFiles::RoomBeside(std::uint64_t percent, double free_share) 
     used += used_here;
     const StatusOr<DiskSpace> space = files_->Space(directory);
     if (!space.ok()) continue;
-    const auto reserve =
-        static_cast<std::uint64_t>(static_cast<double>(space->total_bytes) * free_share);
+    const std::uint64_t reserve =
+        SpaceGuard::KeptBytes(files_, directory, limit, *space) +
+        static_cast<std::uint64_t>(static_cast<double>(space->total_bytes) * margin);
     share += space->total_bytes / 100 * percent;
     free += space->free_bytes - std::min(space->free_bytes, reserve);
     lacking += std::min(reserve - std::min(space->free_bytes, reserve), used_here);

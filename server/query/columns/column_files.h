@@ -16,6 +16,7 @@
 #include "server/query/columns/hour_columns.h"
 #include "server/query/columns/used_fields.h"
 #include "storage/file_system.h"
+#include "storage/space_guard.h"
 
 namespace carillon {
 
@@ -74,9 +75,9 @@ class ColumnFiles {
   // Their sum. It never waits for a disk: while another call runs, it returns the last sum.
   std::uint64_t TotalBytes() const;
   // The bytes that all column files together may take: at most `percent` of the disks, and few
-  // enough to leave more than the fraction `min_free` of each disk free, below which the node
-  // refuses or removes events.
-  std::uint64_t RoomFor(std::uint64_t percent, double min_free) const;
+  // enough to leave more free than `limit` keeps on each disk, below which the node refuses or
+  // removes events.
+  std::uint64_t RoomFor(std::uint64_t percent, const SpaceGuard::Rules& limit) const;
 
   // Writes a new file of an hour. One caller at a time. After an error only the destructor may be
   // called.
@@ -119,7 +120,8 @@ class ColumnFiles {
   };
 
   void Know(const std::string& folder);
-  std::uint64_t RoomBeside(std::uint64_t percent, double free_share) const;
+  std::uint64_t RoomBeside(std::uint64_t percent, const SpaceGuard::Rules& limit,
+                           double margin) const;
   std::uint64_t UsedOn(const std::string& directory) const;
   // These require mutex_.
   StatusOr<std::shared_ptr<const HourColumns>> Open(const HourName& hour, Files* files);

@@ -222,7 +222,7 @@ bool ColumnKeeper::KeepNext() {
     if (upkeep_.HandleUse(hour.bucket, hour.hour, now)) idle_until_ = 0;
   }
   if (now < idle_until_) return false;  // what follows walks all hours
-  const std::uint64_t room = files_->RoomFor(options_.percent, options_.min_free);
+  const std::uint64_t room = files_->RoomFor(options_.percent, options_.disk_limit);
   const auto files = files_->List();
   const auto next = [&](bool is_urgent) {
     return upkeep_.Next(files, room, now,

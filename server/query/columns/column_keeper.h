@@ -20,8 +20,8 @@ namespace carillon {
 class ColumnKeeper {
  public:
   struct Options {
-    std::uint64_t percent = 0;  // the share of the disks that column files may take
-    double min_free = 0;        // below this free share of a disk, events are refused or removed
+    std::uint64_t percent = 0;          // the share of the disks that column files may take
+    SpaceGuard::Rules disk_limit = {};  // at which events are refused or removed
     std::size_t threads = 1;
   };
 

@@ -210,13 +210,26 @@ TEST_F(ColumnFilesTest, AreForgottenWhenSomebodyRemovesThem) {
 TEST_F(ColumnFilesTest, LeaveRoomForNewData) {
   disk_.SetCapacity("/a", 1'000'000);
   ColumnFiles files = Open();
-  EXPECT_EQ(files.RoomFor(10, 0.05), 100'000u);
-  EXPECT_EQ(files.RoomFor(0, 0.05), 0u);
+  EXPECT_EQ(files.RoomFor(10, {.min_free = 0.05}), 100'000u);
+  EXPECT_EQ(files.RoomFor(0, {.min_free = 0.05}), 0u);
   ASSERT_TRUE(Write(&files, Hour(7), Bytes(950'000, 'x')).ok());
   ReachDisk();
-  EXPECT_LE(files.RoomFor(99, 0.05), 850'000u);  // 5 % and a margin are to be free, on each disk
-  EXPECT_LT(files.RoomFor(99, 0.05), files.List()[Hour(7)]);
-  EXPECT_LT(Open({"/a", "/b"}).RoomFor(99, 0.05), files.List()[Hour(7)]);
+  EXPECT_LE(files.RoomFor(99, {.min_free = 0.05}),
+            850'000u);  // 5 % and a margin are to be free, on each disk
+  EXPECT_LT(files.RoomFor(99, {.min_free = 0.05}), files.List()[Hour(7)]);
+  EXPECT_LT(Open({"/a", "/b"}).RoomFor(99, {.min_free = 0.05}), files.List()[Hour(7)]);
+}
+
+TEST_F(ColumnFilesTest, LeaveTheSpaceOfAReleasedBallast) {
+  disk_.SetCapacity("/a", 1'000'000);
+  const SpaceGuard::Rules limit{.min_free = 0.05, .ballast_bytes = 1, .index_bytes = 100'000};
+  SpaceGuard guard(&disk_, "/a", limit);
+  ColumnFiles files = Open();
+  ASSERT_TRUE(guard.Check().ok());
+  const std::uint64_t room = files.RoomFor(99, limit);
+  ASSERT_GT(guard.Reserve(disk_.Space("/a").value()), 0u);
+  guard.ReleaseBallast();
+  EXPECT_EQ(files.RoomFor(99, limit), room);
 }
 
 TEST_F(ColumnFilesTest, RememberALackingBlockUntilItsFileIsReplaced) {
