@@ -12,6 +12,8 @@ namespace {
 constexpr std::uint64_t kMaxDeadPercent = 30;
 // On a full disk. A merge then copies at most 49 bytes to free one.
 constexpr std::uint64_t kMinDeadPercent = 2;
+// Beyond the copies that kCopyPeriod allows. A merge then copies at most 11.5 bytes to free one.
+constexpr std::uint64_t kThriftyDeadPercent = 8;
 constexpr std::uint64_t kDaySeconds = 86'400;
 constexpr std::uint64_t kMinRemainingSeconds = 300;
 
@@ -128,7 +130,10 @@ MergePlan PlanMergeAbove(std::uint64_t dead_percent, const std::vector<SegmentEn
 
 // The most wasteful segments go first: their space may make the costly merges needless.
 MergePlan PlanMergeOfDeadBytes(const std::vector<SegmentEntry>& segments, const MergeRules& rules) {
-  const std::uint64_t least = ByRoom(kMinDeadPercent, kMaxDeadPercent, rules);
+  std::uint64_t least = ByRoom(kMinDeadPercent, kMaxDeadPercent, rules);
+  std::uint64_t stored = 0;
+  for (const SegmentEntry& segment : segments) stored += UseOf(segment, rules).stored;
+  if (rules.recent_copies > 2 * stored) least = std::max(least, kThriftyDeadPercent);
   for (std::uint64_t percent = kMaxDeadPercent;; percent = std::max(least, percent * 2 / 3)) {
     const MergePlan plan = PlanMergeAbove(percent, segments, rules);
     if (plan.merge || plan.seal || percent == least) return plan;

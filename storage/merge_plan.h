@@ -90,6 +90,10 @@ class SurveySchedule {
   Instant rests_until_;
 };
 
+// A disk at its limit would copy all its segments after each small deletion. So once merges have
+// copied its stored bytes twice within this period, a segment must be 8 % dead.
+inline constexpr Duration kCopyPeriod = std::chrono::minutes(10);
+
 struct MergeRules {
   std::uint64_t now_seconds = 0;
   bool knows_time = true;        // false: no progress is forgotten
@@ -100,6 +104,7 @@ struct MergeRules {
   std::uint64_t min_dead_bytes = 0;      // fewer are not worth a merge
   std::uint64_t free_bytes = 0;          // of the disk
   std::uint64_t room_percent = 100;      // RoomPercent of the disk
+  std::uint64_t recent_copies = 0;       // bytes that merges have written in this kCopyPeriod
   std::set<SegmentId> postponed = {};    // their merge has failed recently
   std::set<SegmentId> with_losses = {};  // they stay, because they are the only record of a loss
   std::set<SegmentId> repaired = {};     // they have damaged bytes that nothing needs any more

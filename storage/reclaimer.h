@@ -121,13 +121,15 @@ class Reclaimer {
     SurveySchedule schedule = {};
     std::optional<SpaceSurvey> survey = {};  // under way
     Surveyed surveyed = {};
-    bool knows_waste = false;     // a survey has ended, and none for new deaths is under way
-    bool has_new_waste = false;   // a survey has ended since the disk fell below its watermark
-    Instant plan_at = {};         // until then, nothing calls for a look at all segments
-    Instant retry_at = {};        // of rules.postponed
-    Instant examine_at = {};      // the damaged segments
-    SegmentId examine_from = {};  // in this round
-    Duration examined_for = {};   // likewise
+    bool knows_waste = false;         // a survey has ended, and none for new deaths is under way
+    bool has_new_waste = false;       // a survey has ended since the disk fell below its watermark
+    Instant plan_at = {};             // until then, nothing calls for a look at all segments
+    Instant period_end = {};          // of the kCopyPeriod
+    std::uint64_t copied_before = 0;  // merged_bytes_ when that period began
+    Instant retry_at = {};            // of rules.postponed
+    Instant examine_at = {};          // the damaged segments
+    SegmentId examine_from = {};      // in this round
+    Duration examined_for = {};       // likewise
   };
 
   // The steps (reclaimer.cc).

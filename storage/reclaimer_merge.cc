@@ -263,6 +263,13 @@ MergePlan Reclaimer::LookForMerge(const DiskSpace& space) {
   }
   disk_->ListDamage(&rules);
   if (steady >= merging_.retry_at) rules.postponed.clear();
+  // With a watermark, the dead bytes that stay would cost live events.
+  if (steady >= merging_.period_end || options_->watermark_free > 0 ||
+      merged_bytes_ == merging_.copied_before) {
+    merging_.period_end = steady + kCopyPeriod;
+    merging_.copied_before = merged_bytes_;
+  }
+  rules.recent_copies = merged_bytes_ - merging_.copied_before;
   rules.now_seconds = NowSeconds();
   rules.merge_time = MergeTime();
   rules.min_dead_bytes = options_->min_merge_bytes;

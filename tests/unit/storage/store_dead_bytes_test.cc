@@ -326,6 +326,30 @@ TEST_P(TightDiskTest, AFullDiskMergesSegmentsThatExpireSoonAndEachOnlyOnce) {
   EXPECT_EQ(store_->stats().merged_bytes, 0U);
 }
 
+TEST_P(TightDiskTest, SmallDeletionsDoNotCopyAFullDiskAgainAndAgain) {
+  OpenAndLoad();
+  const std::uint64_t stored = store_->stats().live_bytes;
+  const auto delete_one_of = [this](std::size_t count) {
+    RemoveOneOf(count);
+    LeaveFree(0.02);
+    Settle();
+  };
+  LeaveFree(0.025);
+  for (int deletion = 0; deletion < 8; ++deletion) {
+    RemoveOneOf(28);
+    Settle();
+    if (FreeBytes() > kCapacity / 35) LeaveFree(0.025);
+  }
+  EXPECT_LT(store_->stats().merged_bytes, 9 * stored / 2);
+  delete_one_of(5);
+  EXPECT_LE(store_->stats().dead_bytes, stored / 50) << "a large deletion does not wait";
+  delete_one_of(20);
+  EXPECT_GT(store_->stats().dead_bytes, stored / 50);
+  Pass(600);
+  EXPECT_LE(store_->stats().dead_bytes, stored / 50);
+  ExpectAllLive();
+}
+
 TEST_P(TightDiskTest, TheCopyOfAMergeRefusesNoWrite) {
   OpenAndLoad();
   RemoveOneOf(10);
