@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/loopback.h"
+#include "base/model/chunk_key.h"
 #include "base/process/log.h"
 #include "server/shell/gossip_socket.h"
 
@@ -75,6 +76,12 @@ void WarnIfUnreachable(const ServerConfig& config) {
   const std::string& address = config.advertise.empty() ? config.listen : config.advertise;
   const std::vector<std::string> seeds = JoinAddresses(config);
   const auto port_of = [](const std::string& one) { return one.substr(one.rfind(':') + 1); };
+  for (const std::string& own : {config.listen, config.http}) {
+    constexpr std::uint64_t kPorts = 65'536;
+    const StatusOr<std::uint64_t> port = ParseDecimal("port", port_of(own), kPorts * kPorts);
+    if (port.value_or(0) < kPorts) continue;
+    LogWarning("the port of {} is above 65535: correct it", own);
+  }
   const auto has_http_port = [&](const std::string& seed) {
     return port_of(seed) == port_of(config.http);
   };

@@ -89,6 +89,11 @@ class SlowBootTest(support.NodeTest):
             self.assertEqual(refused.exception.code, code, listen)
             self.assertNotIn("the start waits", refused.exception.log)
 
+    def test_a_port_above_65535_gets_a_warning(self):
+        host, _, port = support.free_address().rpartition(":")
+        node = self.start(listen=f"{host}:{int(port) + 65536}")
+        self.assertIn("is above 65535", node.log())
+
 
 if __name__ == "__main__":
     support.main()
