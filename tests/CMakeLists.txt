@@ -12,7 +12,9 @@ function(carillon_test name label)
   add_executable(${name} ${with_SOURCES})
   carillon_join(${name})
   carillon_use_precompiled(${name} test_headers)
-  target_link_libraries(${name} PRIVATE carillon_options ${with_LINK} GTest::gmock GTest::gtest_main)
+  # The precompiled headers instantiate templates that call a current simdjson.
+  target_link_libraries(${name} PRIVATE carillon_options ${with_LINK} GTest::gmock GTest::gtest_main
+    simdjson::simdjson)
   target_compile_definitions(${name} PRIVATE CARILLON_TEST_DATA="tests/data")
   # Half of the time to compile; what is tested is compiled as it ships.
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-Og>)
