@@ -69,7 +69,7 @@ std::vector<std::string> AllFrameMethods() {
 
 TEST(AccessTableTest, HasEveryDoorAndNothingElse) {
   std::set<std::string> doors = {kRemoveChunks};
-  for (const MethodDescriptor* method : AllMethods()) doors.insert(method->name());
+  for (const MethodDescriptor* method : AllMethods()) doors.emplace(method->name());
   for (const HttpRoute& route : NodeRoutes()) doors.emplace(route.name);
   for (const std::string& name : AllFrameMethods()) doors.insert(name);
   std::set<std::string> rules;
@@ -204,7 +204,7 @@ void NameBucket(Message* message) {
     if (field->is_repeated()) continue;
     const bool is_bucket =
         field->name() == "bucket" || type->name() == "Bucket" ||
-        (field->name() == "name" && named_like_their_bucket.contains(type->name()));
+        (field->name() == "name" && named_like_their_bucket.contains(std::string(type->name())));
     if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE && field->name() != "seal") {
       NameBucket(message->GetReflection()->MutableMessage(message, field));
     } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING && is_bucket) {
@@ -336,7 +336,7 @@ TEST_F(DoorsTest, EveryRpcAsEveryRole) {
     const bool is_stream = method->name() == "PutChunks";
     const Need need = is_stream ? Need::kWrite : FindAccessRule(method->name())->need;
     for (const Role& role : kRoles) {
-      ExpectRight(method->full_name(), role.name, need, AskGrpc(method, role.name));
+      ExpectRight(std::string(method->full_name()), role.name, need, AskGrpc(method, role.name));
     }
   }
 }
@@ -347,7 +347,7 @@ TEST_F(DoorsTest, EveryMethodOfFramesForClientsAsEveryRole) {
   google::protobuf::DynamicMessageFactory messages;
   std::map<std::string, std::unique_ptr<Message>> requests;
   for (const MethodDescriptor* method : AllMethods()) {
-    auto& request = requests[method->name()];
+    auto& request = requests[std::string(method->name())];
     request.reset(messages.GetPrototype(method->input_type())->New());
     NameBucket(request.get());
   }
