@@ -39,8 +39,11 @@ ReplicationLink::ReplicationLink(Environment* environment, LinkOptions options, 
       target_{target, target_catalog, "target"} {}
 
 RefillTarget ReplicationLink::TargetToFill(bool is_home) const {
-  const auto applies = [is_home](const v1::Job& deletion, const ChunkKey& /*chunk*/) {
-    return deletion.met_loss() && (is_home || deletion.has_where());
+  // The source does not know when a chunk was written, so only its second shows that it is younger.
+  const auto applies = [is_home](const v1::Job& deletion, const ChunkKey& chunk) {
+    const bool is_younger =
+        deletion.finished_at() != 0 && chunk.epoch.value() > deletion.finished_at();
+    return deletion.met_loss() && !is_younger && (is_home || deletion.has_where());
   };
   return {environment_, target_.client, target_.catalog, options_.bucket, applies, target_.label};
 }

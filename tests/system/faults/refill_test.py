@@ -190,6 +190,22 @@ class RefillTest(RefillCase):
         self.erase("stale")
         self.assertEqual(self.numbers(self.home, "stale"), NOT_ERASED)
 
+    def test_a_deletion_takes_no_later_second_from_a_replication(self):
+        self.begin("one")
+        self.lose_disk()
+        self.do(self.home, "one", "delete", "--from", self.first, "--to", "now+1h", "--where",
+                '"user" = 0', "--yes")
+        self.first = int(time.time()) + 1
+        self.wait_until(lambda: time.time() >= self.first, "the next second has begun")
+        events = "".join(json.dumps({"timestamp": self.first, "type": f"t{n}", "n": n, "user": 0})
+                         + "\n" for n in range(40))
+        self.assert_done(self.home.cli("--bucket", "one", "load", "-", stdin=events.encode()))
+        self.copy(self.home, self.far, "one")
+        self.lose_disk()
+        self.assertLess(len(self.numbers(self.home, "one")), 40)
+        self.copy(self.far, self.home, "one")
+        self.assertEqual(self.numbers(self.home, "one"), list(range(40)))
+
     def test_chunks_that_cannot_get_their_bytes_again_return_once(self):
         buckets = ("kept", "loaded", "saved", "copied", "closed-loaded", "closed-saved")
         self.begin(*buckets)

@@ -26,6 +26,7 @@ class Deletion:
     fits: object  # whether an event meets the filters
     warnings: str = ""
     bucket: object = None  # in which it has run
+    ended: float = 0
 
     def matches(self, event):
         return self.first <= event.second < self.limit and self.fits(event)

@@ -51,6 +51,7 @@ def delete(world, bucket, deletion):
             world.command("delete", "--bucket", bucket.name, *flags_of(request), "--yes"))
     for job in await_jobs(world):
         world.deletions.setdefault(job, deletion)
+    deletion.ended = world.now()
     bucket.delete(deletion, began)
 
 

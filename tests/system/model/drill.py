@@ -12,7 +12,7 @@ import contextlib
 import re
 
 from model import copies, deletions, disks, losses, operations, reads, services, writes
-from model.bucket import DAY, FOREVER, HOUR, Bucket
+from model.bucket import DAY, FOREVER, HOUR, SLACK, Bucket
 from model.world import accepted
 
 N_VALS = {"single": 1, "double": 2, "triple": 3}
@@ -287,6 +287,10 @@ def sources_of(world, bucket, way):
     if way == "replicate":
         for k in bucket.copies["replica"].exempt:  # it also copies the replica's own deletions
             bucket.events[k].is_unsure = True
+        for event in bucket.lost_events():  # it cannot tell that a late event followed a deletion
+            event.is_unsure |= not event.deletions and any(
+                one.bucket is bucket and one.matches(event) and event.second <= one.ended + SLACK
+                for one in world.deletions.values())
         return [(["replicate", world.target.endpoints(), "--dc", 1, "--once"],
                  bucket.copies["replica"].had)]
     # A load would also store the deleted events again.
