@@ -87,6 +87,15 @@ StatusOr<Duration> BlobWrite::Handle(const Answer& answer, const SharedBytes& va
   return pause_;
 }
 
+bool BlobWrite::MayShareCommit() const {
+  return step_ == Step::kCommit && !has_sent_commit_ && !was_key_used_.value_or(true);
+}
+
+void BlobWrite::HandleSharedCommit(bool is_committed) {
+  has_sent_commit_ = true;
+  if (is_committed) Succeed();
+}
+
 // Loggers without a retry rely on the wait. Any other first put is refused at once, so that its
 // logger can try another node.
 bool BlobWrite::IsWorthAnotherPut(const Status& refusal) const {

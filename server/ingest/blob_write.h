@@ -44,6 +44,12 @@ class BlobWrite {
   // ALREADY_EXISTS: these events will never be stored under this key.
   StatusOr<Duration> Handle(const Answer& answer, const SharedBytes& value, bool may_wait);
 
+  // Whether the next call is the first commit of a new chunk. It may be joined with those of other
+  // blobs (SharedCommits), and HandleSharedCommit then takes the outcome. After a failure, the next
+  // call is a commit of this blob alone, which finds the blob's own answer.
+  bool MayShareCommit() const;
+  void HandleSharedCommit(bool is_committed);
+
   // False until a put has passed or the request has begun to wait.
   bool has_begun() const { return was_key_used_.has_value() || pause_ > Duration::zero(); }
 

@@ -30,6 +30,7 @@
 #include "server/ingest/blob_crowd.h"
 #include "server/ingest/blob_write.h"
 #include "server/ingest/chunk_writes.h"
+#include "server/ingest/shared_commits.h"
 #include "server/ingest/step_batches.h"
 #include "server/node/node_view.h"
 #include "server/shell/server_core.h"
@@ -98,7 +99,7 @@ Status CheckFitsQuota(const std::vector<PostedChunk>& chunks, std::uint64_t quot
 
 // Jobs share it, as the node's threads may still be handing over a result when the service ends.
 struct IngestService::Workers {
-  explicit Workers(std::size_t threads) : pool(threads) {}
+  Workers(std::size_t threads, NodeLoop* loop) : node(loop), pool(threads) {}
 
   // A logger is known by its cell and its writer's number.
   bool ShouldWait(const PostRequest& request) {
@@ -109,10 +110,32 @@ struct IngestService::Workers {
     return crowd.ShouldWait(logger, request.body.size(), SystemClock().Now());
   }
 
+  // Requires: the caller is a step of `batches`.
+  void ShareCommit(Commit commit, SharedCommits::Done done) {
+    const std::lock_guard lock(commits_mutex);
+    commits.Add(std::move(commit), std::move(done));
+  }
+
+  void SendSharedCommits() {
+    std::unique_lock lock(commits_mutex);
+    std::vector<SharedCommits::Joined> all = commits.Take();
+    lock.unlock();
+    for (SharedCommits::Joined& joined : all) {
+      const RequestId id = node->NewRequest();
+      node->Ask(id, CommitInput{.request = id, .route = {}, .commit = std::move(joined.commit)},
+                [waiting = std::move(joined.waiting)](const Answer& answer) {
+                  for (const SharedCommits::Done& done : waiting) done(answer.status.ok());
+                });
+    }
+  }
+
+  NodeLoop* const node;
   boost::asio::thread_pool pool;
   // Asio opens its descriptors for the first timer, and throws if none are left by then.
   boost::asio::steady_timer opens_descriptors{pool};
-  StepBatches batches{&pool, BlobCrowd::kMaxWait};
+  StepBatches batches{&pool, BlobCrowd::kMaxWait, [this] { SendSharedCommits(); }};
+  std::mutex commits_mutex;
+  SharedCommits commits;
   std::mutex crowd_mutex;
   BlobCrowd crowd;
   std::atomic<bool> stopping = false;
@@ -328,9 +351,21 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     return facts.alive && facts.alive->size() >= bucket_.AcksWanted();
   }
 
+  Status ShareCommit() {
+    const auto done = [self = shared_from_this()](bool is_committed) {
+      self->Then([is_committed](Job* job) {
+        job->blob_->HandleSharedCommit(is_committed);
+        return job->SendBlobCall();
+      });
+    };
+    workers_->ShareCommit(std::get<CommitInput>(blob_->NextCall(RequestId())).commit, done);
+    return OkStatus();
+  }
+
   Status SendBlobCall() {
     RETURN_IF_ERROR(CheckGeneration());
     if (blob_->done()) return Succeed(blob_->counts());
+    if (is_batched_ && blob_->MayShareCommit()) return ShareCommit();
     const auto done = [self = shared_from_this()](Answer answer, SharedBytes value = {}) {
       self->Then([answer = std::move(answer), value = std::move(value)](Job* job) {
         const bool may_wait = !answer.status.ok() && job->MayBlobWait();
@@ -500,8 +535,9 @@ void IngestService::Post(PostRequest request, Done done) {
   if (Status room = memory.Cover(kJobBytes + request.body.size()); !room.ok()) {
     return done(std::move(room));
   }
-  std::call_once(started_,
-                 [this] { workers_ = std::make_shared<Workers>(IngestThreads(options_)); });
+  std::call_once(started_, [this] {
+    workers_ = std::make_shared<Workers>(IngestThreads(options_), core_->node());
+  });
   std::make_shared<Job>(*this, std::move(request), std::move(memory), std::move(done))->Start();
 }
 

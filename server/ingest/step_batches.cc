@@ -38,6 +38,7 @@ void StepBatches::Run(std::vector<Step>* batch) {
   }
   const FlushScope together;
   for (const Step& step : steps) step();
+  last_step_();
 }
 
 }  // namespace carillon

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include <boost/asio/thread_pool.hpp>
@@ -17,8 +18,9 @@ class StepBatches {
  public:
   using Step = std::function<void()>;
 
-  // `pool` is joined before this object ends.
-  StepBatches(boost::asio::thread_pool* pool, Duration tick) : pool_(pool), tick_(tick) {}
+  // `pool` is joined before this object ends. `last_step` ends each batch.
+  StepBatches(boost::asio::thread_pool* pool, Duration tick, Step last_step)
+      : pool_(pool), tick_(tick), last_step_(std::move(last_step)) {}
 
   // Runs `step` at once, with the others that come before a worker is free.
   void RunSoon(Step step);
@@ -33,6 +35,7 @@ class StepBatches {
 
   boost::asio::thread_pool* const pool_;
   const Duration tick_;
+  const Step last_step_;
   std::mutex mutex_;
   std::vector<Step> soon_;
   std::vector<Step> at_tick_;

@@ -7,6 +7,7 @@
 #include "base/model/removed_chunk.h"
 #include "base/model/retry_hint.h"
 #include "server/ingest/blob.h"
+#include "server/ingest/shared_commits.h"
 
 namespace carillon {
 namespace {
@@ -33,6 +34,50 @@ TEST(BlobWriteTest, OneCopyOfARivalIsNoConflictUntilItsPutSucceeds) {
   const Answer differs{.status = FailedPrecondition("differs")};
   EXPECT_EQ(OutcomeOfBlob({refused, unlisted, differs, {}, {}}), StatusCode::kAlreadyExists);
   EXPECT_EQ(OutcomeOfBlob({refused, unlisted, differs, {}, refused}), StatusCode::kUnavailable);
+}
+
+TEST(BlobWriteTest, ANewChunkSharesOneCommitAndCommitsAloneIfThatFails) {
+  BlobWrite repeat = WriteOfOneEvent();
+  ASSERT_TRUE(repeat.Handle({.value = WriteAnswer{.already_stored = true}}, {}, true).ok());
+  EXPECT_FALSE(repeat.MayShareCommit());
+
+  BlobWrite write = WriteOfOneEvent();
+  EXPECT_FALSE(write.MayShareCommit());
+  ASSERT_TRUE(write.Handle({.value = WriteAnswer{}}, {}, true).ok());
+  ASSERT_TRUE(write.MayShareCommit());
+  BlobWrite lucky = write;
+  lucky.HandleSharedCommit(true);
+  EXPECT_TRUE(lucky.done());
+
+  write.HandleSharedCommit(false);
+  EXPECT_FALSE(write.MayShareCommit());
+  EXPECT_TRUE(std::holds_alternative<CommitInput>(write.NextCall(RequestId(1))));
+  ASSERT_TRUE(write.Handle({.value = WriteAnswer{.already_stored = true}}, {}, true).ok());
+  EXPECT_TRUE(write.done());
+  EXPECT_FALSE(write.counts().already_stored) << "the failed commit has stored it";
+}
+
+TEST(SharedCommitsTest, JoinsOnlyTheSameBucketSecondAndDc) {
+  SharedCommits commits;
+  const auto add = [&](const std::string& bucket, std::string_view text) {
+    const ChunkKey key = *ParseChunkKey(text);
+    commits.Add({.bucket = bucket, .epoch = key.epoch, .dc = key.dc, .chunks = {{.key = key}}},
+                [](bool) {});
+  };
+  for (std::size_t n = 0; n <= SharedCommits::kMaxChunks; ++n) {
+    add("a", fmt::format("9:1:c:WEB::chunk{}", n));
+  }
+  add("b", "9:1:c:WEB::chunk0");
+  add("a", "8:1:c:WEB::chunk0");
+  add("a", "9:2:c:WEB::chunk0");
+  add("b", "9:1:d:API::chunk0");
+  std::vector<std::size_t> sizes;
+  for (const SharedCommits::Joined& joined : commits.Take()) {
+    EXPECT_EQ(joined.waiting.size(), joined.commit.chunks.size());
+    sizes.push_back(joined.waiting.size());
+  }
+  EXPECT_THAT(sizes, testing::ElementsAre(SharedCommits::kMaxChunks, 1, 2, 1, 1));
+  EXPECT_TRUE(commits.Take().empty());
 }
 
 TEST(BlobWriteTest, APartialListDoesNotShowThatADeletedBlobWasAnotherOne) {

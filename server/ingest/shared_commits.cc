@@ -1,0 +1,25 @@
+#include "server/ingest/shared_commits.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace carillon {
+
+void SharedCommits::Add(Commit commit, Done done) {
+  const auto found = std::ranges::find_if(joined_, [&](const Joined& one) {
+    return one.commit.epoch == commit.epoch && one.commit.dc == commit.dc &&
+           one.commit.bucket == commit.bucket && one.waiting.size() < kMaxChunks;
+  });
+  if (found == joined_.end()) {
+    joined_.push_back({.commit = std::move(commit), .waiting = {std::move(done)}});
+    return;
+  }
+  found->commit.chunks.push_back(std::move(commit.chunks.front()));
+  found->waiting.push_back(std::move(done));
+}
+
+std::vector<SharedCommits::Joined> SharedCommits::Take() {
+  return std::exchange(joined_, {});
+}
+
+}  // namespace carillon
