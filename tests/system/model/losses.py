@@ -95,6 +95,9 @@ def close(world, kept=()):
             world.command("bucket", "close-loss", *names, "--yes")
         return names and f"the buckets {names} keep their losses"
 
+    # The status lacks a loss that a short ttl hides, and a longer ttl would show it again.
+    if own := [name for name, one in world.buckets.items() if one.has_loss and name not in kept]:
+        world.command("bucket", "close-loss", *own, "--yes")
     world.await_none(find_errors)
     world.await_same_state()
     for bucket in (one for name, one in world.buckets.items() if name not in kept):
