@@ -368,6 +368,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   std::unique_ptr<PeerServer> peers;
   ASSIGN_OR_RETURN(const auto core, ServerCore::Open(core_options));
   RETURN_IF_ERROR(CheckStart(config, core_options.address, core.get(), &network));
+  TaskGroup::Task recording_of_losses = RecordingOfLosses(core.get(), config.data);
   network.Register(metrics.get());
   certificates->Register(core.get());
   network.SetSink(core->node());
@@ -414,7 +415,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
   checks.Add(AddressCheckOf(config, core.get(), network.peers()));
   checks.Add({.name = "list of collectors", .step = [&collectors] { return collectors.Step(); }});
   checks.Add(AnnouncementsOf(core.get()));
-  checks.Add(RecordingOfLosses(core.get(), config.data));
+  checks.Add(std::move(recording_of_losses));
   checks.Add(ReleaseOfFreeMemory());
   LogInfo("stopping on signal {}", AwaitStop([&] { Reload(read_again, &config); }));
   checks.Stop();

@@ -49,7 +49,8 @@ TaskGroup::Task AnnouncementsOf(ServerCore* core) {
 
 TaskGroup::Task RecordingOfLosses(ServerCore* core, const std::vector<std::string>& directories) {
   static constexpr Duration kPollEvery = std::chrono::seconds(2);
-  const auto recorder = std::make_shared<LossRecorder>(core->node(), &core->clock(), directories);
+  const auto recorder =
+      std::make_shared<LossRecorder>(core->node(), &core->store(), &core->clock(), directories);
   const auto step = [recorder] {
     recorder->Poll();
     return kPollEvery;

@@ -18,6 +18,7 @@ TaskGroup::Task ChecksOf(ServerCore* core, ClusterNetwork* network, NodeCertific
 TaskGroup::Task AnnouncementsOf(ServerCore* core);
 
 // Keeps the losses in the cluster state up to date (LossRecorder). `directories`: the node's data.
+// Call it before the node serves.
 TaskGroup::Task RecordingOfLosses(ServerCore* core, const std::vector<std::string>& directories);
 
 // Returns free memory to the system. The allocator keeps it (TuneProcess), so a node would stay as

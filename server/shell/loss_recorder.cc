@@ -5,46 +5,115 @@
 #include <memory>
 #include <optional>
 
+#include "base/hash.h"
 #include "base/model/epoch_set.h"
+#include "ring/state/bucket_ttl.h"
 #include "ring/state/losses.h"
 #include "server/node/node_view.h"
 #include "server/shell/node_loop.h"
 #include "server/shell/state_change.h"
 #include "storage/accepted_loss.h"
+#include "storage/store.h"
 
 namespace carillon {
+namespace {
+
+std::pair<std::uint64_t, std::uint64_t> DamageCountsOf(const Store& store) {
+  const StoreStats stats = store.stats();
+  return {stats.records_quarantined, stats.segments_missing};
+}
+
+std::vector<SyncEntry> DamagedChunksOf(const Store& store) {
+  std::vector<SyncEntry> chunks;
+  for (std::uint32_t p = 0; p < 1U << store.partition_bits(); ++p) {
+    for (SyncEntry& entry : store.DamagedEntries(PartitionId(static_cast<std::uint16_t>(p)))) {
+      if (entry.kind == SyncEntry::Kind::kChunk) chunks.push_back(std::move(entry));
+    }
+  }
+  return chunks;
+}
+
+std::uint64_t HashOfDamaged(const SyncEntry& chunk) {
+  return Hash64(chunk.bucket + " " + ToString(chunk.info.key));
+}
+
+}  // namespace
+
+LossRecorder::LossRecorder(NodeLoop* node, const Store* store, const Clock* clock,
+                           std::vector<std::string> directories)
+    : node_(node),
+      store_(store),
+      clock_(clock),
+      unchecked_(std::move(directories)),
+      counts_(DamageCountsOf(*store)) {
+  for (const SyncEntry& chunk : DamagedChunksOf(*store)) damaged_.insert(HashOfDamaged(chunk));
+}
 
 void LossRecorder::Poll() {
   const auto suspected = node_->TakeSuspectedLosses();
   if (node_->state()->level < kLevel9) return;
   for (const auto& [bucket, second] : suspected) {
-    const auto record = [bucket = bucket, second = second,
-                         now = WallSeconds(clock_->WallNow())](const ClusterState& state) {
-      return WithLostSecond(state, bucket, second, now);
-    };
+    const std::uint64_t now = WallSeconds(clock_->WallNow());
+    if (!WithLostSecond(*node_->state(), bucket, second, now).ok()) continue;
     // After a failure, the next reader of that second raises the suspicion again.
-    if (!record(*node_->state()).ok() || !HasLostChunk(bucket, second)) continue;
-    if (!AwaitStateChange(node_, *clock_, record)) break;
+    const auto lost = ListLost(bucket, second, LostChunks::kSought);
+    if (lost && !lost->empty() && !RecordLostSecond(bucket, second)) break;
   }
+  RecordNewDamage();
   std::erase_if(unchecked_, [this](const std::string& one) { return RecordAcceptedLoss(one); });
   if (!node_->state()->losses.empty()) UpdateLosses();
 }
 
-bool LossRecorder::HasLostChunk(const std::string& bucket, Epoch second) {
-  const auto answer = std::make_shared<std::promise<bool>>();
-  std::future<bool> future = answer->get_future();
+bool LossRecorder::RecordLostSecond(const std::string& bucket, Epoch second) {
+  const std::uint64_t now = WallSeconds(clock_->WallNow());
+  return AwaitStateChange(node_, *clock_, [bucket, second, now](const ClusterState& state) {
+    return WithLostSecond(state, bucket, second, now);
+  });
+}
+
+void LossRecorder::RecordNewDamage() {
+  const DamageCounts counts = DamageCountsOf(*store_);
+  if (std::exchange(counts_, counts) == counts) return;
+  std::unordered_set<std::uint64_t> handled;
+  const auto handle = [this](const SyncEntry& chunk) {
+    const Epoch second = chunk.info.key.epoch;
+    const std::uint64_t now = WallSeconds(clock_->WallNow());
+    if (!EdgesOf(*node_->state(), chunk.bucket, now).ExcusesMissingChunkAt(second)) return true;
+    if (!counts_) return false;  // one failure ends the attempts of this poll
+    const auto lost = ListLost(chunk.bucket, second, LostChunks::kListed);
+    if (!lost) return false;
+    const bool is_lost = std::ranges::count(*lost, chunk.info.key, &ChunkInfo::key) > 0;
+    return !is_lost || RecordLostSecond(chunk.bucket, second);
+  };
+  for (const SyncEntry& chunk : DamagedChunksOf(*store_)) {
+    const std::uint64_t hash = HashOfDamaged(chunk);
+    if (damaged_.contains(hash) || handle(chunk)) {
+      handled.insert(hash);
+    } else {
+      counts_.reset();
+    }
+  }
+  damaged_ = std::move(handled);
+}
+
+std::optional<std::vector<ChunkInfo>> LossRecorder::ListLost(const std::string& bucket,
+                                                             Epoch second, LostChunks lost) {
+  using Lost = std::optional<std::vector<ChunkInfo>>;
+  const auto answer = std::make_shared<std::promise<Lost>>();
+  std::future<Lost> future = answer->get_future();
   const RequestId request = node_->NewRequest();
   node_->Ask(request,
              ListSecondsInput{.request = request,
                               .bucket = bucket,
                               .range = EpochsFrom(second.value(), second.value() + 1),
                               .filter = {},
-                              .lost = LostChunks::kSought},
+                              .lost = lost},
              [answer](const Answer& done) {
                const auto* const page = std::get_if<SecondsAnswer>(&done.value);
-               answer->set_value(page != nullptr && !page->partial && !page->lost.empty());
+               answer->set_value(page == nullptr || page->partial ? Lost() : Lost(page->lost));
              });
-  return future.wait_for(std::chrono::seconds(2)) == std::future_status::ready && future.get();
+  return future.wait_for(std::chrono::seconds(2)) == std::future_status::ready ? future.get()
+                                                                               : Lost();
 }
 
 // True: nothing is left to do.

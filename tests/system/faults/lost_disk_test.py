@@ -234,6 +234,14 @@ class LostDiskTest(cluster.ClusterTest):
         numbers, done = self.read()
         self.assertEqual((numbers, done.returncode), ([n for n in ALL if n != 11], 0))
 
+        self.node.stop()
+        self.damage(b'{"n": 10}')  # in the second of the closed loss
+        self.node.start()
+        self.read()
+        self.await_loss("a listed chunk is on no node")
+        self.put([10, 11])
+        self.assertCountEqual(self.read()[0], ALL)
+
     def test_a_program_runs_for_a_batch_of_only_lost_chunks(self):
         self.begin(1)
         self.put([11])
