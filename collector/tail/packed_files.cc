@@ -30,7 +30,9 @@ Status UnpackGzip(const std::string& path, const UnpackedBytes& take) {
   std::string piece(kPieceBytes, '\0');
   bool wanted = true;
   int got = 0;
-  while (wanted && (got = ::gzread(file, piece.data(), kPieceBytes)) > 0) {
+  int error = Z_OK;  // zlib 1.3.2 forgets a truncation at the next read
+  while (wanted && error == Z_OK && (got = ::gzread(file, piece.data(), kPieceBytes)) > 0) {
+    ::gzerror(file, &error);
     wanted = take({piece.data(), static_cast<std::size_t>(got)});
   }
   const int closed = ::gzclose_r(file);
