@@ -140,8 +140,9 @@ RequestReader::Progress RequestReader::Feed(std::string_view bytes, std::size_t*
   CHECK(parser_ != nullptr);
   *taken = 0;
   // Beast up to 1.85 asserts that it is never asked about fewer bytes of the last chunk
-  // (boostorg/beast#2861), which begins so.
-  if (parser_->is_header_done() && parser_->chunked() && bytes.size() < kLastChunkBytes &&
+  // (boostorg/beast#2861), which begins so. Later versions take the last chunk in parts.
+  if (BOOST_VERSION < 108600 && parser_->is_header_done() && parser_->chunked() &&
+      bytes.size() < kLastChunkBytes &&
       (bytes.empty() || bytes.front() == '0' || bytes.front() == '\r')) {
     return Progress::kMore;
   }
