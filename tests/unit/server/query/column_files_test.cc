@@ -222,7 +222,7 @@ TEST_F(ColumnFilesTest, LeaveRoomForNewData) {
 
 TEST_F(ColumnFilesTest, LeaveTheSpaceOfAReleasedBallast) {
   disk_.SetCapacity("/a", 1'000'000);
-  const SpaceGuard::Rules limit{.min_free = 0.05, .ballast_bytes = 1, .index_bytes = 100'000};
+  const SpaceGuard::Rules limit{.min_free = 0.05, .ballast_bytes = 1, .index_bytes = 80 << 10};
   SpaceGuard guard(&disk_, "/a", limit);
   ColumnFiles files = Open();
   ASSERT_TRUE(guard.Check().ok());
