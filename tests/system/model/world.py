@@ -185,6 +185,9 @@ class World:
         def matters(problem):
             if problem["severity"] == "info":
                 return problem["kind"] in ("catching_up", "moves")
+            if problem["kind"] == "follower_fails":  # a hook's program may be down on purpose
+                return not any(getattr(self.buckets[name].copies.get("hook"), "is_down", False)
+                               for name in problem["buckets"] if name in self.buckets)
             if problem["kind"] == "loss":
                 return not any(bucket.has_loss for bucket in self.buckets.values())
             return problem["kind"] not in (*PROBLEMS_OF_COPIES, "restarting")  # its own kills
