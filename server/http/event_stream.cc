@@ -16,6 +16,7 @@
 #include "base/reason.h"
 #include "base/text/units.h"
 #include "server/http/warning_header.h"
+#include "server/http/zstd_body.h"
 
 namespace carillon {
 

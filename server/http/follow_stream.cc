@@ -10,6 +10,7 @@
 #include "feed/change_cursor.h"
 #include "net/http/loop_poster.h"
 #include "ring/state/bucket_ttl.h"
+#include "server/http/zstd_body.h"
 
 namespace carillon {
 namespace {

@@ -130,6 +130,7 @@ HttpResponse PostResponse(const PostCounts& counts) {
 void StoreEvents(const RouteContext& context, StatusOr<PostRequest> post, Reply reply) {
   if (!post.ok()) return reply(PostProblem(post.status()));
   const bool is_blob = post->blob.has_value();
+  post->checked_frames = context.checked_frames;
   context.ingest->Post(
       *std::move(post), [is_blob, reply = std::move(reply)](const StatusOr<PostCounts>& counts) {
         reply(counts.ok() ? PostResponse(*counts) : PostProblem(counts.status(), is_blob));

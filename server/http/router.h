@@ -11,7 +11,7 @@
 #include "base/time/clock.h"
 #include "server/http/http_message.h"
 #include "server/http/running_queries.h"
-#include "server/http/zstd_body.h"
+#include "server/ingest/checked_frames.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {

@@ -1,11 +1,5 @@
 #pragma once
 
-#include <array>
-#include <atomic>
-#include <cstddef>
-#include <cstdint>
-#include <string_view>
-
 #include "base/bytes.h"
 
 // A body with `Content-Encoding: zstd` is a sequence of frames: the stored frames of chunks, and
@@ -14,25 +8,5 @@ namespace carillon {
 
 // Compresses `text` of any size into frames that need no dictionary. Empty text gives no frame.
 Bytes ZstdFramesOf(ByteSpan text);
-
-// Remembers the chunks whose stored frames may go into a body unopened. A client can put any bytes,
-// so the first reader of a chunk decompresses it, and the node's other readers rely on that check.
-//
-// A new chunk replaces an arbitrary older one. Threads: any. Memory: 8 bytes for each of kSlots.
-class CheckedFrames {
- public:
-  static constexpr std::size_t kSlots = std::size_t{1} << 16;
-
-  // Identifies the value of a chunk. `crc` is the CRC32C of `value`.
-  static std::uint64_t IdOf(std::string_view key, ByteSpan value, std::uint32_t crc);
-
-  bool Contains(std::uint64_t id) const { return slots_[id % kSlots] == id; }
-  // Remembers `id` and returns true if every HTTP client can decompress `value`, and its last line
-  // is complete. Requires: DecodeChunkValue made `decoded` from `value`.
-  bool Check(std::uint64_t id, ByteSpan value, ByteSpan decoded);
-
- private:
-  std::array<std::atomic<std::uint64_t>, kSlots> slots_ = {};
-};
 
 }  // namespace carillon

@@ -29,6 +29,7 @@
 #include "server/ingest/blob.h"
 #include "server/ingest/blob_crowd.h"
 #include "server/ingest/blob_write.h"
+#include "server/ingest/checked_frames.h"
 #include "server/ingest/chunk_writes.h"
 #include "server/ingest/shared_commits.h"
 #include "server/ingest/step_batches.h"
@@ -335,6 +336,7 @@ class IngestService::Job : public std::enable_shared_from_this<Job> {
     ASSIGN_OR_RETURN(blob.chunk,
                      ChunkOfBlob(key, request_.body, std::move(frame), bucket_.max_chunk_bytes));
     Bytes().swap(request_.body);
+    if (request_.checked_frames) request_.checked_frames->AddBlob(blob.chunk);
     core_->metrics()->CountValueBytesIn(blob.chunk.value.size());
     RETURN_IF_ERROR(
         memory_.Resize(std::min(memory_.size(), blob.chunk.value.size() + sizeof(Job))));

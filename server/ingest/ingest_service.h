@@ -15,6 +15,7 @@
 
 namespace carillon {
 
+class CheckedFrames;
 class RequestTrace;
 class ServerCore;
 
@@ -31,7 +32,8 @@ struct PostRequest {
   std::shared_ptr<RequestTrace> trace = {};
   // If set, the body is a blob (blob.h) with this key, and of `target` only the bucket counts.
   std::optional<ChunkKey> blob = {};
-  std::optional<Seal> seal = {};  // of a blob; it follows the commit
+  std::optional<Seal> seal = {};                       // of a blob; it follows the commit
+  std::shared_ptr<CheckedFrames> checked_frames = {};  // if set, it learns a blob's chunk
 };
 
 // Stores the events of POST /v1/events, and blobs. Its threads decompress, parse, and compress;

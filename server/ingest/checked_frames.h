@@ -1,0 +1,39 @@
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "server/ingest/event_cutter.h"
+
+namespace carillon {
+
+// Remembers the chunks whose stored frames may go into an HTTP response unopened. A client can put
+// any bytes, so a node decompresses a chunk once: when it gets it as a blob, or else for its first
+// reader. The node's other readers rely on that check.
+//
+// A new chunk replaces an arbitrary older one. Threads: any. Memory: 8 bytes for each of kSlots.
+class CheckedFrames {
+ public:
+  static constexpr std::size_t kSlots = std::size_t{1} << 16;
+
+  // Identifies the value of a chunk. `crc` is the CRC32C of `value`.
+  static std::uint64_t IdOf(std::string_view key, ByteSpan value, std::uint32_t crc);
+
+  bool Contains(std::uint64_t id) const { return slots_[id % kSlots] == id; }
+  // Remembers `id` and returns true if every HTTP client can decompress `value`, and its last line
+  // is complete. Requires: DecodeChunkValue made `decoded` from `value`.
+  bool Check(std::uint64_t id, ByteSpan value, ByteSpan decoded);
+  // The same for a result of ChunkOfBlob, which has checked the lines.
+  void AddBlob(const PostedChunk& chunk);
+
+ private:
+  bool AddIfPortable(std::uint64_t id, ByteSpan value);
+
+  std::array<std::atomic<std::uint64_t>, kSlots> slots_ = {};
+};
+
+}  // namespace carillon
