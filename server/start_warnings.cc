@@ -58,6 +58,15 @@ void WarnIfOpen(const ServerConfig& config, const ClusterState& state) {
   }
 }
 
+void WarnIfRemovalComesTooLate(const ServerConfig& config) {
+  const std::uint64_t watermark = config.watermark_free_percent;
+  if (watermark == 0 || watermark >= config.min_free_percent) return;
+  LogWarning(
+      "watermark_free_percent = {} is below min_free_percent = {}, so writes stop before old "
+      "events are removed: raise watermark_free_percent above {}",
+      watermark, config.min_free_percent, config.min_free_percent);
+}
+
 }  // namespace
 
 bool ListensHere(const ServerConfig& config) {
@@ -106,6 +115,7 @@ void WarnOfConfig(const ServerConfig& config, const ClusterState& state, const N
   if (const Member* member = state.FindMember(self)) WarnIfStoredDiffers(config, state, *member);
   SayIfAlone(state, config, address);
   WarnIfOpen(config, state);
+  WarnIfRemovalComesTooLate(config);
 }
 
 }  // namespace carillon

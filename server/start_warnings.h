@@ -19,8 +19,8 @@ std::string OtherSeed(const ServerConfig& config, const std::string& address);
 // them. It may look a name up.
 void WarnIfUnreachable(const ServerConfig& config);
 
-// Warns of the keys that the stored `state` overrides, and of a node that is open to everybody.
-// The node `self` runs at `address`.
+// Warns of the keys that the stored `state` overrides, of a node that is open to everybody, and of
+// limits that contradict each other. The node `self` runs at `address`.
 void WarnOfConfig(const ServerConfig& config, const ClusterState& state, const NodeId& self,
                   const std::string& address);
 

@@ -94,6 +94,12 @@ class SlowBootTest(support.NodeTest):
         node = self.start(listen=f"{host}:{int(port) + 65536}")
         self.assertIn("is above 65535", node.log())
 
+    def test_a_watermark_that_writes_never_reach_gets_a_warning(self):
+        for watermark, is_warned in ((0, False), (1, True), (2, False)):
+            limits = f"min_free_percent = 2\nwatermark_free_percent = {watermark}\n"
+            node = self.start(f"{self.directory}{watermark}", support.SMALL_SEGMENTS + limits)
+            self.assertEqual("is below min_free_percent" in node.log(), is_warned, watermark)
+
 
 if __name__ == "__main__":
     support.main()
