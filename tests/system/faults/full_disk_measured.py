@@ -1,6 +1,6 @@
 """What merges rewrite and free on a disk that stays near its limit, under writes and deletions.
 
-`tests/system/faults/run full_disk_measured` takes ten minutes for each test (CARILLON_FULL_SECONDS).
+`tests/system/faults/run full_disk_measured` takes ten minutes a test (CARILLON_FULL_SECONDS).
 Each second it writes 20 blobs of 3 KB. Every ten seconds it deletes one of 50 types from all
 segments. The records of the deletions stay, so the data grows.
 """

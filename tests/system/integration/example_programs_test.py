@@ -141,7 +141,8 @@ class FeederTest(support.NodeTest):
         deep, digits = b'{"a":' * 1000 + b"1" + b"}" * 1000, "9" * 4301
         with node.client() as client:
             response = client.request("PUT", f"/v1/chunks/{second}:1:c:WEB::chunk{2**32}",
-                                      deep + b'\n{"a":%s,"b":2}' % digits.encode(), commit=1, seal=7)
+                                      deep + b'\n{"a":%s,"b":2}' % digits.encode(),
+                                      commit=1, seal=7)
         self.assertEqual(response.status, 200)
         feeder = self.spawn(sys.executable, ledger.FEEDER, node.http, stdout=subprocess.PIPE)
         self.assertIn(b'[%s,{"a":"%s","b":2}]' % (deep, digits.encode()),
