@@ -119,11 +119,12 @@ class RestartTest(support.NodeTest):
 
     def test_the_users_of_the_readme_fare_no_worse(self):
         had = Restarts(self, self.commit, releases.programs(self.commit), "old").errors()
-        # In every release, the users need node1, and a read needs one replica.
-        for (n_val, node, user), error in had.items():
+        has = Restarts(self, self.commit, support.BINARIES, "new").errors()
+        # The users need node1, and a read needs one replica. The rest must work here even if the
+        # release has failed: 0.7.0 refuses a blob that meets a replica in the moment of its stop.
+        for (n_val, node, user), error in has.items():
             if node != "node1" and (n_val, user) != (1, "dashboard"):
                 self.assertIsNone(error, (n_val, node, user))
-        has = Restarts(self, self.commit, support.BINARIES, "new").errors()
         differences.check("restart", [
             f"README of {self.commit}, n_val {n_val}, while {node} restarts: the {user} {error}"
             for (n_val, node, user), error in has.items() if error and not had[n_val, node, user]])
