@@ -1,8 +1,10 @@
 """What each process of a deployment uses: disk, files, index keys, memory, descriptors, and CPU.
 
-A footprint is a dict whose keys are pairs of a process's name and one of FIGURES.
+A footprint is a dict whose keys are pairs of a process's name and one of FIGURES. CONNECTIONS is
+the largest number of connections from a client to one node. DESCRIPTORS counts all the others.
 """
 
+import collections
 import contextlib
 import ctypes
 import json
@@ -15,12 +17,22 @@ import time
 
 from harness import process, support
 
-DISK, FILES, KEYS, HEAP, DESCRIPTORS, CPU = FIGURES = (
-    "disk KiB", "files", "index keys", "heap KiB", "descriptors", "idle CPU ms")
+DISK, FILES, KEYS, HEAP, DESCRIPTORS, CONNECTIONS, CPU = FIGURES = (
+    "disk KiB", "files", "index keys", "heap KiB", "descriptors", "connections", "idle CPU ms")
 CONTROL = "control"
 MIN_CPU_MS = 10  # less is the noise of a few wakeups
 # Caches fill slowly and the allocator keeps free memory, so a heap has a bound instead of a ratio.
 MAX_HEAP_MIB = 64
+# A connection is made at its first use, which can come on any day, so connections have a bound too.
+# A Client makes three to a node: one for gRPC, and frames for writes and for reads. Each other user
+# of gRPC makes one: a Catalog, a ClusterAdmin, the cluster's clock, or the search for a bucket.
+CLIENT = 3
+MAX_CONNECTIONS = {
+    "top": 1, "ring-transfers": 2,
+    **dict.fromkeys(("host", "tail", "consume", "consume-exec"), CLIENT),
+    **dict.fromkeys(("collector", "agent", "load-json", "load-log", "graphite"), CLIENT + 1),
+    **dict.fromkeys(("export", "export-table", "replicate"), CLIENT + 2),
+    "backup": CLIENT + 4, "riak": 2 * CLIENT + 2}
 
 
 def heap_kib(pid):
@@ -34,6 +46,23 @@ def cpu_ms(pid):
     clock = ctypes.c_int()
     process.LIBC.clock_getcpuclockid(pid, ctypes.byref(clock))
     return time.clock_gettime(clock.value) * 1000
+
+
+def descriptors(pid, ports):
+    """Returns how many descriptors are connections to each of these ports, and how many are not."""
+    targets = []
+    for name in os.listdir(f"/proc/{pid}/fd"):
+        with contextlib.suppress(FileNotFoundError):
+            targets.append(os.readlink(f"/proc/{pid}/fd/{name}"))
+    port_of = {}
+    for table_name in ("tcp", "tcp6"):
+        with (contextlib.suppress(FileNotFoundError),  # without IPv6
+              open(f"/proc/{pid}/net/{table_name}", encoding="utf-8") as file):
+            for row in map(str.split, list(file)[1:]):
+                remote, inode = row[2], row[9]
+                port_of[f"socket:[{inode}]"] = int(remote.split(":")[1], 16)
+    connections = collections.Counter(port for port in map(port_of.get, targets) if port in ports)
+    return connections, len(targets) - connections.total()
 
 
 def file_sizes_kib(directory):
@@ -71,12 +100,16 @@ def running(deployment):
 def measure(deployment):
     """All figures but CPU."""
     figures = {}
+    nodes = (*deployment.nodes, deployment.replica)
     for name, pid in running(deployment).items():
         sizes = file_sizes_kib(deployment.root / name)
+        is_client = name in deployment.processes
+        connections, others = descriptors(pid, [one.grpc_port for one in nodes if is_client])
         figures.update({(name, DISK): sum(sizes), (name, FILES): len(sizes),
-                        (name, HEAP): heap_kib(pid),
-                        (name, DESCRIPTORS): len(os.listdir(f"/proc/{pid}/fd"))})
-    for node in (*deployment.nodes, deployment.replica):
+                        (name, HEAP): heap_kib(pid), (name, DESCRIPTORS): others})
+        if is_client:
+            figures[name, CONNECTIONS] = max(connections.values(), default=0)
+    for node in nodes:
         figures[node.name, KEYS] = index_keys(node)
     return figures
 
@@ -105,7 +138,7 @@ def combine(footprints):
 
 
 def growth(early, late, factor):
-    """Describes each figure but HEAP that has grown by more than `factor`."""
+    """Describes each figure but HEAP and CONNECTIONS that has grown by more than `factor`."""
     def baseline(name, figure):
         if figure != CPU:
             return early[name, figure]
@@ -114,7 +147,7 @@ def growth(early, late, factor):
 
     return [f"{name}: {figure} grew from {early[name, figure]:.0f} to {value:.0f}"
             for (name, figure), value in late.items()
-            if figure != HEAP and value > factor * baseline(name, figure)]
+            if figure not in (HEAP, CONNECTIONS) and value > factor * baseline(name, figure)]
 
 
 def large_heaps(deployment, figures, node_mib=MAX_HEAP_MIB):
@@ -125,6 +158,13 @@ def large_heaps(deployment, figures, node_mib=MAX_HEAP_MIB):
     return [f"{name}: its heap of {kib / 1024:.0f} MiB exceeds {bound(name)} MiB"
             for (name, figure), kib in figures.items()
             if figure == HEAP and kib > 1024 * bound(name)]
+
+
+def many_connections(figures):
+    """Describes each client that keeps more connections to a node than it can use."""
+    return [f"{name}: {count} connections to one node exceed {MAX_CONNECTIONS[name]}"
+            for (name, figure), count in figures.items()
+            if figure == CONNECTIONS and count > MAX_CONNECTIONS[name]]
 
 
 def table(early, late):

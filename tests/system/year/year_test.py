@@ -152,6 +152,7 @@ class YearTest(life.LifeTest):
         self.await_delivered(["agent"])  # after a long jump, its last metrics would be dead letters
         figures = footprint.combine(samples)
         self.faults += footprint.large_heaps(self.deployment, figures)
+        self.faults += footprint.many_connections(figures)
         return figures
 
     def count_files(self):
