@@ -259,6 +259,16 @@ void Tail::AddChanges(const BucketChanges& changes) {
          named != named_.end() && named->first < range.limit; ++named) {
       pending_.Add(OnlySecond(named->first));
     }
+    RetryUnreadable(range);
+  }
+}
+
+// A refill repeats a commit, so the log does not name the chunks that it has put back.
+void Tail::RetryUnreadable(const EpochRange& changed) {
+  for (auto one = unreadable_.lower_bound(changed.first);
+       one != unreadable_.end() && one->first < changed.limit; one = unreadable_.erase(one)) {
+    MarkUnread(one->second);
+    pending_.Add(OnlySecond(one->first));
   }
 }
 
@@ -377,13 +387,21 @@ bool Tail::TakeName(const ChunkKey& chunk) {
 }
 
 void Tail::HandleRemoved(const ChunkKey& chunk) {
-  const std::uint64_t hash = ChunkKeyHash(chunk);
+  MarkUnread(ChunkKeyHash(chunk));
+  again_.Add(OnlySecond(chunk.epoch));
+  if (marks_) marks_->Reopen(chunk.epoch);
+}
+
+void Tail::HandleUnreadable(const ChunkKey& chunk) {
+  if (unreadable_.size() >= limits_.max_remembered / 4) return;
+  unreadable_.emplace(chunk.epoch, ChunkKeyHash(chunk));
+}
+
+void Tail::MarkUnread(std::uint64_t hash) {
   window_.erase(hash);
   outside_.erase(hash);
   earlier_outside_.erase(hash);
   unread_.insert(hash);
-  again_.Add(OnlySecond(chunk.epoch));
-  if (marks_) marks_->Reopen(chunk.epoch);
 }
 
 bool Tail::IsSeen(std::uint64_t hash) const {

@@ -100,6 +100,10 @@ class Tail {
   // Call it if a chunk that HandlePage returned was removed before it could be read. If a deletion
   // has put its other events into a new chunk, the tail prints that chunk.
   void HandleRemoved(const ChunkKey& chunk);
+  // Call it if such a chunk was skipped, because it could not be read. The tail returns it, or
+  // its remainder, again when its second changes, which a refill causes. It keeps track of a
+  // quarter of TailLimits::max_remembered such chunks.
+  void HandleUnreadable(const ChunkKey& chunk);
 
   // Returns the next mark, if one is due. `unread`: the oldest second of the chunks that HandlePage
   // returned and that are not printed yet. Call it until it returns nullopt.
@@ -131,9 +135,11 @@ class Tail {
   void HandleCheck(const Page& page, const EpochRange& checked);
   std::string_view CauseOfGap(const BucketChanges& changes) const;
   void AddChanges(const BucketChanges& changes);
+  void RetryUnreadable(const EpochRange& changed);
   bool IsNew(const ChunkKey& chunk, std::span<const ChunkKey> removed);
   bool TakeName(const ChunkKey& chunk);
   bool IsSeen(std::uint64_t hash) const;
+  void MarkUnread(std::uint64_t hash);
   void Remember(Epoch epoch, std::uint64_t hash);
   void RememberOutside(std::uint64_t hash);
   void FitWindow(Epoch limit);
@@ -174,7 +180,8 @@ class Tail {
   Hashes earlier_outside_;
   AddedChunks named_;  // by the log, and not listed yet
   std::size_t named_count_ = 0;
-  Hashes unread_;  // of HandleRemoved
+  Hashes unread_;  // to be returned again, or their remainders
+  std::multimap<Epoch, std::uint64_t> unreadable_;
   MissedSeconds missed_;
   MissedSeconds lost_;
   std::vector<std::string> notices_;

@@ -145,6 +145,7 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       is_strict_(wishes.is_strict),
       compresses_(wishes.compresses),
       on_removed_(std::move(wishes.on_removed)),
+      on_unreadable_(std::move(wishes.on_unreadable)),
       warnings_(std::move(wishes.warnings)),
       find_loss_(std::move(wishes.find_loss)) {
   const auto* range = std::get_if<ReadRangeInput>(&input);
@@ -239,6 +240,9 @@ BodyStream::Piece EventStream::PassOver(const StreamItem& item, const Status& st
                                                   code == StatusCode::kDeadlineExceeded);
   if (!passes_over_ || !(is_final || is_unreachable)) return FailedPiece(item, status);
   if (is_strict_) return FailedPiece(item, Restate(status, StatusCode::kDataLoss, Message(status)));
+  if (on_unreadable_) {
+    if (const auto key = ParseChunkKey(item.key); key.ok()) on_unreadable_(*key);
+  }
   if (unreadable_++ == 0) {
     first_unreadable_ = item.key;
     LogWarning("http: the response skips the unreadable chunk {}: {}", item.key, Message(status));

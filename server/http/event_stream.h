@@ -52,6 +52,8 @@ class EventStream final : public BodyStream {
     NodeLoop::TraceRef trace = {};  // as NodeLoop::Open
     // If set, it hears of each chunk that was deleted since it was listed, within Next.
     std::function<void(const ChunkKey&)> on_removed = {};
+    // The same for each chunk that is passed over.
+    std::function<void(const ChunkKey&)> on_unreadable = {};
     // If set, the warnings that it holds at the end become trailers.
     std::shared_ptr<const std::vector<std::string>> warnings = {};
     // If set, it is called at the end, and returns a warning if events may have vanished during the
@@ -100,6 +102,7 @@ class EventStream final : public BodyStream {
   bool allows_partial_ = false;  // a chunk on unreachable nodes is passed over too
   bool is_filtered_ = false;     // chunks are left out for their keys
   const std::function<void(const ChunkKey&)> on_removed_;
+  const std::function<void(const ChunkKey&)> on_unreadable_;
   const std::shared_ptr<const std::vector<std::string>> warnings_;
   const std::function<std::string()> find_loss_;
   std::uint64_t unreadable_ = 0;

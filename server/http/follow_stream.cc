@@ -168,13 +168,15 @@ void FollowStream::ReadChunks() {
   }
   const RequestId request = input.request;
   const auto on_removed = [this](const ChunkKey& key) { tail_.HandleRemoved(key); };
+  const auto on_unreadable = [this](const ChunkKey& key) { tail_.HandleUnreadable(key); };
   events_ = std::make_unique<EventStream>(context_, request, std::move(input),
                                           EventStream::Wishes{.max_events = events_left_,
                                                               .lines = request_.lines,
                                                               .passes_over_unreadable = true,
                                                               .compresses = request_.compresses,
                                                               .trace = request_.trace,
-                                                              .on_removed = on_removed},
+                                                              .on_removed = on_removed,
+                                                              .on_unreadable = on_unreadable},
                                           Lease());
 }
 

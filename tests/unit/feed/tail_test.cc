@@ -34,8 +34,9 @@ class TailTest : public testing::Test {
     Name(key);
     return key;
   }
+  void Change(std::uint64_t epoch) { log_.changed.Add(EpochsFrom(epoch, epoch + 1)); }
   void Name(const ChunkKey& key) {
-    log_.changed.Add(EpochsFrom(key.epoch.value(), key.epoch.value() + 1));
+    Change(key.epoch.value());
     log_.added[key.epoch].insert(ChunkKeyHash(key));
   }
   // Deletes some events of the chunk. Returns its remainder.
@@ -205,6 +206,35 @@ TEST_F(TailTest, PrintsTheRemainderOfAChunkThatItCouldNotRead) {
     tail_->HandleRemoved(key);
     EXPECT_THAT(Run(), ElementsAre(remainder));
   }
+}
+
+TEST_F(TailTest, TriesALostChunkAtEachChangeOfItsSecondUntilItIsPrinted) {
+  Begin();
+  for (const std::uint64_t epoch : {kLongAgo, kStart}) {
+    const ChunkKey lost = Add(epoch, 1);
+    const ChunkKey whole = Add(epoch, 2);
+    EXPECT_THAT(Run(), ElementsAre(lost, whole));
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      tail_->HandleUnreadable(lost);
+      Change(epoch - 1);
+      Change(epoch + 1);
+      EXPECT_THAT(Run(), IsEmpty());
+      Change(epoch);
+      EXPECT_THAT(Run(), ElementsAre(lost));
+    }
+    Change(epoch);
+    EXPECT_THAT(Run(), IsEmpty());
+  }
+}
+
+TEST_F(TailTest, PrintsALostChunkThatReturnsAfterItsSecondHasLeftTheWindow) {
+  Begin();
+  const ChunkKey whole = Add(kStart, 1);
+  const ChunkKey thinned = Add(kStart, 2);
+  for (const ChunkKey& key : Run()) tail_->HandleUnreadable(key);
+  for (int poll = 0; poll < 3; ++poll) EXPECT_THAT(Run(Tail::kWindowSeconds), IsEmpty());
+  const ChunkKey remainder = Thin(thinned);
+  EXPECT_THAT(Run(), ElementsAre(whole, remainder));
 }
 
 TEST_F(TailTest, AfterAGapListsItsWindowAndSaysWhatItCannotKnow) {

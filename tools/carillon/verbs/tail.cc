@@ -193,6 +193,7 @@ class TailPrinter {
       return OkStatus();
     }
     if (seconds_ != nullptr) seconds_->AddUnreadable(key.epoch);
+    tail_.HandleUnreadable(key);
     ++failures_;
     PrintError(fmt::format("{}: {}", ToString(key), Explain(value.status())));
     return OkStatus();
