@@ -368,6 +368,17 @@ test('an admin starts a new node by the command of the page, and replaces the de
   await reads('#who-is-hurt', /^None$/);
 });
 
+test('a plan shows the racks if there are several', async () => {
+  await page.selectOption('[aria-label="Change"]', 'rack');
+  await page.selectOption('[aria-label="Node"]', 'node4');
+  await page.fill('[aria-label="Rack"]', 'upstairs');
+  await page.click('.stage-form button');
+  await reads('.change', /Staged: .*node4 upstairs/);
+  await page.getByRole('button', { name: 'Show the plan' }).click();
+  await reads('.plan', /node1\s+rack1\s+64.*node4\s+upstairs\s+64/s);
+  await page.getByRole('button', { name: 'Discard' }).click();
+});
+
 test('the browser complained of nothing', () => {
   // A browser also reports the wrong question of a test above, and the connections that another one cut.
   const isCut = ({ text, url }) => text.includes('net::ERR_') && proxies.some((one) => url.startsWith(one));
