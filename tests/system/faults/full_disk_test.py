@@ -106,6 +106,23 @@ class MergeTest(FullDiskCase):
         self.assertEqual(self.count(old[0]), BLOBS)
         self.await_writes(old[0])
 
+    def test_a_lower_n_val_waits_for_room_on_a_node_that_lacks_many_events(self):
+        first, _, early = self.make_cluster(3)
+        first.node.output("bucket", "create", "bulk", "--columns", "off")
+        self.fill(early)
+        for second in itertools.islice(itertools.count(int(time.time()) - 3000), 300):
+            self.assertEqual(self.put(first, 100_000, second, bucket="bulk").status, 200)
+        first.node.output("bucket", "set", "bulk", "--n-val", "1", "--yes")
+
+        def status():
+            return first.cli("ring", "status").stdout.decode()
+        self.wait_until(lambda: "; waits for node3; " in status(), status)
+        cluster.pause(5)  # two more pulls
+        self.assertIn("; waits for node3; ", status())
+        os.remove(os.path.join(early.directory, "other"))
+        self.wait_until(lambda: "settling" not in status(), status, 90)
+        self.assertEqual(self.count(first, "bulk"), 300)
+
 
 @unittest.skipUnless(os.geteuid() == 0, "mounting a small disk needs root")
 class RefusalTest(FullDiskCase):
