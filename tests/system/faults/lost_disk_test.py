@@ -43,6 +43,22 @@ class LostDiskTest(cluster.ClusterTest):
                                         commit=1, bucket="one")
                 self.assertEqual(answer.status, 200, answer)
 
+    def save(self):
+        """Returns a function that puts all chunks back. Like a restore, it commits a second at
+        once: between two commits, a hook would find a second that lacks events."""
+        with self.node.client() as client:
+            values = {key: client.get_chunk(key, "one").body for key in map(self.key, ALL)}
+            manifests = {path: client.get(path, bucket="one").json()["chunks"] for path in (
+                f"/v1/seconds/{self.first + second}-1" for second in range(SECONDS))}
+
+        def refill():
+            with self.node.client() as client:
+                answers = [client.put_chunk(key, value, "one") for key, value in values.items()]
+                answers += [client.request("POST", path, json.dumps({"chunks": lines}),
+                                           bucket="one") for path, lines in manifests.items()]
+            self.assertEqual([one for one in answers if one.status not in (200, 201)], [])
+        return refill
+
     def read(self):
         done = self.cli("read", "--from", self.first)
         return [json.loads(line)["n"] for line in done.stdout.splitlines()], done
@@ -103,16 +119,17 @@ class LostDiskTest(cluster.ClusterTest):
                 numbers += [json.loads(line)["n"] for line in file]
         return sorted(numbers), done
 
-    def hook(self, name):
+    def hook(self, name, *flags):
         program = hook_program.Program()
         self.addCleanup(program.stop)
         self.assert_done(self.cli("hook", "create", name, program.url, "--events",
-                                  "--since", self.first))
+                                  "--since", self.first, *flags))
         return program
 
     def test_readers_are_told_followers_go_on_and_a_refill_reaches_each_once(self):
         self.begin(3)
         self.put(ALL)
+        refill = self.save()
         before = self.hook("before")
         self.assert_done(self.cli("group", "create", "behind", "--from", self.first))
         self.assert_done(self.cli("group", "create", "python", "--from", self.first))
@@ -140,18 +157,24 @@ class LostDiskTest(cluster.ClusterTest):
         self.assertIn("has passed a loss", " ".join(str(one.message) for one in told))
         written, done = self.export()
         self.assertEqual((written, done.returncode), (left, 3), done.stderr)
-        after = self.hook("after")
-        self.wait_until(lambda: after.numbers() == set(left), "a new hook has the rest")
-        self.assertTrue(any("lost" in query for query in after.seconds), after.seconds)
+        after = [self.hook("after"), self.hook("everywhere", "--all-nodes")]
+        for hook in after:
+            self.wait_until(lambda one=hook: one.numbers() == set(left), "a new hook has the rest")
+            self.wait_until(lambda one=hook: any("lost" in query for query in one.seconds),
+                            "it is told of a lost chunk")
+            for query in (one for one in hook.seconds if "lost" in one):
+                first = 2 * (int(query["epoch"]) - self.first)
+                self.assertEqual(int(query["lost"]), len({first, first + 1} - set(left)), query)
         refused = self.assert_done(self.cli("bucket", "close-loss", "one"), 1)
         self.assertIn(b"still lacks", refused.stderr)
 
-        self.put(ALL)
+        refill()
         self.assertEqual(self.read()[0], ALL)
         self.consume("behind", ALL)
         self.consume_in_python(ALL)
         self.assertEqual(self.export()[0], ALL)
-        self.wait_until(lambda: after.numbers() == set(ALL), "the hook has what returned")
+        self.wait_until(lambda: all(hook.numbers() == set(ALL) for hook in after),
+                        "the hooks have what returned")
         self.consume("current", ALL)
         self.assertEqual(len(before.events), len(ALL), "a loss is no change of its seconds")
         closed = self.assert_done(self.cli("bucket", "close-loss", "one"))
