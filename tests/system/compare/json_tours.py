@@ -18,7 +18,7 @@ import unittest
 
 import yaml
 
-from harness import collector, hook_program, support
+from harness import collector, hook_program, support, surface
 from integration import notifications_test, rights_test, surface_test
 
 VIEW = "SELECT date_bin('1 min', time) AS t, count(*) AS n FROM events GROUP BY t"
@@ -40,7 +40,7 @@ class Tour(support.NodeTest):
         """Keeps the JSON documents of `text`. Other text leaves only its label."""
         documents = self.sent[label]
         with contextlib.suppress(ValueError):
-            documents += surface_test.json_values(text if isinstance(text, str) else text.decode())
+            documents += surface.json_values(text if isinstance(text, str) else text.decode())
 
     def note_command(self, name, code, output, errors):
         if code == 2:  # this version lacks the command or a flag
