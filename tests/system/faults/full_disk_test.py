@@ -110,7 +110,8 @@ class MergeTest(FullDiskCase):
         first, _, early = self.make_cluster(3)
         first.node.output("bucket", "create", "bulk", "--columns", "off")
         self.fill(early)
-        for second in itertools.islice(itertools.count(int(time.time()) - 3000), 300):
+        start = int(time.time()) - 3000
+        for second in range(start, start + 300):
             self.assertEqual(self.put(first, 100_000, second, bucket="bulk").status, 200)
         first.node.output("bucket", "set", "bulk", "--n-val", "1", "--yes")
 
