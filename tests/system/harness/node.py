@@ -84,6 +84,4 @@ class LocalCluster(process.Process):
 
     def cpu_seconds(self):
         """The sum over the nodes."""
-        pid = self.process.pid
-        with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
-            return sum(process.cpu_seconds(child) for child in file.read().split())
+        return sum(map(process.cpu_seconds, process.children(self.process.pid)))

@@ -60,6 +60,29 @@ def peak_bytes(pid):
         return next(int(line.split()[1]) for line in file if line.startswith("VmHWM:")) * 1024
 
 
+def children(pid):
+    """The processes that the main thread of `pid` has started."""
+    with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
+        return file.read().split()
+
+
+def has_unwritten_log(pid):
+    """Whether a node or collector at or below `pid` still has to write a line that it has logged.
+
+    Their thread "log" writes the lines (base/process/log_queue.h). Whoever logs wakes it, and it
+    sleeps again when no line is left."""
+    try:
+        threads, below = os.listdir(f"/proc/{pid}/task"), children(pid)
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+    for thread in threads:
+        with (contextlib.suppress(FileNotFoundError, ProcessLookupError),
+              open(f"/proc/{pid}/task/{thread}/stat", "rb") as file):
+            if file.read().split()[1:3] in ([b"(log)", b"R"], [b"(log)", b"D"]):
+                return True
+    return any(map(has_unwritten_log, below))
+
+
 class Process:
     """A program that appends its output to a log file. A `with` block stops it at the end."""
 
@@ -78,7 +101,11 @@ class Process:
         self.stop()
 
     def log(self):
-        """The log from the start of this process on."""
+        """All that this process has logged so far. SIGKILL can lose the last lines."""
+        deadline = time.monotonic() + STOP_SECONDS
+        while (self.process.returncode is None and has_unwritten_log(self.process.pid)
+               and time.monotonic() < deadline):
+            time.sleep(0.001)
         with open(self.log_path, "rb") as file:
             file.seek(self.log_start)
             return file.read().decode(errors="replace")
