@@ -12,6 +12,7 @@ namespace carillon {
 namespace {
 
 constexpr std::size_t kStep = 64 * 1024;
+constexpr char kFirstByteOfGzip = 0x1f;
 
 // How much output the limits allow a body of `packed_bytes`.
 std::size_t MostOutput(std::size_t packed_bytes, const UnpackLimits& limits) {
@@ -138,6 +139,10 @@ Status BodyUnpacker::Contexts::Decompress(StreamFormat format, std::string_view 
                              Message(got.status()));
     }
     if (out->size() - start > most) return TooMuch(packed.size(), most);
+    if (format == StreamFormat::kGzip && decompressor.is_complete() && !rest.empty() &&
+        rest.front() != kFirstByteOfGzip) {
+      return InvalidArgument("unexpected data after the compressed body");
+    }
     if (*got > 0) continue;
     if (!rest.empty()) return InvalidArgument("unexpected data after the deflated body");
     if (!decompressor.is_complete()) return InvalidArgument("the compressed body is truncated");

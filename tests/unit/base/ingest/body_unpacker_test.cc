@@ -136,6 +136,18 @@ TEST_F(BodyUnpackerTest, RefusesWhatIsTornOrNotPackedAtAll) {
   }
 }
 
+TEST_F(BodyUnpackerTest, TellsBytesAfterGzipFromATornMember) {
+  const auto reason = [this](const std::string& packed) {
+    return std::string(Message(unpacker_.Unpack(ContentCoding::kGzip, packed, {}, &out_)));
+  };
+  for (const std::size_t size : {1000u, 65'536u, 300'000u}) {
+    const std::string member = Gzip(Text(size));
+    for (const char* const after : {"\n", "\r\n", "{\"a\":1}"})
+      EXPECT_EQ(reason(member + after), "unexpected data after the compressed body") << size;
+    EXPECT_EQ(reason(member + member.substr(0, 20)), "the compressed body is truncated") << size;
+  }
+}
+
 TEST_F(BodyUnpackerTest, StopsABombBeforeItGoesOff) {
   const std::string zeros(64u << 20, '\0');
   for (const auto& [coding, packed] : {std::pair{ContentCoding::kGzip, Gzip(zeros)},
