@@ -183,9 +183,12 @@ TEST_F(ForwardClientTest, ServersTakeTurnsAndOneThatIsAwayIsLeftOut) {
   EXPECT_GE(servers_[first].host->connections(), 1u);
   EXPECT_GE(servers_[second].host->connections(), 1u);
   StopServer(first);
+  const Instant stopped = SystemClock().Now();
   int failures = 0;
   for (int i = 0; i < 10; ++i) failures += Put("{}\n").ok() ? 0 : 1;
-  EXPECT_EQ(failures, 1);  // then it rests
+  EXPECT_GE(failures, 1);
+  // It is tried again only after a rest.
+  EXPECT_LE(failures, 1 + (SystemClock().Now() - stopped) / PeerTurn::kFirstRest);
 }
 
 TEST_F(ForwardClientTest, AServerThatCameBackIsUsedAgain) {

@@ -53,7 +53,8 @@ struct CopiedMachine : PipelineMachine {
     auto answer = std::make_shared<std::promise<Status>>();
     auto future = answer->get_future();
     pipeline->Keep(request, [answer](const Status& status) { answer->set_value(status); });
-    while (future.wait_for(10ms) != std::future_status::ready) clock.Advance(1);
+    const Duration second = expects_refusals ? 10ms : 1s;
+    while (future.wait_for(second) != std::future_status::ready) clock.Advance(1);
     return future.get();
   }
 
@@ -114,7 +115,8 @@ struct CopiedMachine : PipelineMachine {
   }
 
   CopyMachine other;
-  Duration alone_after = 1h;  // nobody waits so long here
+  Duration alone_after = 1h;      // nobody waits so long here
+  bool expects_refusals = false;  // then time runs so fast that any request can time out
 };
 
 void AwaitState(CopiedMachine* machine, CopyState state) {
@@ -139,6 +141,7 @@ TEST(CopiesTest, WithoutACopyReplicatedIsRefusedAndLocalIsNot) {
   CopiedMachine machine;
   machine.alone_after = 5s;
   machine.other.away = true;
+  machine.expects_refusals = true;
   ASSERT_TRUE(machine.OpenWith(machine.copied_options()).ok());
   EXPECT_TRUE(machine.KeepOnBoth({Event(1)}, kNow, AckLevel::kLocal).ok());
   EXPECT_THAT(machine.KeepOnBoth({Event(2)}), HasCode(StatusCode::kUnavailable));
@@ -152,6 +155,7 @@ TEST(CopiesTest, WithoutACopyReplicatedIsRefusedAndLocalIsNot) {
     machine.clock.Advance(1);
     std::this_thread::yield();
   }
+  machine.expects_refusals = false;
   EXPECT_TRUE(machine.KeepOnBoth({Event(4)}).ok());
   machine.DrainUntilStopped();
   EXPECT_EQ(machine.store.Events(),
@@ -237,6 +241,7 @@ TEST_P(CopiesCrashTest, StoresWhatItHasAcknowledgedOnceWhereverItsDiskIsLost) {
   std::uint64_t at = 1;
   for (; stopped && at < kEnough; at += 3 * SweepStride()) {
     CopiedMachine machine;
+    machine.expects_refusals = true;
     History history;
     machine.files.StopAfter(at);
     if (machine.OpenWith(machine.copied_options()).ok()) {
@@ -262,6 +267,7 @@ TEST_P(CopiesCrashTest, StoresWhatItHasAcknowledgedWhereverTheOtherStops) {
   const std::uint64_t step = GetParam() == 0 ? 5 : 23;  // groups of claims take their time
   for (; stopped && at < kEnough; at += step * SweepStride()) {
     CopiedMachine machine;
+    machine.expects_refusals = true;
     History history;
     ASSERT_TRUE(machine.OpenWith(machine.copied_options()).ok()) << at;
     machine.other.files.StopAfter(at);

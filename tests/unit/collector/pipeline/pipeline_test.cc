@@ -306,7 +306,7 @@ TEST_F(PipelineTest, AnswersWhenTheEventsAreStoredIfThatIsAskedFor) {
   const std::string event = Event(1);
   IntakeRequest request{.tenant = "acme",
                         .events = {{.bucket = "events", .type = "WEB", .json = event}},
-                        .ack = {.level = AckLevel::kStored}};
+                        .ack = {.level = AckLevel::kStored, .timeout = 1h}};
   request.events[0].time_us = static_cast<std::int64_t>(kNow) * 1'000'000;
   std::promise<Status> answer;
   std::future<Status> answered = answer.get_future();

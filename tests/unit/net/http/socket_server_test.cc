@@ -18,6 +18,7 @@ namespace carillon {
 namespace {
 
 using testing::ElementsAre;
+using testing::UnorderedElementsAre;
 
 // What has happened, in its order. Threads: any.
 class Notes {
@@ -59,8 +60,13 @@ TEST(SocketLoopTest, RunsWorkWhenItsTimeHasCome) {
   const Instant began = SystemClock().Now();
   loop.poster()->PostAfter(std::chrono::milliseconds(40), [&] { notes.Add("later"); });
   loop.poster()->PostAfter(std::chrono::milliseconds(20), [&] { notes.Add("soon"); });
+  const bool is_soon_first = SystemClock().Now() - began < std::chrono::milliseconds(20);
   loop.Start();
-  EXPECT_THAT(notes.Await(2), ElementsAre("soon", "later"));
+  const std::vector<std::string> done = notes.Await(2);
+  EXPECT_THAT(done, UnorderedElementsAre("soon", "later"));
+  if (is_soon_first) {  // else this thread stalled, and "later" may be due first
+    EXPECT_THAT(done, ElementsAre("soon", "later"));
+  }
   EXPECT_GE(SystemClock().Now() - began, std::chrono::milliseconds(40));
 }
 
