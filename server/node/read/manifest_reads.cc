@@ -88,6 +88,10 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
   if (!scene.mutations.reads_by_new_rule) AddFormer(scene, rules, &asks);
   AddStandIns(scene, &asks);
   if (former_until_) out->WakeAt(*former_until_);
+  if (asks_all_) {
+    all_until_ = scene.time.now + kPatienceBeforeEdge;
+    out->WakeAt(*all_until_);
+  }
   Send(std::move(asks), out);
   AskMore(out);
   Conclude();
@@ -289,6 +293,7 @@ void ManifestReads::HandleTime(Outbox* out) {
     former_until_.reset();
     for (OfPartition& one : partitions_) one.former.clear();
   }
+  if (all_until_ && scene.time.now >= *all_until_) all_until_.reset();
   if (look_at_ && scene.time.now >= *look_at_) {
     for (const auto& [operation, asked] : asked_) {
       if (scene.time.now >= asked.when + kHedgeAfter) members_[asked.member].doubtful = true;
@@ -391,7 +396,8 @@ void ManifestReads::Handle(ScanDone done, Outbox* out) {
 }
 
 void ManifestReads::Conclude() {
-  if (done_ || (asks_all_ && !stale_ring_ && !WaitsForNobodyElse())) return;
+  const bool awaits_last_copy = asks_all_ && (all_until_ ? !asked_.empty() : !WaitsForNobodyElse());
+  if (done_ || (awaits_last_copy && !stale_ring_)) return;
   const auto is_settled = [&](const OfPartition& one) {
     return one.former.empty() && (asked_.empty() || IsWhole(one));
   };

@@ -35,7 +35,7 @@ namespace carillon {
 // waited for as long as for a hedge, and missed by nobody.
 //
 // Before the edge of early removal, a single home may have the last copy of a line. All homes that
-// are up are asked then, and waited for as long as for a hedge.
+// are up are asked then, and waited for until kPatienceBeforeEdge.
 //
 //   Start --> asking --whole, or nobody is left to wait for--> done (page, or error)
 //
@@ -44,6 +44,8 @@ class ManifestReads {
  public:
   // A member that is taken for dead is waited for so long, if it is needed.
   static constexpr Duration kPatienceWithDead = std::chrono::seconds(1);
+  // Longer than a busy disk needs. A home that hangs delays each page before the edge by so much.
+  static constexpr Duration kPatienceBeforeEdge = std::chrono::seconds(2);
 
   // Requires: the bucket exists. Call once, first.
   void Start(const std::string& bucket, EpochRange range, const std::string& dc,
@@ -133,6 +135,7 @@ class ManifestReads {
   std::vector<HeardSealLine> seals_;
   std::optional<Instant> look_at_;       // for those that are late, or dead
   std::optional<Instant> former_until_;  // until when former homes are waited for
+  std::optional<Instant> all_until_;     // with asks_all_: until when late homes are waited for
   StateVersion version_;
   Status status_;
   Status last_error_;

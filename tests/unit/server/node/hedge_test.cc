@@ -1,4 +1,6 @@
+#include "ring/changes/ring_upgrade.h"
 #include "server/node/protocol/candidates.h"
+#include "server/node/read/manifest_reads.h"
 #include "tests/unit/server/node/three_nodes_fixture.h"
 
 namespace carillon {
@@ -82,6 +84,43 @@ TEST_F(HedgeTest, AListAsksOneMoreHomeWhenOneIsSlowAndTakesTheFirstAnswer) {
   EXPECT_TRUE(answers[0].status.ok()) << ToString(answers[0].status);
   Reply(first[0], ScanReply{});  // late: changes nothing
   EXPECT_TRUE(Take<Answer>().empty());
+}
+
+// Nodes 1 and 2 have removed the listed seconds early, so only node 3 can have them.
+class LastCopyTest : public HedgeTest {
+ protected:
+  LastCopyTest() {
+    ClusterState state = *WithLevel(State(), kLevel8);
+    state.removal_edges["events"] = {{NodeOf(1), Epoch(kNow)}, {NodeOf(2), Epoch(kNow)}};
+    Start({.state = Share(std::move(state)), .acceptor = {}, .lives = {54, 55}});
+    (void)Take<AskPeer>();
+    List();
+    for (const AskPeer& one : TakeAsked<ReplicaScan>()) {
+      if (one.to == NodeOf(3)) {
+        late_ = one;
+      } else {
+        Reply(one, ScanReply{});
+      }
+    }
+    Pass(ManifestReads::kPatienceBeforeEdge - milliseconds(1));
+  }
+
+  std::optional<AskPeer> late_;
+};
+
+TEST_F(LastCopyTest, AListWaitsForASlowHome) {
+  ASSERT_TRUE(Take<Answer>().empty());
+  ASSERT_TRUE(late_.has_value());
+  Reply(*late_, ScanReply{});
+  EXPECT_EQ(Take<Answer>().size(), 1u);
+}
+
+TEST_F(LastCopyTest, AListDoesWithoutAHomeThatHangs) {
+  ASSERT_TRUE(Take<Answer>().empty());
+  Pass(milliseconds(1));
+  const auto answers = Take<Answer>();
+  ASSERT_EQ(answers.size(), 1u);
+  EXPECT_EQ(answers[0].status, OkStatus());
 }
 
 TEST_F(HedgeTest, AListOfTooFewHomesIsUnavailable) {
