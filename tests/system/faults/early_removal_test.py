@@ -184,6 +184,7 @@ class EarlyRemovalTest(cluster.ClusterTest):
         self.await_rest()
         small.node.output("ring", "repair")
         self.wait_until(lambda: "3 copies of each\nall is well" in status(), status)
+        self.wait_until(lambda: self.read(others[0])[1] is None, "another node learns of it")
         self.assertEqual(self.read(others[0]), (list(range(blobs)), None))
         self.check_homes_agree()
 

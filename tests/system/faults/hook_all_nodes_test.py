@@ -82,11 +82,13 @@ class AllNodesTest(AllNodesCase):
         self.assertEqual(len({(one["epoch"], one["share"]) for one in program.seconds}),
                          len(program.seconds))
         self.assertEqual(sorted(keys), [member.name for member in self.members])
+        own_keys = list(keys["node1"])  # it also gets the shares whose responses the kill loses
         for member in self.members[1:]:
             member.kill()
         with self.members[0].client() as client:
-            for key in keys["node1"]:
-                self.assertEqual(client.get_chunk(key, "single").status, 200)
+            for key in own_keys:
+                answer = client.get_chunk(key, "single")
+                self.assertEqual(answer.status, 200, answer)
 
     def test_other_nodes_take_the_shares_of_a_failing_program(self):
         """With one replica, a node that does not hold the chunks must fetch them."""
