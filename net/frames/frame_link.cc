@@ -96,7 +96,13 @@ void FrameLink::Connect(Instant now) {
                     [self = shared_from_this(), attempt = ++attempt_] { self->Resolve(attempt); });
 }
 
+void FrameLink::CloseUngreeted() {
+  if (ungreeted_ == nullptr) return;
+  std::exchange(ungreeted_, nullptr)->Close(Unavailable("the peer sent no greeting in time"));
+}
+
 void FrameLink::Resolve(std::uint64_t attempt) {
+  CloseUngreeted();  // of the last attempt, if this one has overtaken its AbandonAttempt
   const HostPort to = Split(address_);
   resolver_.async_resolve(
       to.host, to.port, tcp::resolver::numeric_service,
@@ -288,11 +294,8 @@ void FrameLink::AbandonAttempt(std::uint64_t attempt) {
       const std::lock_guard lock(self->mutex_);
       if (self->attempt_ != attempt) return;  // the next one has begun
     }
+    self->CloseUngreeted();
     boost::system::error_code ignored;
-    if (self->ungreeted_) {
-      std::exchange(self->ungreeted_, nullptr)
-          ->Close(Unavailable("the peer sent no greeting in time"));
-    }
     self->resolver_.cancel();
     self->socket_.close(ignored);
   });

@@ -80,6 +80,7 @@ class FrameLink : public std::enable_shared_from_this<FrameLink> {
   using Ended = std::vector<Done>;
 
   void Connect(Instant now);
+  void CloseUngreeted();
   void Resolve(std::uint64_t attempt);
   void HandleResolved(std::uint64_t attempt,
                       const boost::asio::ip::tcp::resolver::results_type& found);

@@ -94,6 +94,23 @@ TEST_F(FrameLinkTest, ALateGreetingOfAnAttemptThatWasGivenUpHarmsNobody) {
   }
 }
 
+// The kernel accepts connections for a frozen node, which never greets.
+TEST_F(FrameLinkTest, AStopLeavesNoConnectionOfAnAttemptThatWasGivenUp) {
+  const Instant now = SystemClock().Now();
+  const auto connect = [&](Instant at) {
+    link_->Ask(NodeMark::kNone, FrameKind::kCall, Rope(Bytes("hello")), at, std::chrono::minutes(1),
+               [](const StatusOr<SharedBytes>& /*answer*/) {});
+    tcp::socket accepted = Accept();
+    RunUntil([&] { return accepted.available() > 0; });  // the link has greeted
+    return accepted;
+  };
+  const tcp::socket first = connect(now);
+  link_->Tick(now + FrameLink::kConnectTimeout * 2);
+  const tcp::socket second = connect(now + FrameLink::kConnectTimeout * 4);
+  link_->Stop(Unavailable("the test ends"));
+  RunUntil([&] { return link_.use_count() == 1; });  // an open connection holds its link
+}
+
 // The other end takes all requests, and replies only to "echo".
 class UnansweredLinkTest : public FrameLinkTest {
  protected:
