@@ -17,6 +17,7 @@
 #include "base/model/epoch_refusal.h"
 #include "base/model/removed_chunk.h"
 #include "base/process/resource_limits.h"
+#include "base/reason.h"
 #include "base/time/backoff.h"
 #include "base/time/clock.h"
 #include "client/read/client_bucket_store.h"
@@ -96,10 +97,12 @@ bool ClientSecondWriter::AreJobsFull() const {
 
 // Batches that are not compressed, and commits that are not sent. Under the lock.
 void ClientSecondWriter::DropWaiting() {
-  in_flight_ -= jobs_.size() + taken_.size() + unannounced_.size() + ready_.size();
+  in_flight_ -=
+      jobs_.size() + taken_.size() + contested_.size() + unannounced_.size() + ready_.size();
   jobs_.clear();
   job_bytes_ = 0;
   taken_.clear();
+  contested_.clear();
   accepted_.reset();
   unannounced_.clear();
   ready_.clear();
@@ -168,7 +171,7 @@ void ClientSecondWriter::SayGoodbye(WriterSeals::End end, std::unique_lock<std::
 
 // Meanwhile it seals the second that Finish left open, once that has ended without further events.
 void ClientSecondWriter::AwaitWork(std::unique_lock<std::mutex>* lock) {
-  while (!stopping_ && jobs_.empty() && taken_.empty() && !MustAnnounce()) {
+  while (!stopping_ && jobs_.empty() && taken_.empty() && contested_.empty() && !MustAnnounce()) {
     if (!seals_.owes_seal() || seals_.may_be_live() || announcing_ || !failure_.ok()) {
       work_.wait(*lock);
     } else if (seals_.IsOwedSealDue(CurrentSecond())) {
@@ -240,6 +243,13 @@ void ClientSecondWriter::CompressUntilStopped() {
       TakeOver(std::move(put));
       continue;
     }
+    if (!contested_.empty()) {
+      Contested contested = std::move(contested_.front());
+      contested_.pop_front();
+      lock.unlock();
+      TakeOver(std::move(contested));
+      continue;
+    }
     if (jobs_.empty()) return;
     Job job = std::move(jobs_.front());
     jobs_.pop_front();
@@ -292,14 +302,16 @@ std::vector<ClientSecondWriter::Put> ClientSecondWriter::Pack(const Job& job) {
                    .raw_bytes = chunk.raw_bytes,
                    .value_bytes = static_cast<std::uint32_t>(chunk.value.size()),
                    .value_crc = Crc32c(chunk.value)};
+    std::uint32_t lines_crc = 0;
     if (batch.source != 0) {
-      info.key.number = ChunkNumberOf({batch.source, batch.records[line]},
-                                      ByteSpan(batch.lines).substr(byte, chunk.raw_bytes));
+      const ByteSpan lines = ByteSpan(batch.lines).substr(byte, chunk.raw_bytes);
+      info.key.number = ChunkNumberOf({batch.source, batch.records[line]}, lines);
+      lines_crc = Crc32c(lines);
     }
     line += chunk.events;
     byte += chunk.raw_bytes;
-    puts.push_back(
-        {job.round, std::move(info), SharedBytes(std::move(chunk.value)), batch.source != 0});
+    puts.push_back({job.round, std::move(info), SharedBytes(std::move(chunk.value)),
+                    batch.source != 0, lines_crc});
   }
   return puts;
 }
@@ -382,12 +394,39 @@ void ClientSecondWriter::TakeOver(Put put) {
   SendPut(std::move(put));
 }
 
+// A fallback has taken a put while its home was slow, so only the commit has met the other packing.
+void ClientSecondWriter::TakeOver(Contested contested) {
+  bool has_changed = false;
+  for (ChunkInfo& chunk : contested.order.commit.chunks) has_changed |= AdoptStoredPacking(&chunk);
+  if (has_changed) return SendCommit(std::move(contested.order));
+  Break(Annotate(contested.refusal, "commit of a second"));
+}
+
+// True, once for a chunk: its key has the same lines in other bytes, which `chunk` now describes.
+bool ClientSecondWriter::AdoptStoredPacking(ChunkInfo* chunk) {
+  std::unique_lock lock(mutex_);
+  const auto found = lines_crcs_.find(chunk->key);
+  if (found == lines_crcs_.end()) return false;
+  const std::uint32_t lines_crc = found->second;
+  lock.unlock();
+  const StatusOr<Bytes> there = client_->GetChunk(options_.bucket, chunk->key);
+  if (!there.ok() || Crc32c(*there) == chunk->value_crc) return false;
+  const StatusOr<Bytes> lines = opener_.Open(options_.bucket, chunk->key, *there);
+  if (!lines.ok() || lines->size() != chunk->raw_bytes || Crc32c(*lines) != lines_crc) return false;
+  chunk->value_bytes = static_cast<std::uint32_t>(there->size());
+  chunk->value_crc = Crc32c(*there);
+  lock.lock();
+  lines_crcs_.erase(chunk->key);
+  return true;
+}
+
 void ClientSecondWriter::HandleStored(Put put) {
   std::vector<CommitOrder> orders;
   {
     const std::lock_guard lock(mutex_);
     ++acknowledged_.chunks;
     acknowledged_.value_bytes += put.info.value_bytes;
+    if (put.numbered_by_lines) lines_crcs_[put.info.key] = put.lines_crc;
     ledger_.HandleStored(put.round, std::move(put.info), &orders);
     if (stopping_ || !failure_.ok()) orders.clear();
     in_flight_ += orders.size();
@@ -481,13 +520,19 @@ void ClientSecondWriter::HandleCommit(CommitOrder order, Status status) {
     {
       const std::lock_guard lock(mutex_);
       acknowledged_.deleted_events += removed->events;
+      lines_crcs_.erase(removed->key);
     }
     if (!order.commit.chunks.empty() || order.commit.seal) return SendCommit(std::move(order));
     status = OkStatus();
   }
   {
     const std::lock_guard lock(mutex_);
+    if (HasReason(status, ErrorReason::kChunkDiffers) && !stopping_ && failure_.ok()) {
+      contested_.push_back({std::move(order), std::move(status)});
+      return work_.notify_one();
+    }
     --committing_;
+    for (const ChunkInfo& chunk : order.commit.chunks) lines_crcs_.erase(chunk.key);
     if (IsSkipped(status)) {
       for (const ChunkInfo& chunk : order.commit.chunks) {
         acknowledged_.expired_events += chunk.events;

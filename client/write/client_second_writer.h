@@ -3,6 +3,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <deque>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -57,9 +58,15 @@ class ClientSecondWriter final : public SecondWriter {
     ChunkInfo info;
     SharedBytes value;
     bool numbered_by_lines = false;
+    std::uint32_t lines_crc = 0;  // if numbered_by_lines
     int renumberings = 0;
     int removals = 0;  // of chunks with the same lines
     bool was_removed = false;
+  };
+  // A commit that names a chunk which is stored with other bytes.
+  struct Contested {
+    CommitOrder order;
+    Status refusal;
   };
   struct Learned {
     std::string type;
@@ -77,6 +84,8 @@ class ClientSecondWriter final : public SecondWriter {
   void HandlePut(Put put, const Status& status);
   void HandleStored(Put put);
   void TakeOver(Put put);
+  void TakeOver(Contested contested);
+  bool AdoptStoredPacking(ChunkInfo* chunk);
   bool Renumber(Put* put);
   void NoteAccepted(Epoch epoch);
   bool IsCovered(Epoch epoch) const { return sealing_ != Sealing::kOwn || seals_.Covers(epoch); }
@@ -124,8 +133,10 @@ class ClientSecondWriter final : public SecondWriter {
   bool sending_ = false;  // a thread is in SendReady
   std::deque<Job> jobs_;
   std::size_t job_bytes_ = 0;
-  std::deque<Put> taken_;             // numbered by their lines; the key has other bytes
-  std::vector<const Job*> encoding_;  // as they came
+  std::deque<Put> taken_;            // numbered by their lines; the key has other bytes
+  std::deque<Contested> contested_;  // they still count in committing_
+  std::map<ChunkKey, std::uint32_t> lines_crcs_;  // of stored Puts, until their commit
+  std::vector<const Job*> encoding_;              // as they came
   std::vector<Learned> learned_;
   std::size_t in_flight_ = 0;  // batches, puts, and commits
   std::size_t put_bytes_ = 0;  // of the puts that were sent

@@ -155,6 +155,7 @@ grpc::Status MapServer::PutChunk(grpc::ServerContext*, const v1::PutChunkRequest
   if (const grpc::Status route = CheckRoute(request->route()); !route.ok()) return route;
   if (state_) response->set_state_version(state_->version());
   const auto [at, is_new] = values_.try_emplace(request->key(), request->value());
+  if (at->second != request->value() && conflicts_at_commit_) return grpc::Status::OK;
   if (at->second != request->value()) return {grpc::StatusCode::ALREADY_EXISTS, request->key()};
   {
     const std::lock_guard cluster_lock(cluster_->mutex);
@@ -175,6 +176,9 @@ grpc::Status MapServer::CommitSecond(grpc::ServerContext*, const v1::CommitSecon
   for (const v1::ChunkInfo& chunk : request->chunks()) {
     if (!cluster_->values.contains(chunk.key())) {
       return {grpc::StatusCode::FAILED_PRECONDITION, "not stored: " + chunk.key()};
+    }
+    if (conflicts_at_commit_ && Crc32c(cluster_->values[chunk.key()]) != chunk.value_crc32c()) {
+      return {grpc::StatusCode::FAILED_PRECONDITION, "it has some bytes, the commit says others"};
     }
   }
   commits_.push_back(*request);

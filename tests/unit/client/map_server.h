@@ -47,6 +47,9 @@ class MapServer final : private v1::EventsService::Service, private v1::ClusterS
   void DamageValues();
   // ReadRange ends with the mark of a partial range.
   void MarkRangesPartial() { partial_ = true; }
+  // As when a fallback answers for a slow home: a put of other bytes succeeds, and its commit
+  // fails.
+  void FindConflictsAtCommit() { conflicts_at_commit_ = true; }
   // Held calls of PutChunk, or GetChunks, end when Release is called.
   void HoldPuts();
   void HoldGets();
@@ -104,6 +107,7 @@ class MapServer final : private v1::EventsService::Service, private v1::ClusterS
   std::vector<grpc::Status> answers_;
   std::vector<int> breaks_;
   std::atomic<bool> partial_{false};
+  std::atomic<bool> conflicts_at_commit_{false};
   bool damage_ = false;
   bool held_ = false;
   bool gets_held_ = false;

@@ -178,6 +178,32 @@ TEST_F(SecondWriterTest, TakesOverTheSameLinesInAnotherPacking) {
   EXPECT_EQ(Stored(), events);
 }
 
+TEST_F(SecondWriterTest, TakesOverAnotherPackingThatOnlyTheCommitMeets) {
+  std::string event = "{";
+  for (int i = 0; i < 100; ++i) event += fmt::format(R"("page{}":{},)", i, i * i % 97);
+  event.back() = '}';
+  const Bytes lines = event + '\n';
+  const ChunkKey key{Epoch(100), "1", "cell0", "WEB", "app", ChunkNumberOf({9, 4}, lines)};
+  const Bytes packed = PackAtLevel(lines, 19);
+  ASSERT_NE(packed, EncodeChunkValue(lines));
+  ASSERT_TRUE(client_->PutChunk("events", key, SharedBytes(Bytes(packed))).ok());
+  server_.FindConflictsAtCommit();
+  ASSERT_TRUE(writer_->AddFrom({9, 4}, Epoch(100), "WEB", "app", event).ok());
+  ASSERT_EQ(writer_->Finish(), OkStatus());
+  ASSERT_THAT(Commits(), SizeIs(1));
+  EXPECT_EQ(Commits()[0].chunks(0).value_crc32c(), Crc32c(packed));
+  EXPECT_THAT(Stored(), ElementsAre(event));
+}
+
+TEST_F(SecondWriterTest, FailsRatherThanCommitOtherLinesThatOnlyTheCommitMeets) {
+  const ChunkKey key{Epoch(100), "1", "cell0", "WEB", "app", ChunkNumberOf({9, 4}, "{\"n\":1}\n")};
+  ASSERT_TRUE(client_->PutChunk("events", key, SharedBytes(EncodeChunkValue("{\"n\":2}\n"))).ok());
+  server_.FindConflictsAtCommit();
+  ASSERT_TRUE(writer_->AddFrom({9, 4}, Epoch(100), "WEB", "app", "{\"n\":1}").ok());
+  EXPECT_EQ(writer_->Finish().code(), StatusCode::kFailedPrecondition);
+  EXPECT_THAT(Commits(), IsEmpty());
+}
+
 TEST_F(SecondWriterTest, KeepsOtherLinesThatHaveTheNumberOfItsOwn) {
   ChunkKey key{Epoch(100), "1", "cell0", "WEB", "app", ChunkNumberOf({9, 4}, "{\"n\":1}\n")};
   const Bytes other = EncodeChunkValue("{\"other\":1}\n");
