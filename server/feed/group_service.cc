@@ -52,6 +52,10 @@ void GroupService::Take(v1::TakeBatchesRequest request, Done done) {
 
 void GroupService::TakeHere(v1::TakeBatchesRequest request,
                             std::function<void(StatusOr<Rope>)> done) {
+  // The node that forwards knows the bucket, so the group may well exist.
+  if (parts_.node->state()->FindBucket(kGroupsBucket) == nullptr) {
+    return done(Unavailable("this node does not know bucket {} yet", kGroupsBucket));
+  }
   followers_->Take({std::move(request), [done = std::move(done)](const auto& response) {
                       if (!response.ok()) return done(response.status());
                       done(Rope(response->SerializeAsString()));
