@@ -18,7 +18,6 @@ namespace carillon {
 namespace {
 
 using testing::ElementsAre;
-using testing::UnorderedElementsAre;
 
 // What has happened, in its order. Threads: any.
 class Notes {
@@ -58,15 +57,11 @@ TEST(SocketLoopTest, RunsWorkWhenItsTimeHasCome) {
   Notes notes;
   SocketLoop loop;
   const Instant began = SystemClock().Now();
-  loop.poster()->PostAfter(std::chrono::milliseconds(40), [&] { notes.Add("later"); });
+  loop.poster()->PostAfter(std::chrono::hours(1), [&] { notes.Add("posted first"); });
   loop.poster()->PostAfter(std::chrono::milliseconds(20), [&] { notes.Add("soon"); });
-  const bool is_soon_first = SystemClock().Now() - began < std::chrono::milliseconds(20);
+  loop.poster()->PostAfter(std::chrono::milliseconds(40), [&] { notes.Add("later"); });
   loop.Start();
-  const std::vector<std::string> done = notes.Await(2);
-  EXPECT_THAT(done, UnorderedElementsAre("soon", "later"));
-  if (is_soon_first) {  // else this thread stalled, and "later" may be due first
-    EXPECT_THAT(done, ElementsAre("soon", "later"));
-  }
+  EXPECT_THAT(notes.Await(2), ElementsAre("soon", "later"));
   EXPECT_GE(SystemClock().Now() - began, std::chrono::milliseconds(40));
 }
 
