@@ -83,7 +83,7 @@ def printing_group(world, bucket):
 
 
 def tail(world, bucket):
-    serve(copies.Printed(world, bucket, "tail"), "tail", "--from", bucket.origin)
+    serve(copies.Printed(world, bucket, "tail"), "tail", "--from", bucket.origin, "--partial")
 
 
 def export(world, bucket):
