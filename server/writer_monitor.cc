@@ -72,10 +72,8 @@ void WriterMonitor::Start() {
 
 WriterList WriterMonitor::KnownWriters(const std::string& bucket) const {
   WriterList list{.now_seconds = store_->NowSeconds()};
-  core_->node()->Look([&](const Node& node) {
-    list.writers = node.watermarks().WritersOf(bucket, list.now_seconds);
-  });
-  list.writers = MergeWriters(std::move(list.writers), {});
+  core_->node()->Look(
+      [&](const Node& node) { list.writers = node.watermarks().WritersOf(bucket); });
   return list;
 }
 
@@ -134,7 +132,7 @@ void WriterMonitor::CheckSilence(const std::string& bucket) const {
     if (IsLiveWriter(writer)) newest[writer.dc] = std::max(newest[writer.dc], writer.heard_at);
   }
   const bool is_quiet = std::ranges::any_of(newest, [&](const auto& dc) {
-    return known.SecondsSince(dc.second) >= Watermarks::kQuietSeconds;
+    return known.SecondsSince(dc.second) >= WriterTable::kQuietSeconds;
   });
   if (is_quiet) (void)ListOwn(bucket);  // the next step tries again
 }
@@ -147,7 +145,11 @@ void WriterMonitor::Watch(const std::string& bucket, Watched* watched) {
   watched->listed_at = now;
   // A cluster that cannot list has problems of its own.
   WriterList list = ListOwn(bucket).value_or(WriterList{.partial = true});
-  if (!list.partial && watched->watch.NeedsReports(list)) AddReports(bucket, &list);
+  if (!list.partial && watched->watch.NeedsReports(list)) {
+    AddReports(bucket, &list);
+  } else {
+    list.writers = MergeWriters(std::move(list.writers), {});
+  }
   RecordGivenUp(bucket, list, watched->watch.Observe(list, store_->clock().Now()));
 }
 
@@ -167,11 +169,14 @@ void WriterMonitor::RecordGivenUp(const std::string& bucket, const WriterList& l
     LogWarning("gave up {} more in bucket {}: carillon seconds --writers --bucket {}",
                Counted(given_up.size() - kMaxLines, "writer"), bucket, bucket);
   }
-  // A node that starts takes its newest stored seal for the beginning of its outage. Without this
-  // one, a restart of all nodes only makes seconds wait for these writers once more.
-  const Seal seal{.writer = Watermarks::kReservedNumbers | Seal::kLeaves, .epoch = Seal::kNothing};
-  (void)store_->CommitSecond(
-      {.bucket = bucket, .epoch = Epoch(list.now_seconds), .dc = given_up[0].dc, .seal = seal});
+  // A node that starts takes its newest stored seal for the beginning of its outage. Without a new
+  // one, a restart of all nodes makes seconds wait for these writers once more. This leave is older
+  // than any seal, so it changes no writer.
+  if (core_->node()->state()->level < kLevelOfNamedWriters) return;
+  const WriterStatus& first = given_up.front();
+  Commit leave = CommitOfLeave(bucket, first.dc, first.Name(), Epoch(list.now_seconds));
+  leave.seal->stamp = 1;
+  (void)store_->CommitSecond(std::move(leave));
 }
 
 void WriterMonitor::Publish() {

@@ -209,6 +209,9 @@ class IndexUpdate {
                       const ClaimEntry& entry, bool negative);
   StatusOr<std::optional<ManifestEntry>> FindManifestEntry(const Bytes& index_key,
                                                            const ChunkKey& key) const;
+  StatusOr<WriterSeal> FindSeal(const Bytes& seal_key) const;
+  // Returns whether the seal is news.
+  StatusOr<bool> AddSeal(const Commit& commit, const Seal& seal, std::uint64_t heard_at);
 
   const Index* index_;
   std::function<bool(SegmentId)> is_here_;

@@ -279,10 +279,14 @@ Bytes SealMetaKey(std::string_view bucket, std::string_view dc, std::uint64_t wr
   return key;
 }
 
-Bytes EncodeSealValue(Epoch sealed, std::uint64_t heard_at) {
+Bytes EncodeSealValue(const WriterSeal& seal) {
   Bytes value;
-  PutVarint(&value, sealed.value());
-  PutVarint(&value, heard_at);
+  PutVarint(&value, seal.sealed.value());
+  PutVarint(&value, seal.heard_at);
+  if (seal.stamp == 0) return value;
+  PutString(&value, seal.name);
+  PutVarint(&value, seal.stamp);
+  PutVarint(&value, seal.generation.value());
   return value;
 }
 
@@ -295,6 +299,11 @@ StatusOr<WriterSeal> DecodeSeal(std::string_view key, std::string_view value) {
   Decoder decoder(value);
   seal.sealed = Epoch(decoder.Varint());
   seal.heard_at = decoder.Varint();
+  if (decoder.remaining() > 0) {
+    seal.name = decoder.String();
+    seal.stamp = decoder.Varint();
+    seal.generation = StateVersion(decoder.Varint());
+  }
   if (!key_decoder.Done() || !decoder.Done())
     return DataLoss("index: the entry of a writer's seal is malformed");
   return seal;

@@ -55,7 +55,7 @@ Bytes RemovalMetaKey(std::string_view bucket, const ChunkKey& chunk);
 StatusOr<OpenRemoval> DecodeRemoval(std::string_view key);
 
 Bytes SealMetaKey(std::string_view bucket, std::string_view dc, std::uint64_t writer);
-Bytes EncodeSealValue(Epoch sealed, std::uint64_t heard_at);
+Bytes EncodeSealValue(const WriterSeal& seal);
 StatusOr<WriterSeal> DecodeSeal(std::string_view key, std::string_view value);
 
 }  // namespace carillon

@@ -110,20 +110,41 @@ StatusOr<std::size_t> IndexUpdate::AddCommit(PartitionId partition, const Commit
     AddDigest(partition, commit.bucket, chunk->key, kManifestKind, chunk->value_crc, false);
   }
   if (!commit.seal) return news;
+  ASSIGN_OR_RETURN(const bool is_new_seal, AddSeal(commit, *commit.seal, heard_at));
+  return news + (is_new_seal ? 1 : 0);
+}
+
+StatusOr<WriterSeal> IndexUpdate::FindSeal(const Bytes& seal_key) const {
+  const auto changed = seals_.find(seal_key);
+  if (changed != seals_.end()) return changed->second;
+  return index_->SealOf(seal_key);
+}
+
+// A writer has one entry for its seals and one for its leaves. The greater stamp says which counts.
+StatusOr<bool> IndexUpdate::AddSeal(const Commit& commit, const Seal& seal,
+                                    std::uint64_t heard_at) {
   // A writer that is held up repeats its seal, and must still be live after a restart of all nodes.
   constexpr std::uint64_t kRenewSealSeconds = 20;
-  Bytes seal_key = SealMetaKey(commit.bucket, commit.dc, commit.seal->writer);
-  const auto changed = seals_.find(seal_key);
-  ASSIGN_OR_RETURN(WriterSeal stored,
-                   changed == seals_.end() ? index_->SealOf(seal_key) : changed->second);
-  if (commit.seal->epoch > stored.sealed || heard_at >= stored.heard_at + kRenewSealSeconds) {
-    ++(commit.seal->epoch > stored.sealed ? news : renewed_seals_);
-    stored.sealed = std::max(stored.sealed, commit.seal->epoch);
-    stored.heard_at = heard_at;
-    seals_[seal_key] = stored;
-    batch_.Put(Family::kMeta, std::move(seal_key), EncodeSealValue(stored.sealed, heard_at));
+  Bytes seal_key = SealMetaKey(commit.bucket, commit.dc, seal.writer);
+  ASSIGN_OR_RETURN(WriterSeal stored, FindSeal(seal_key));
+  if (seal.stamp != 0 && seal.generation < stored.generation) return false;
+  if (seal.generation > stored.generation) stored = {};
+  bool is_new = seal.epoch > stored.sealed;
+  if (!is_new && seal.stamp > stored.stamp) {
+    ASSIGN_OR_RETURN(const WriterSeal opposite,
+                     FindSeal(SealMetaKey(commit.bucket, commit.dc, seal.writer ^ Seal::kLeaves)));
+    is_new = opposite.stamp >= stored.stamp;
   }
-  return news;
+  if (!is_new && heard_at < stored.heard_at + kRenewSealSeconds) return false;
+  if (!is_new) ++renewed_seals_;
+  stored.sealed = std::max(stored.sealed, seal.epoch);
+  stored.heard_at = heard_at;
+  stored.stamp = std::max(stored.stamp, seal.stamp);
+  stored.generation = std::max(stored.generation, seal.generation);
+  if (!seal.name.empty()) stored.name = seal.name;
+  batch_.Put(Family::kMeta, seal_key, EncodeSealValue(stored));
+  seals_[std::move(seal_key)] = std::move(stored);
+  return is_new;
 }
 
 void IndexUpdate::MoveLines(PartitionId partition, const Commit& commit, SegmentId segment,

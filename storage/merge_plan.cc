@@ -232,14 +232,14 @@ std::vector<WriterSeal> ObsoleteSeals(const std::vector<WriterSeal>& seals,
     Epoch& sealed = of_all_buckets[writer_of(seal)];
     sealed = std::max(sealed, seal.sealed);
   }
-  std::map<std::pair<std::string, std::string>, std::pair<Epoch, Writer>> greatest;
+  std::map<std::pair<std::string, std::string>, std::tuple<StateVersion, Epoch, Writer>> greatest;
   for (const WriterSeal& seal : seals) {
     if (mark_of(seal).of_all_buckets()) continue;
     auto& of_bucket = greatest[{seal.bucket, seal.dc}];
     const Epoch sealed = std::max(seal.sealed, of_all_buckets[writer_of(seal)]);
-    of_bucket = std::max(of_bucket, std::pair(sealed, writer_of(seal)));
+    of_bucket = std::max(of_bucket, std::tuple(seal.generation, sealed, writer_of(seal)));
   }
-  for (const auto& [bucket, one] : greatest) needed.insert(one.second);
+  for (const auto& [bucket, one] : greatest) needed.insert(std::get<Writer>(one));
   std::vector<WriterSeal> obsolete = seals;
   std::erase_if(obsolete, [&](const WriterSeal& seal) { return needed.contains(writer_of(seal)); });
   return obsolete;

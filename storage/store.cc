@@ -125,7 +125,10 @@ class DiskStore final : public Store {
       ASSIGN_OR_RETURN(const auto seals, disk->Seals());
       for (const WriterSeal& seal : seals) {
         WriterSeal& kept = greatest[{seal.bucket, seal.dc, seal.writer}];
-        if (kept.sealed <= seal.sealed) kept = seal;
+        if (std::tie(kept.generation, kept.sealed, kept.stamp) <=
+            std::tie(seal.generation, seal.sealed, seal.stamp)) {
+          kept = seal;
+        }
       }
     }
     std::vector<WriterSeal> seals;

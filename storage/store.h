@@ -157,6 +157,10 @@ struct WriterSeal {
   std::uint64_t writer = 0;
   Epoch sealed;                // the greatest
   std::uint64_t heard_at = 0;  // seconds since 1970, when this node heard it
+  // As in Seal. The stamp is the greatest; 0: the seal is of an earlier release.
+  std::string name = {};
+  std::uint64_t stamp = 0;
+  StateVersion generation = {};
 };
 
 // What a store holds of one partition.

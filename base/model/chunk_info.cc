@@ -1,12 +1,19 @@
 #include "base/model/chunk_info.h"
 
+#include <charconv>
 #include <set>
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "base/model/event_name.h"
 
 namespace carillon {
 namespace {
+
+// What a manifest record begins with.
+constexpr std::uint64_t kNoSeal = 0;
+constexpr std::uint64_t kPlainSeal = 1;
+constexpr std::uint64_t kStampedSeal = 2;
 
 Status ValidateLine(const ChunkInfo& line) {
   if (!IsRemoval(line.key)) return Validate(line.key);
@@ -18,6 +25,24 @@ Status ValidateLine(const ChunkInfo& line) {
 }
 
 }  // namespace
+
+Seal SealOf(std::string_view name, Epoch epoch, std::uint64_t marks) {
+  std::uint64_t number = 0;
+  std::from_chars(name.data(), name.data() + name.size(), number);
+  if (number < Seal::kNumbers && std::to_string(number) == name) {
+    return {.writer = number | marks, .epoch = epoch};
+  }
+  return {
+      .writer = (Hash64(name) % Seal::kNumbers) | marks, .epoch = epoch, .name = std::string(name)};
+}
+
+std::string WriterNameOf(std::string_view text) {
+  if (CheckName("writer", text).ok()) return std::string(text);
+  const std::string hash = fmt::format("-{:08x}", static_cast<std::uint32_t>(Hash64(text)));
+  std::string name;
+  AppendName(text, &name);
+  return name.substr(0, kMaxNameBytes - hash.size()) + hash;
+}
 
 Status Validate(const Commit& commit) {
   RETURN_IF_ERROR(CheckName("bucket", commit.bucket));
@@ -37,6 +62,9 @@ Status Validate(const Commit& commit) {
     return InvalidArgument("seal epoch {} is above {}, the largest valid epoch", commit.seal->epoch,
                            kMaxEpoch);
   }
+  if (commit.seal && !commit.seal->name.empty()) {
+    RETURN_IF_ERROR(CheckName("writer", commit.seal->name));
+  }
   for (const ChunkInfo& chunk : commit.chunks) {
     RETURN_IF_ERROR(ValidateLine(chunk));
     if (chunk.key.epoch != commit.epoch || chunk.key.dc != commit.dc) {
@@ -49,10 +77,19 @@ Status Validate(const Commit& commit) {
 
 Bytes EncodeCommitValue(const Commit& commit) {
   Bytes value;
-  PutVarint(&value, commit.seal ? 1 : 0);
-  if (commit.seal) {
-    PutVarint(&value, commit.seal->writer);
-    PutVarint(&value, commit.seal->epoch.value());
+  const std::optional<Seal>& seal = commit.seal;
+  const bool is_stamped = seal && seal->stamp != 0;
+  const std::uint64_t unstamped = seal ? kPlainSeal : kNoSeal;
+  PutVarint(&value, is_stamped ? kStampedSeal : unstamped);
+  if (seal) {
+    PutVarint(&value, seal->writer);
+    PutVarint(&value, seal->epoch.value());
+  }
+  if (is_stamped) {
+    PutString(&value, seal->name);
+    PutVarint(&value, seal->process);
+    PutVarint(&value, seal->stamp);
+    PutVarint(&value, seal->generation.value());
   }
   PutVarint(&value, commit.chunks.size());
   for (const ChunkInfo& chunk : commit.chunks) {
@@ -89,11 +126,18 @@ ChunkInfo DecodeChunkInfo(const Commit& commit, Decoder* decoder) {
 
 Status DecodeCommitValue(ByteSpan value, Commit* commit) {
   Decoder decoder(value);
-  if (decoder.Varint() != 0) {
+  const std::uint64_t kind = decoder.Varint();
+  if (kind != kNoSeal) {
     Seal seal;
     seal.writer = decoder.Varint();
     seal.epoch = Epoch(decoder.Varint());
-    commit->seal = seal;
+    if (kind == kStampedSeal) {
+      seal.name = decoder.String();
+      seal.process = static_cast<std::uint32_t>(decoder.Varint());
+      seal.stamp = decoder.Varint();
+      seal.generation = StateVersion(decoder.Varint());
+    }
+    commit->seal = std::move(seal);
   }
   const std::uint64_t count = decoder.Varint();
   if (count > kMaxChunksPerCommit)

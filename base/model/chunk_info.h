@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -29,15 +30,20 @@ inline ChunkInfo RemovalLine(ChunkKey chunk) {
 }
 
 // A writer's promise that it adds nothing at or before `epoch` any more, but for late events. Its
-// first seal announces the writer, its last one says that it has gone.
+// first seal announces the writer. One that leaves ends the wait for it, until it seals again.
 struct Seal {
-  // A number that no other live writer of the dc has, below kMarks, and marks that change what the
-  // seal says.
+  // The writer's number (SealOf), below kMarks, and marks that change what the seal says.
   std::uint64_t writer = 0;
   Epoch epoch;
+  std::string name = {};  // empty: the number in decimal is the name
+  // Random for each start of the writer, so that nodes notice two under one name; 0: not given.
+  std::uint32_t process = 0;
+
+  // The node that takes the seal sets these two, once the cluster has kLevelOfNamedWriters.
+  std::uint64_t stamp = 0;       // orders a writer's seals; about the milliseconds since 1970
+  StateVersion generation = {};  // of the bucket
 
   std::uint64_t number() const { return writer & (kMarks - 1); }
-  // The writer has ended: no second waits for it. Its number is not used again.
   bool leaves() const { return (writer & kLeaves) != 0; }
   // It counts for every bucket that the writer has sealed a second of.
   bool of_all_buckets() const { return (writer & kOfAllBuckets) != 0; }
@@ -46,10 +52,20 @@ struct Seal {
   static constexpr std::uint64_t kLeaves = std::uint64_t{1} << 63;
   static constexpr std::uint64_t kOfAllBuckets = std::uint64_t{1} << 62;
   static constexpr std::uint64_t kMarks = kOfAllBuckets;
+  // The numbers from this one on belong to no writer. Releases up to 0.9.0 stored some of them.
+  static constexpr std::uint64_t kNumbers = kMarks - 3;
   // The epoch of a writer that has not sealed anything yet, where nobody else has either.
   static constexpr Epoch kNothing{1};
   friend bool operator==(const Seal&, const Seal&) = default;
 };
+
+// The seal of the writer `name` (CheckName) up to `epoch`. A name that is a number in decimal is
+// that number, and any other name is hashed. `marks`: Seal::kLeaves, Seal::kOfAllBuckets, or both.
+Seal SealOf(std::string_view name, Epoch epoch, std::uint64_t marks = 0);
+
+// A valid writer's name for any `text`, such as "load.web7.app". It is `text` itself if that is
+// valid, and otherwise ends in a hash of it, so that different texts stay different.
+std::string WriterNameOf(std::string_view text);
 
 inline constexpr std::size_t kMaxChunksPerCommit = 4096;
 
@@ -64,11 +80,20 @@ struct Commit {
   friend bool operator==(const Commit&, const Commit&) = default;
 };
 
+// The commit after which no second of the bucket and dc waits for the writer `name`.
+inline Commit CommitOfLeave(std::string bucket, std::string dc, std::string_view name, Epoch now) {
+  return {.bucket = std::move(bucket),
+          .epoch = now,
+          .dc = std::move(dc),
+          .seal = SealOf(name, Seal::kNothing, Seal::kLeaves)};
+}
+
 // INVALID_ARGUMENT: a name, an epoch, or a chunk that does not belong to this second.
 Status Validate(const Commit& commit);
 
 // The value of a manifest record (docs/FORMATS.md): chunks and seal; bucket, epoch, and dc are in
-// the record's key. Order of chunks is kept.
+// the record's key. Order of chunks is kept. A seal without a stamp keeps only `writer` and
+// `epoch`, which 0.9.0 can read.
 Bytes EncodeCommitValue(const Commit& commit);
 // Fills chunks and seal of a commit whose bucket, epoch, and dc are given.
 // DATA_LOSS: not what EncodeCommitValue writes.

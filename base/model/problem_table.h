@@ -76,6 +76,7 @@ inline constexpr ProblemKindRow kProblemKinds[] = {
     {"loss", Severity::kWarning, HealthVerdict::kNodesWell},
     {"agent_stuck", Severity::kWarning, HealthVerdict::kNodesWell},
     {"writer_behind", Severity::kWarning, HealthVerdict::kNodesWell},
+    {"writer_shared", Severity::kWarning, HealthVerdict::kNodesWell},
     {"handshakes_fail", Severity::kWarning, HealthVerdict::kNodesWell},
     {"restarting", Severity::kWarning, HealthVerdict::kImpaired},
     {"overloaded", Severity::kWarning, HealthVerdict::kImpaired},

@@ -127,6 +127,8 @@ v1::CommitSecondRequest ToMessage(const Commit& commit) {
     message.mutable_seal()->set_leaves(commit.seal->leaves());
     message.mutable_seal()->set_all_buckets(commit.seal->of_all_buckets());
     message.mutable_seal()->set_epoch(commit.seal->epoch.value());
+    message.mutable_seal()->set_name(commit.seal->name);
+    message.mutable_seal()->set_process(commit.seal->process);
   }
   return message;
 }

@@ -177,6 +177,8 @@ struct ClusterState {
   UserSection users;
   std::optional<SettlingRules> settling;
   RackSpread racks = {};
+  // The version that reached kLevelOfNamedWriters; 0: the cluster began there, or is below it.
+  StateVersion seals_stamped_since = {};
   RingLevel level = kNewestLevel;  // what members may use; never falls (ring_upgrade.h)
 
   std::size_t partitions() const { return std::size_t{1} << partition_bits; }

@@ -30,10 +30,15 @@ StatusOr<std::optional<SyncMode>> FromProto(v1::SyncMode mode) {
   return InvalidArgument("sync mode {} is unknown", static_cast<int>(mode));
 }
 
-Seal FromProto(const v1::Seal& seal) {
-  return {.writer = (seal.writer() & (Seal::kMarks - 1)) | (seal.leaves() ? Seal::kLeaves : 0) |
-                    (seal.all_buckets() ? Seal::kOfAllBuckets : 0),
-          .epoch = Epoch(seal.epoch())};
+Seal FromProto(const v1::Seal& message) {
+  const std::uint64_t marks =
+      (message.leaves() ? Seal::kLeaves : 0) | (message.all_buckets() ? Seal::kOfAllBuckets : 0);
+  const Epoch epoch(message.epoch());
+  Seal seal = message.name().empty()
+                  ? Seal{.writer = (message.writer() & (Seal::kMarks - 1)) | marks, .epoch = epoch}
+                  : SealOf(message.name(), epoch, marks);
+  seal.process = message.process();
+  return seal;
 }
 
 }  // namespace
@@ -184,6 +189,7 @@ void ToProto(const WriteAnswer& answer, StateVersion version, v1::PutChunkRespon
 }
 
 void ToProto(const WriteAnswer& answer, StateVersion version, v1::CommitSecondResponse* message) {
+  message->set_late(answer.is_late);
   ToProto(answer.cost, message->mutable_cost());
   message->set_state_version(version.value());
 }

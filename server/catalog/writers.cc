@@ -24,7 +24,7 @@ Status ListWriters(const CatalogCall& call, const v1::ListWritersRequest& reques
   }
   for (const WriterStatus& status : list.writers) {
     v1::Writer* const writer = response->add_writers();
-    writer->set_writer(std::to_string(status.number));
+    writer->set_writer(status.Name());
     writer->set_dc(status.dc);
     writer->set_state(status.state == WriterState::kLive ? "live" : "given_up");
     if (status.sealed > Seal::kNothing) {
@@ -32,6 +32,7 @@ Status ListWriters(const CatalogCall& call, const v1::ListWritersRequest& reques
       writer->set_lag_seconds(list.LagOf(status.sealed));
     }
     writer->set_heard_seconds_ago(list.SecondsSince(status.heard_at));
+    writer->set_shared(status.is_shared);
     writer->set_cell(status.origin.cell);
     writer->set_collector(list.collectors[status.number]);
     writer->set_replication(list.replications[status.number]);

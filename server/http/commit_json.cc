@@ -32,7 +32,11 @@ Status ReadChunkMember(std::string_view name, simdjson::dom::element value, Chun
 }
 
 Status ReadSealMember(std::string_view name, simdjson::dom::element value, Seal* seal) {
-  if (name == "writer") {
+  if (name == "writer" && value.is_string()) {
+    ASSIGN_OR_RETURN(const std::string_view text, JsonText(name, value));
+    RETURN_IF_ERROR(CheckName("writer", text));
+    *seal = SealOf(text, seal->epoch, seal->writer);
+  } else if (name == "writer") {
     ASSIGN_OR_RETURN(const std::uint64_t number, JsonUnsigned(name, value, kMaxCount));
     seal->writer |= number & (Seal::kMarks - 1);
   } else if (name == "leaves") {

@@ -231,10 +231,8 @@ void MemberReports::Describe(std::string_view subject, Done done) {
   }
   if (subject.starts_with(kWriters)) {
     const std::string bucket(subject.substr(kWriters.size()));
-    const std::uint64_t now = WallSeconds(core_->clock().WallNow());
     std::vector<WriterStatus> writers;
-    core_->node()->Look(
-        [&](const Node& node) { writers = node.watermarks().WritersOf(bucket, now); });
+    core_->node()->Look([&](const Node& node) { writers = node.watermarks().WritersOf(bucket); });
     return done(EncodeWriters(std::move(writers), kMaxReplyBytes));
   }
   done(Unimplemented("unknown report '{}'", subject));

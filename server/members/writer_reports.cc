@@ -29,7 +29,8 @@ void AppendWriters(const std::string& report, std::vector<WriterStatus>* writers
 // Requires: `older` was heard no later than `writer`.
 void AddOlderNews(WriterStatus older, WriterStatus* writer) {
   writer->sealed = std::max(writer->sealed, older.sealed);
-  if (older.state == WriterState::kLeft) writer->state = WriterState::kLeft;
+  if (writer->name.empty()) writer->name = std::move(older.name);
+  writer->is_shared = writer->is_shared || older.is_shared;
   if (writer->origin.cell.empty()) writer->origin.cell = std::move(older.origin.cell);
   if (!writer->origin.address.empty()) return;
   writer->origin.address = std::move(older.origin.address);
@@ -76,12 +77,18 @@ std::vector<WriterStatus> MergeWriters(std::vector<WriterStatus> own,
       AddOlderNews(std::move(writer), &known->second);
     }
   };
+  // Only a node that has just listed knows whether a writer has returned since it left.
+  std::vector<std::pair<std::string, std::uint64_t>> left;
+  for (const WriterStatus& writer : own) {
+    if (writer.state == WriterState::kLeft) left.emplace_back(writer.dc, writer.number);
+  }
   add(std::move(own));
   for (const StatusOr<std::string>& report : reports) {
     std::vector<WriterStatus> writers;
     if (report.ok()) AppendWriters(*report, &writers);
     add(std::move(writers));
   }
+  for (const auto& key : left) merged.erase(key);
   std::vector<WriterStatus> listed;
   for (auto& [key, writer] : merged) {
     if (writer.state != WriterState::kLeft) listed.push_back(std::move(writer));

@@ -57,15 +57,15 @@ std::string NameOfWriter(const WriterList& list, const WriterStatus& writer) {
   if (!origin.address.empty()) {
     parts.push_back(origin.user.empty() ? origin.address : origin.user + " at " + origin.address);
   }
-  if (!origin.cell.empty()) parts.push_back("cell " + origin.cell);
-  if (parts.empty()) return fmt::format("writer {}", writer.number);
-  return fmt::format("writer {} ({})", writer.number, fmt::join(parts, ", "));
+  if (!origin.cell.empty() && origin.cell != writer.name) parts.push_back("cell " + origin.cell);
+  if (parts.empty()) return "writer " + writer.Name();
+  return fmt::format("writer {} ({})", writer.Name(), fmt::join(parts, ", "));
 }
 
 bool WriterWatch::NeedsReports(const WriterList& own) const {
   return std::ranges::any_of(own.writers, [&](const WriterStatus& writer) {
     if (writer.state == WriterState::kGivenUp) return live_.contains({writer.dc, writer.number});
-    return own.LagOf(writer.sealed) >= kSlowSeconds;
+    return writer.state == WriterState::kLive && own.LagOf(writer.sealed) >= kSlowSeconds;
   });
 }
 
@@ -89,7 +89,24 @@ std::vector<WriterStatus> WriterWatch::Observe(const WriterList& list, Instant n
   }
   std::erase_if(dcs_, [&](const auto& dc) { return !live.contains(dc.first); });
   for (const auto& [name, writers] : live) ObserveDc(list, name, writers, now);
+  ObserveSharedNames(list);
   return given_up;
+}
+
+void WriterWatch::ObserveSharedNames(const WriterList& list) {
+  std::vector<std::string> names;
+  std::size_t count = 0;
+  for (const WriterStatus& writer : list.writers) {
+    if (writer.is_shared && ++count <= kMaxNamed) names.push_back(writer.Name());
+  }
+  if (count == 0) return;
+  advice_.push_back(
+      {.kind = KnownKind("writer_shared"),
+       .buckets = {bucket_},
+       .text = fmt::format("{} the same seconds again, so events come late: {}",
+                           count == 1 ? "a writer seals" : Counted(count, "writer") + " seal",
+                           fmt::join(names, ", ")),
+       .next = "give each process its own name, and let it seal a second with its last request"});
 }
 
 // `live`: the slowest first.

@@ -14,7 +14,7 @@
 
 namespace carillon {
 
-// "the collector edge1", or "writer 7 (ann at 10.0.0.5, cell web3)".
+// "the collector edge1", or "writer web7 (ann at 10.0.0.5, cell web3)".
 std::string NameOfWriter(const WriterList& list, const WriterStatus& writer);
 
 // Compares successive lists of one bucket's writers. It finds the watermarks that writers hold
@@ -53,6 +53,7 @@ class WriterWatch {
     std::optional<Instant> least_seal_rose_at;
   };
 
+  void ObserveSharedNames(const WriterList& list);
   void ObserveDc(const WriterList& list, const std::string& name,
                  const std::vector<const WriterStatus*>& live, Instant now);
 

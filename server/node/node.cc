@@ -6,6 +6,7 @@
 #include "base/invariant.h"
 #include "base/model/expiry.h"
 #include "base/model/retry_hint.h"
+#include "ring/changes/bucket_change.h"
 #include "ring/placement/bucket_replicas.h"
 #include "server/node/node_run.h"
 #include "server/node/node_view.h"
@@ -38,7 +39,14 @@ void Node::HearStoredSeals() {
     stopped_at = std::max(stopped_at, seal.heard_at);
   }
   watermarks_.HandleOutage(EpochsFrom(stopped_at, scene_.now_seconds()));
-  for (const HeardSeal& seal : std::exchange(seals_, {})) watermarks_.Hear(seal);
+  const bool has_stamps = state_->level >= kLevelOfNamedWriters;
+  for (const HeardSeal& heard : std::exchange(seals_, {})) {
+    // A seal without a stamp is not of a bucket that was created when seals had stamps.
+    const bool is_of_earlier_bucket =
+        has_stamps && heard.seal.stamp == 0 && !heard.seal.of_all_buckets() &&
+        GenerationOfBucket(*state_, heard.bucket) > state_->seals_stamped_since;
+    if (!is_of_earlier_bucket) watermarks_.Hear(heard);
+  }
 }
 
 // Gossip steps a running node at least once a second.
@@ -78,6 +86,7 @@ void Node::RefreshScene(const NodeTime& time) {
             .state_since = state_since_,
             .disk_stalls = disks_.HasStalled(time.now),
             .mutations = options_.mutations};
+  watermarks_.HandleState(*state_);
   watermarks_.HandleTime(scene_.now_seconds(), options_.max_future_seconds);
 }
 
@@ -125,9 +134,8 @@ NodeCounters Node::counters() const {
   return counters;
 }
 
-std::vector<std::pair<std::string, Epoch>> Node::WatermarksOf(const std::string& bucket,
-                                                              std::uint64_t now_seconds) const {
-  const Watermarks::Marks marks = watermarks_.MarksOf(bucket, now_seconds);
+std::vector<std::pair<std::string, Epoch>> Node::WatermarksOf(const std::string& bucket) const {
+  const Watermarks::Marks marks = watermarks_.MarksOf(bucket);
   return {marks.begin(), marks.end()};
 }
 
@@ -255,10 +263,7 @@ void Node::Handle(CommitInput input) {
 }
 
 void Node::Handle(WriterAttemptInput input) {
-  watermarks_.HearAttempt({.bucket = std::move(input.bucket),
-                           .dc = std::move(input.dc),
-                           .seal = input.seal,
-                           .heard_at = scene_.now_seconds()});
+  watermarks_.HearAttempt(input.bucket, input.dc, input.seal);
 }
 
 void Node::Handle(ClaimInput input) {

@@ -114,8 +114,7 @@ class Node {
   // Why the ring does not know where this node is. OK: it does, or it is being told.
   const Status& untold_address() const { return untold_address_; }
   // By dc: all seconds up to the epoch are complete.
-  std::vector<std::pair<std::string, Epoch>> WatermarksOf(const std::string& bucket,
-                                                          std::uint64_t now_seconds) const;
+  std::vector<std::pair<std::string, Epoch>> WatermarksOf(const std::string& bucket) const;
 
  private:
   using Coordinator =

@@ -22,6 +22,9 @@ struct NodeMutations {
   bool reads_believe_bytes = false;      // a listed chunk is not compared with its manifest
   bool marks_after_scan = false;         // a list goes by seals that came while it was made
   bool seals_with_chunks = false;        // a seal is heard before its commit's chunks are durable
+  bool marks_ignore_arrivals = false;    // and by its first seals, though a writer has turned up
+  bool news_skip_a_change = false;       // a node tells another one all but the next change
+  bool leaves_are_final = false;         // the seals of a writer that has left count for nothing
   bool hints_not_asked = false;          // a list does not need those who may stand in for homes
   bool losses_ignored = false;           // a home that has lost lines counts as one that has them
   bool own_clock_believed = false;       // whatever other members say of the time

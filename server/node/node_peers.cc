@@ -28,7 +28,8 @@ WriteDone ToWriteDone(const PeerReplied& replied) {
   return {.operation = replied.operation,
           .status = replied.reply.status,
           .already_stored = value != nullptr && value->already_stored,
-          .stale_ring = replied.reply.stale_sender};
+          .stale_ring = replied.reply.stale_sender,
+          .before = value == nullptr ? std::nullopt : value->before};
 }
 
 ClaimsDone ToClaimsDone(PeerReplied replied) {
@@ -80,12 +81,11 @@ ScanDone ToScanDone(PeerReplied replied) {
                 .status = std::move(replied.reply.status),
                 .seconds = {},
                 .next_from = {},
-                .seals = {},
                 .stale_ring = replied.reply.stale_sender};
   if (auto* value = std::get_if<ScanReply>(&replied.reply.value)) {
     done.seconds = std::move(value->seconds);
     done.next_from = value->next_from;
-    done.seals = std::move(value->seals);
+    done.writers = std::move(value->writers);
     done.gaps = std::move(value->gaps);
   } else if (done.status.ok()) {
     done.status = Internal("another node answered a manifest scan with a reply of the wrong type");

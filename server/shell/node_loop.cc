@@ -575,7 +575,7 @@ void NodeLoop::Look(const std::function<void(const Node&)>& look) const {
 
 std::vector<std::pair<std::string, Epoch>> NodeLoop::WatermarksOf(const std::string& bucket) const {
   const std::lock_guard lock(node_mutex_);
-  return node_->WatermarksOf(bucket, WallSeconds(clock_->WallNow()));
+  return node_->WatermarksOf(bucket);
 }
 
 void NodeLoop::Stop(Duration grace) {

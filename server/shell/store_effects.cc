@@ -256,7 +256,11 @@ StatusOr<std::vector<HeardSeal>> LoadSeals(const Store& store) {
   for (const WriterSeal& seal : stored) {
     seals.push_back({.bucket = seal.bucket,
                      .dc = seal.dc,
-                     .seal = {.writer = seal.writer, .epoch = seal.sealed},
+                     .seal = {.writer = seal.writer,
+                              .epoch = seal.sealed,
+                              .name = seal.name,
+                              .stamp = seal.stamp,
+                              .generation = seal.generation},
                      .heard_at = seal.heard_at});
   }
   return seals;

@@ -181,6 +181,9 @@ TEST_P(BrokenRuleTest, IsNoticed) {
 INSTANTIATE_TEST_SUITE_P(
     ClusterSim, BrokenRuleTest,
     testing::Values(
+        BrokenRule{"cluster-seals", "marks_ignore_arrivals"},
+        BrokenRule{"cluster-seals", "news_skip_a_change"},
+        BrokenRule{"cluster-seals", "leaves_are_final"},
         BrokenRule{"cluster-two-away", "not_found_believed"},
         BrokenRule{"cluster-two-away", "ack_before_write"},
         BrokenRule{"cluster-two-away", "drop_hint_early"},

@@ -152,6 +152,7 @@ struct WriteCost {
 struct WriteAnswer {
   WriteCost cost;
   bool already_stored = false;
+  bool is_late = false;  // as CommitSecondResponse.late in events.proto
 };
 struct ClaimsAnswer {
   std::vector<ClaimVerdict> verdicts;  // in the order asked

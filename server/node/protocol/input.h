@@ -80,6 +80,8 @@ struct CommitInput {
   Route route;
   Commit commit;
   WriterOrigin origin = {};  // of a commit with a seal; NodeLoop adds the address and the user
+  // The commit has only a seal, and its writer has just committed new chunks of its second.
+  bool follows_chunks = false;
 };
 // A writer's request has failed before its seal was sent, by no fault of the writer. No answer.
 struct WriterAttemptInput {
@@ -202,6 +204,7 @@ struct WriteDone {
   Status status;
   bool already_stored = false;
   bool stale_ring = false;
+  std::optional<SealBefore> before = {};  // as of a WriteReply
 };
 struct ClaimsDone {
   OperationId operation;
@@ -228,7 +231,7 @@ struct ScanDone {
   Status status;
   std::vector<Second> seconds;
   std::optional<Epoch> next_from;
-  std::vector<HeardSealLine> seals;  // from another node: what it has heard
+  WriterNews writers = {};  // from another node
   bool stale_ring = false;
   ScanGaps gaps = {};  // of this node's store: filled in by the node
   LostHere lost = {};  // of this node's store: in the range

@@ -165,7 +165,13 @@ OperationId Outbox::Read(MemberIndex member, std::string bucket, ChunkPlace chun
 }
 
 OperationId Outbox::Scan(MemberIndex member, ReplicaScan scan) {
-  if (member != scene_->self) return Ask(scene_->NodeOf(member), std::move(scan));
+  if (member != scene_->self) {
+    const NodeId node = scene_->NodeOf(member);
+    if (scene_->state->level >= kLevelOfNamedWriters) {
+      scan.writers_since = scene_->watermarks->PositionOf(scan.bucket, node);
+    }
+    return Ask(node, std::move(scan));
+  }
   const OperationId operation = Begin();
   const std::vector<PartitionId> lent = LentOf(*scene_, scan.bucket);
   std::vector<PartitionId> partitions;

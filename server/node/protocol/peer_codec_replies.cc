@@ -6,6 +6,7 @@
 #include "ring/consensus/register_codec.h"
 #include "server/node/protocol/peer_codec.h"
 #include "server/node/protocol/peer_fields.h"
+#include "server/node/protocol/scan_codec.h"
 
 namespace carillon {
 namespace {
@@ -19,6 +20,7 @@ static_assert(kKinds == 15,
               "the variant's index is part of the wire format: add new types at the end, and "
               "update this count and docs/FORMATS.md");
 
+constexpr std::uint64_t kSealBeforeTag = 1;                          // of a WriteReply
 constexpr std::size_t kValueOverhead = 8 + kMaxPeerStatusBytes + 8;  // of a value, in the head
 constexpr std::size_t kReadReplyBytes = kMaxPeerReplyBytes - kMaxStateBytes - (4 << 10);
 
@@ -34,13 +36,6 @@ std::size_t FittingValues(const ReadReply& reply) {
   return count;
 }
 
-void PutChunkLine(Bytes* out, const ChunkInfo& info) {
-  PutVarint(out, info.events);
-  PutVarint(out, info.raw_bytes);
-  PutVarint(out, info.value_bytes);
-  PutFixed(out, info.value_crc);
-}
-
 void PutTotal(Bytes* out, const DigestLine& line) {
   PutVarint(out, line.count);
   PutHash(out, line.sum);
@@ -49,6 +44,12 @@ void PutTotal(Bytes* out, const DigestLine& line) {
 void Put(Bytes* /*out*/, const std::monostate& /*value*/) {}
 void Put(Bytes* out, const WriteReply& value) {
   PutFlag(out, value.already_stored);
+  if (!value.before) return;
+  Bytes before;
+  PutVarint(&before, value.before->sealed.value());
+  PutVarint(&before, value.before->stamp);
+  PutFlag(&before, value.before->has_left);
+  peer::PutOptional(out, kSealBeforeTag, before);
 }
 void Put(Bytes* out, const StatReply& value) {
   PutVarint(out, value.found.size());
@@ -73,71 +74,8 @@ void Put(Bytes* out, const ReadReply& value) {
     PutFixed(out, one.value_crc);
   }
 }
-void Put(Bytes* out, const Second& second) {
-  PutVarint(out, second.epoch.value());
-  PutString(out, second.dc);
-  PutFlag(out, second.complete);
-  PutVarint(out, second.chunks.size());
-  for (const ChunkInfo& info : second.chunks) {
-    PutString(out, info.key.cell);
-    PutString(out, info.key.type);
-    PutString(out, info.key.subtype);
-    PutVarint(out, info.key.number);
-    PutChunkLine(out, info);
-  }
-}
-// Gaps go as seconds that say that they are complete and have no chunks. Released nodes pass over
-// those, while they refuse a reply with fields that they do not know.
-constexpr std::string_view kHintsUnknown = "hints-unknown";
-constexpr std::string_view kGivenAway = "given-away";
-constexpr std::string_view kLost = "lost";
-
-std::vector<Second> MarksOf(const ScanGaps& gaps) {
-  std::vector<Second> marks;
-  const auto add = [&marks](std::string_view kind, std::uint64_t number) {
-    marks.push_back({.epoch = Epoch(number), .dc = std::string(kind), .complete = true});
-  };
-  if (gaps.hints_unknown) add(kHintsUnknown, 0);
-  for (const ScanGaps::GivenAway& one : gaps.given_away) {
-    const auto ago = std::chrono::duration_cast<std::chrono::milliseconds>(one.ago).count();
-    add(kGivenAway, static_cast<std::uint64_t>(ago) << kMaxPartitionBits | one.partition.value());
-  }
-  for (const PartitionId partition : gaps.lost) add(kLost, partition.value());
-  return marks;
-}
-
-bool IsMark(const Second& second) {
-  return second.complete && second.chunks.empty();
-}
-
-void TakeMark(const Second& mark, ScanGaps* gaps) {
-  const std::uint64_t number = mark.epoch.value();
-  const PartitionId partition(
-      static_cast<std::uint16_t>(number & ((std::uint64_t{1} << kMaxPartitionBits) - 1)));
-  if (mark.dc == kHintsUnknown) {
-    gaps->hints_unknown = true;
-  } else if (mark.dc == kGivenAway) {
-    gaps->given_away.push_back({partition, std::chrono::milliseconds(number >> kMaxPartitionBits)});
-  } else if (mark.dc == kLost) {
-    gaps->lost.push_back(partition);
-  }
-}
-
 void Put(Bytes* out, const ScanReply& value) {
-  const std::vector<Second> marks = MarksOf(value.gaps);
-  PutVarint(out, value.seconds.size() + marks.size());
-  for (const auto* seconds : {&value.seconds, &marks}) {
-    for (const Second& second : *seconds) Put(out, second);
-  }
-  PutFlag(out, value.next_from.has_value());
-  if (value.next_from) PutVarint(out, value.next_from->value());
-  PutVarint(out, value.seals.size());
-  for (const HeardSealLine& heard : value.seals) {
-    PutString(out, heard.dc);
-    PutVarint(out, heard.seal.writer);
-    PutVarint(out, heard.seal.epoch.value());
-    PutVarint(out, heard.heard_at);
-  }
+  peer::PutScanReply(out, value);
 }
 // The bucket's name is there where it changes.
 void Put(Bytes* out, const DigestsReply& value) {
@@ -155,7 +93,7 @@ void Put(Bytes* out, const EntriesReply& value) {
   for (const EntryLine& entry : value.entries) {
     PutFlag(out, entry.manifest);
     peer::PutKey(out, entry.info.key);
-    PutChunkLine(out, entry.info);
+    peer::PutChunkLine(out, entry.info);
     PutVarint(out, entry.expire_at);
   }
   PutString(out, value.next);
@@ -239,13 +177,6 @@ void Put(Bytes* out, const HoursReply& value) {
   if (value.next_hour) PutVarint(out, *value.next_hour);
 }
 
-void TakeChunkLine(FieldReader* reader, ChunkInfo* info) {
-  info->events = reader->Number();
-  info->raw_bytes = reader->Number();
-  info->value_bytes = reader->Number32();
-  info->value_crc = reader->Fixed<std::uint32_t>();
-}
-
 void TakeTotal(FieldReader* reader, DigestLine* line) {
   line->count = reader->Number();
   line->sum = reader->Hash();
@@ -254,6 +185,11 @@ void TakeTotal(FieldReader* reader, DigestLine* line) {
 void Take(FieldReader* /*reader*/, std::monostate* /*value*/) {}
 void Take(FieldReader* reader, WriteReply* value) {
   value->already_stored = reader->Flag();
+  reader->Optionals([value](std::uint64_t tag, FieldReader* field) {
+    if (tag != kSealBeforeTag) return;
+    value->before = SealBefore{
+        .sealed = field->TakeEpoch(), .stamp = field->Number(), .has_left = field->Flag()};
+  });
 }
 void Take(FieldReader* reader, StatReply* value) {
   value->found = reader->List(kMaxPeerLines, [reader]() -> std::optional<ChunkFound> {
@@ -267,41 +203,8 @@ void Take(FieldReader* reader, StatReply* value) {
     if (found) found->expire_at = reader->Number();
   }
 }
-Second TakeSecond(FieldReader* reader, std::size_t* lines_left) {
-  Second second;
-  second.epoch = reader->TakeEpoch();
-  second.dc = reader->Name();
-  second.complete = reader->Flag();
-  second.chunks = reader->List(*lines_left, [reader, &second] {
-    ChunkInfo info;
-    info.key.epoch = second.epoch;
-    info.key.dc = second.dc;
-    info.key.cell = reader->Span(kMaxNameBytes);
-    info.key.type = reader->Span(kMaxNameBytes);
-    info.key.subtype = reader->Span(kMaxNameBytes);
-    if (reader->ok() && !Validate(info.key).ok())
-      reader->Refuse("a manifest has an invalid chunk key");
-    info.key.number = reader->Number(kRemovalBit | kMaxChunkNumber);
-    TakeChunkLine(reader, &info);
-    return info;
-  });
-  *lines_left -= second.chunks.size();
-  return second;
-}
 void Take(FieldReader* reader, ScanReply* value) {
-  std::size_t lines_left = kMaxPeerLines;
-  value->seconds = reader->List(kMaxPeerLines, [&] { return TakeSecond(reader, &lines_left); });
-  const auto marks = std::stable_partition(value->seconds.begin(), value->seconds.end(),
-                                           [](const Second& second) { return !IsMark(second); });
-  for (auto mark = marks; mark != value->seconds.end(); ++mark) TakeMark(*mark, &value->gaps);
-  value->seconds.erase(marks, value->seconds.end());
-  if (reader->Flag()) value->next_from = Epoch(reader->Number(kMaxEpoch + 1));
-  value->seals = reader->List(kMaxPeerLines, [reader] {
-    HeardSealLine heard{.dc = reader->Name(), .seal = {.writer = reader->Number()}};
-    heard.seal.epoch = reader->TakeEpoch();
-    heard.heard_at = reader->Number();
-    return heard;
-  });
+  peer::TakeScanReply(reader, value);
 }
 void Take(FieldReader* reader, DigestsReply* value) {
   std::string bucket;
@@ -318,7 +221,7 @@ void Take(FieldReader* reader, EntriesReply* value) {
   value->entries = reader->List(kMaxPeerLines, [reader] {
     EntryLine entry{.manifest = reader->Flag()};
     entry.info.key = entry.manifest ? reader->LineKey() : reader->Key();
-    TakeChunkLine(reader, &entry.info);
+    peer::TakeChunkLine(reader, &entry.info);
     entry.expire_at = reader->Number();
     return entry;
   });
@@ -469,8 +372,8 @@ std::size_t LinesOf(const PeerValue& value) {
   if (const auto* page = std::get_if<ClaimEntriesReply>(&value)) return page->claims.size();
   const auto* scan = std::get_if<ScanReply>(&value);
   if (scan == nullptr) return 0;
-  std::size_t lines = scan->seconds.size() + scan->seals.size() + scan->gaps.given_away.size() +
-                      scan->gaps.lost.size() + 1;
+  std::size_t lines = scan->seconds.size() + scan->writers.seals.size() +
+                      scan->gaps.given_away.size() + scan->gaps.lost.size() + 1;
   for (const Second& second : scan->seconds) lines += second.chunks.size();
   return lines;
 }

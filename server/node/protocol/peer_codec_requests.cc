@@ -29,6 +29,7 @@ constexpr auto kLastSync = static_cast<std::uint8_t>(SyncMode::kOs);
 constexpr auto kLastClaimMode = static_cast<std::uint8_t>(ClaimMode::kCopy);
 constexpr auto kLastRole = static_cast<std::uint8_t>(MemberRole::kLeaving);
 constexpr std::size_t kMaxCommitBytes = std::size_t{2} << 20;  // of kMaxChunksPerCommit lines
+constexpr std::uint64_t kWritersSinceTag = 1;                  // of a ReplicaScan
 
 void Put(Bytes* out, const ReplicaPut& message) {
   CHECK(message.value.size() <= kMaxChunkBytesLimit);
@@ -74,6 +75,11 @@ void Put(Bytes* out, const ReplicaScan& message) {
   PutVarint(out, message.range.limit.value());
   PutString(out, message.dc);
   PutVarint(out, message.max_chunks);
+  if (!message.writers_since) return;
+  Bytes position;
+  PutVarint(&position, message.writers_since->boot);
+  PutVarint(&position, message.writers_since->sequence);
+  peer::PutOptional(out, kWritersSinceTag, position);
 }
 void Put(Bytes* out, const SyncDigests& message) {
   PutPartition(out, message.partition);
@@ -205,6 +211,10 @@ void Take(FieldReader* reader, ReplicaScan* message) {
   message->max_chunks = static_cast<std::uint32_t>(reader->Number(kMaxListedChunks));
   if (message->partitions.empty() || message->max_chunks == 0)
     reader->Refuse("the scan request has no partitions, or a limit of 0 chunks");
+  reader->Optionals([message](std::uint64_t tag, FieldReader* field) {
+    if (tag != kWritersSinceTag) return;
+    message->writers_since = LogPosition{.boot = field->Number(), .sequence = field->Number()};
+  });
 }
 void Take(FieldReader* reader, SyncDigests* message) {
   message->partition = reader->Partition();

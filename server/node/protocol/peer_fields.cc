@@ -125,6 +125,11 @@ void PutHash(Bytes* out, const Hash128Value& hash) {
   PutFixed(out, hash.high);
 }
 
+void PutOptional(Bytes* out, std::uint64_t tag, ByteSpan field) {
+  PutVarint(out, tag);
+  PutString(out, field);
+}
+
 void PutStatus(Bytes* out, const Status& status) {
   PutFixed(out, static_cast<std::uint8_t>(status.code()));
   PutString(out, Message(status).substr(0, kMaxPeerStatusBytes));

@@ -51,6 +51,9 @@ void PutPartition(Bytes* out, PartitionId partition);
 void PutPlace(Bytes* out, const StorePlace& place);
 void PutHash(Bytes* out, const Hash128Value& hash);
 void PutStatus(Bytes* out, const Status& status);
+// Appends an *optional field* to the end of a message. A node passes over a tag that it does not
+// know, and over what it does not read of a field. So later releases can add both.
+void PutOptional(Bytes* out, std::uint64_t tag, ByteSpan field);
 
 // Reads fields in order. The first that is wrong is remembered; from then on every read returns
 // zero or nothing.
@@ -88,6 +91,17 @@ class FieldReader {
     std::vector<decltype(take())> list;
     for (std::uint64_t left = Number(most); left > 0 && ok(); --left) list.push_back(take());
     return list;
+  }
+
+  // Reads the rest as optional fields, and calls take(tag, FieldReader*) for each.
+  template <typename Take>
+  void Optionals(Take take) {
+    while (ok() && !AtEnd()) {
+      const std::uint64_t tag = Number();
+      FieldReader field(Span(decoder_.remaining()));
+      if (ok()) take(tag, &field);
+      if (!field.ok()) Refuse(field.wrong_.empty() ? "an optional field is cut" : field.wrong_);
+    }
   }
 
   bool AtEnd() const { return decoder_.remaining() == 0; }

@@ -22,6 +22,7 @@
 #include "ring/placement/bucket_replicas.h"
 #include "ring/state/cluster_state.h"
 #include "server/node/protocol/chunk_place.h"
+#include "server/node/write/writer_news.h"
 
 // What nodes ask of each other, as plain data. The shell carries it in frames (server/peer), the
 // simulator as it is. Every request carries who sends it and under which cluster state
@@ -58,6 +59,8 @@ struct ReplicaScan {                                       // -> ScanReply
   EpochRange range;
   std::string dc;
   std::size_t max_chunks = 0;  // 1..kMaxListedChunks
+  // Watermarks::PositionOf. nullopt below kLevelOfNamedWriters.
+  std::optional<LogPosition> writers_since = {};
 };
 struct DigestLine {
   std::string bucket;
@@ -141,6 +144,7 @@ using PeerMessage =
 
 struct WriteReply {
   bool already_stored = false;
+  std::optional<SealBefore> before = {};  // of a seal with a stamp
 };
 struct StatReply {
   std::vector<std::optional<ChunkFound>> found;  // in the order asked
@@ -152,12 +156,6 @@ struct ReplicaValue {
 };
 struct ReadReply {
   std::vector<ReplicaValue> values;  // in the order asked; may be fewer: ask for the rest again
-};
-// A writer's seal as its home heard it.
-struct HeardSealLine {
-  std::string dc;
-  Seal seal;
-  std::uint64_t heard_at = 0;  // seconds since 1970
 };
 // Why a scan may lack lines that its node has acknowledged.
 struct ScanGaps {
@@ -177,7 +175,7 @@ struct ScanGaps {
 struct ScanReply {
   std::vector<Second> seconds;
   std::optional<Epoch> next_from;
-  std::vector<HeardSealLine> seals;  // of the bucket
+  WriterNews writers;  // of the bucket
   ScanGaps gaps;
 };
 // The digests are followed by *marks*: lines with a count of 0. A mark names an hour that has

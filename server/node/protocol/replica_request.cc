@@ -155,8 +155,12 @@ void ReplicaRequest::ReadAll(const std::string& bucket, std::vector<ChunkPlace> 
 }
 
 void ReplicaRequest::Handle(const WriteDone& done, Outbox* out) {
-  if (done.status.ok() && seal_) out->scene().watermarks->Hear(*seal_);
-  Reply(done.status, WriteReply{.already_stored = done.already_stored}, out);
+  WriteReply reply{.already_stored = done.already_stored};
+  if (done.status.ok() && seal_) {
+    const SealBefore before = out->scene().watermarks->Hear(*seal_);
+    if (seal_->seal.stamp != 0) reply.before = before;
+  }
+  Reply(done.status, reply, out);
 }
 
 void ReplicaRequest::Handle(StatDone done, Outbox* out) {
@@ -176,14 +180,13 @@ void ReplicaRequest::Handle(ReadDone done, Outbox* out) {
 void ReplicaRequest::Handle(ScanDone done, Outbox* out) {
   const auto* scan = std::get_if<ReplicaScan>(&input_.message);
   CHECK(scan != nullptr);
+  const Scene& scene = out->scene();
+  std::optional<LogPosition> since = scan->writers_since;
+  if (since && scene.mutations.news_skip_a_change) ++since->sequence;
   ScanReply reply{.seconds = std::move(done.seconds),
                   .next_from = done.next_from,
-                  .seals = {},
+                  .writers = scene.watermarks->NewsOf(scan->bucket, since, scene.boot.id),
                   .gaps = std::move(done.gaps)};
-  const Scene& scene = out->scene();
-  for (const HeardSeal& heard : scene.watermarks->SealsOf(scan->bucket, scene.now_seconds())) {
-    reply.seals.push_back({.dc = heard.dc, .seal = heard.seal, .heard_at = heard.heard_at});
-  }
   Reply(std::move(done.status), std::move(reply), out);
 }
 

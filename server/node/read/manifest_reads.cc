@@ -331,8 +331,6 @@ void ManifestReads::Merge(ScanDone done, MemberIndex member, const ClusterState&
     }
     std::move(second.chunks.begin(), second.chunks.end(), std::back_inserter(chunks));
   }
-  seals_.insert(seals_.end(), std::make_move_iterator(done.seals.begin()),
-                std::make_move_iterator(done.seals.end()));
 }
 
 // What is missing in the answer of a member, as far as it may have been missed elsewhere too.
@@ -386,6 +384,9 @@ void ManifestReads::Handle(ScanDone done, Outbox* out) {
     }
     HandleGaps(asked, done.gaps, scene);
     anybody_answered_ = true;
+    if (asked.member != scene.self) {
+      scene.watermarks->HearNews(bucket_, scene.NodeOf(asked.member), done.writers);
+    }
     Merge(std::move(done), asked.member, *scene.state);
   } else {
     members_[asked.member].doubtful = true;

@@ -39,6 +39,8 @@ namespace carillon {
 //
 //   Start --> asking --whole, or nobody is left to wait for--> done (page, or error)
 //
+// The writers' news in each answer go to the node's Watermarks.
+//
 // A home that lacks a line is mended by anti-entropy. Pure. One owner at a time. Memory: the pages.
 class ManifestReads {
  public:
@@ -67,7 +69,6 @@ class ManifestReads {
   const std::vector<ChunkKey>& unconfirmed() const { return unconfirmed_; }
   // Where the next page begins; nullopt: there is none. After TakeSeconds.
   std::optional<Epoch> next_from() const { return next_from_; }
-  const std::vector<HeardSealLine>& seals() const { return seals_; }
 
  private:
   struct OfPartition {
@@ -132,7 +133,6 @@ class ManifestReads {
   std::optional<Epoch> next_from_;
   std::size_t confirmations_ = 1;  // so many answers have a line that every home has
   std::vector<ChunkKey> unconfirmed_;
-  std::vector<HeardSealLine> seals_;
   std::optional<Instant> look_at_;       // for those that are late, or dead
   std::optional<Instant> former_until_;  // until when former homes are waited for
   std::optional<Instant> all_until_;     // with asks_all_: until when late homes are waited for

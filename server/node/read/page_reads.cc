@@ -31,7 +31,7 @@ void PageReads::Start(const std::string& bucket, EpochRange range, const std::st
   bucket_ = bucket;
   range_ = range;
   dc_ = dc;
-  known_ = out->scene().watermarks->KnownOf(bucket, out->scene().now_seconds());
+  known_ = out->scene().watermarks->KnownOf(bucket);
   reads_.Start(bucket, range, dc, max_chunks, out);
   Conclude(out);
 }
@@ -53,17 +53,6 @@ void PageReads::Conclude(Outbox* out) {
   if (again_ && again_->done() && !done_) HandleAgain(out->scene());
 }
 
-// Another's clock may be ahead: its writers do not live longer for it, and nothing is complete that
-// has not happened yet.
-void PageReads::HearSeals(const ManifestReads& reads, const Scene& scene) const {
-  for (const HeardSealLine& line : reads.seals()) {
-    scene.watermarks->Hear({.bucket = bucket_,
-                            .dc = line.dc,
-                            .seal = line.seal,
-                            .heard_at = std::min(line.heard_at, scene.now_seconds())});
-  }
-}
-
 void PageReads::HandleFirst(Outbox* out) {
   const Scene& scene = out->scene();
   partial_ = reads_.partial();
@@ -71,13 +60,16 @@ void PageReads::HandleFirst(Outbox* out) {
     done_ = true;
     return;
   }
-  HearSeals(reads_, scene);
   seconds_ = reads_.TakeSeconds();
   next_from_ = reads_.next_from();
-  if (scene.mutations.marks_after_scan)
-    known_ = scene.watermarks->KnownOf(bucket_, scene.now_seconds());
-  marks_ = scene.watermarks->MarksAfter(known_, bucket_, scene.now_seconds());
-  newer_ = scene.watermarks->MarksOf(bucket_, scene.now_seconds());
+  if (scene.mutations.marks_after_scan) known_ = scene.watermarks->KnownOf(bucket_);
+  if (scene.mutations.marks_ignore_arrivals) {
+    for (const auto& [dc, now] : scene.watermarks->KnownOf(bucket_)) {
+      if (known_.contains(dc)) known_[dc].arrivals = now.arrivals;
+    }
+  }
+  marks_ = scene.watermarks->MarksAfter(known_, bucket_);
+  newer_ = scene.watermarks->MarksOf(bucket_);
   const EpochRange news = MadeComplete(newer_);
   const bool has_news = news.first < news.limit;
   if (partial_ || scene.state->FindBucket(bucket_) == nullptr) return Finish(scene);
@@ -89,7 +81,7 @@ void PageReads::HandleFirst(Outbox* out) {
     }
     return Finish(scene);
   }
-  known_ = scene.watermarks->KnownOf(bucket_, scene.now_seconds());
+  known_ = scene.watermarks->KnownOf(bucket_);
   again_.emplace().Start(bucket_, news, dc_, kMaxListedChunks, out);
 }
 
@@ -112,11 +104,10 @@ EpochRange PageReads::MadeComplete(const Watermarks::Marks& newer) const {
 
 void PageReads::HandleAgain(const Scene& scene) {
   if (again_->stale_ring() || again_->partial() || !again_->status().ok()) return Finish(scene);
-  HearSeals(*again_, scene);
   MergeAgain(again_->TakeSeconds());
   // Seconds behind the page count as read: whoever reads them will do so later.
   const std::optional<Epoch> cut = again_->next_from();
-  for (auto [dc, mark] : scene.watermarks->MarksAfter(known_, bucket_, scene.now_seconds())) {
+  for (auto [dc, mark] : scene.watermarks->MarksAfter(known_, bucket_)) {
     const auto newer = newer_.find(dc);
     if (newer == newer_.end() || (!dc_.empty() && dc != dc_)) continue;
     mark = std::min(mark, newer->second);
@@ -154,7 +145,7 @@ void PageReads::Finish(const Scene& scene) {
     const auto mark = marks_.find(second.dc);
     second.complete = mark != marks_.end() && second.epoch <= mark->second;
   }
-  scene.watermarks->HandleListed(bucket_, marks_, scene.now_seconds());
+  scene.watermarks->HandleListed(bucket_, marks_);
 }
 
 }  // namespace carillon

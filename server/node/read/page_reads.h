@@ -51,7 +51,6 @@ class PageReads {
   void Conclude(Outbox* out);
   void HandleFirst(Outbox* out);
   void HandleAgain(const Scene& scene);
-  void HearSeals(const ManifestReads& reads, const Scene& scene) const;
   EpochRange MadeComplete(const Watermarks::Marks& newer) const;
   void MergeAgain(std::vector<Second> seconds);
   void Finish(const Scene& scene);

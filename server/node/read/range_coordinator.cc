@@ -125,8 +125,7 @@ void ListCoordinator::Conclude(Outbox* out) {
   for (const Second& second : seconds) dcs.insert(second.dc);  // its writers may never seal
   std::vector<std::string> idle_dcs;
   for (const std::string& dc : dcs) {
-    if (!scene.watermarks->HasLiveWriter(input_.bucket, dc, scene.now_seconds()))
-      idle_dcs.push_back(dc);
+    if (!scene.watermarks->HasLiveWriter(input_.bucket, dc)) idle_dcs.push_back(dc);
   }
   CheckDisputed(SecondsAnswer{.seconds = std::move(seconds),
                               .next_from = page_.next_from(),

@@ -29,14 +29,6 @@ std::vector<ChunkKey> RemovedIn(const Commit& commit) {
   return removed;
 }
 
-// Requires: the commit has a seal.
-HeardSeal SealOf(const Commit& commit, const Scene& scene) {
-  return {.bucket = commit.bucket,
-          .dc = commit.dc,
-          .seal = *commit.seal,
-          .heard_at = scene.now_seconds()};
-}
-
 Status CheckRemovals(const Commit& commit) {
   const std::vector<ChunkKey> removed = RemovedIn(commit);
   if (removed.empty()) return OkStatus();
@@ -85,7 +77,7 @@ Status CommitCoordinator::Check(const Scene& scene) const {
 void CommitCoordinator::Start(Outbox* out) {
   if (Status status = Check(out->scene()); !status.ok()) return Fail(std::move(status), out);
   const Commit& commit = input_.commit;
-  if (commit.seal) out->scene().watermarks->HearAttempt(SealOf(commit, out->scene()));
+  if (commit.seal) seal_.Prepare(commit, out->scene());
   version_ = out->scene().state->version;
   wait_.End();
   phase_ = Phase::kChecking;
@@ -96,6 +88,7 @@ void CommitCoordinator::Start(Outbox* out) {
   removed_stats_ = StatRounds();
   ttl_.reset();
   extensions_wanted_.clear();
+  if (commit.chunks.empty()) return WriteSeal(out);
   std::vector<ChunkInfo> added = AddedBy(commit);
   if (added.empty()) return Write(out);
   // The successor of a chunk has one key, which every deletion of the chunk puts.
@@ -267,31 +260,20 @@ void CommitCoordinator::HandleChecked(Outbox* out) {
   if (!Extend(out)) Write(out);
 }
 
-// Requires: the bucket exists.
-ReplicaCommit CommitCoordinator::ToWrite(const Scene& scene, std::vector<ChunkInfo> chunks,
-                                         std::optional<Seal> seal) const {
-  const Commit& commit = input_.commit;
-  const BucketProperties& bucket = *scene.state->FindBucket(commit.bucket);
-  return {.place = PlaceOf(*scene.state, commit.bucket, ManifestKey(commit.epoch, commit.dc)),
-          .commit = {.bucket = commit.bucket,
-                     .epoch = commit.epoch,
-                     .dc = commit.dc,
-                     .chunks = std::move(chunks),
-                     .seal = seal},
-          .ttl_seconds = ttl_.value_or(bucket.ttl_seconds),
-          .sync = bucket.sync};
-}
-
 void CommitCoordinator::Write(Outbox* out) {
-  const Commit& commit = input_.commit;
-  if (out->scene().state->FindBucket(commit.bucket) == nullptr) {
-    return Fail(NotFound("no bucket '{}'", commit.bucket), out);
-  }
+  const Scene& scene = out->scene();
+  Commit commit = input_.commit;
+  const BucketProperties* const bucket = scene.state->FindBucket(commit.bucket);
+  if (bucket == nullptr) return Fail(NotFound("no bucket '{}'", commit.bucket), out);
   phase_ = Phase::kWriting;
-  const bool seals_later = !commit.chunks.empty() && !out->scene().mutations.seals_with_chunks;
-  writes_.Start(
-      ToWrite(out->scene(), commit.chunks, seals_later ? std::optional<Seal>() : commit.seal),
-      commit.bucket, out);
+  if (!scene.mutations.seals_with_chunks) commit.seal.reset();
+  const StorePlace place =
+      PlaceOf(*scene.state, commit.bucket, ManifestKey(commit.epoch, commit.dc));
+  writes_.Start(ReplicaCommit{.place = place,
+                              .commit = std::move(commit),
+                              .ttl_seconds = ttl_.value_or(bucket->ttl_seconds),
+                              .sync = bucket->sync},
+                input_.commit.bucket, out);
 }
 
 // Once the manifest is durable other bytes under its keys can never be committed, and give way.
@@ -321,13 +303,21 @@ void CommitCoordinator::Remove(Outbox* out) {
   }
 }
 
+bool CommitCoordinator::AddsNewChunks() const {
+  const std::vector<ChunkInfo>& chunks = input_.commit.chunks;
+  if (chunks.empty()) return input_.follows_chunks;
+  return !writes_.already_stored() &&
+         std::ranges::any_of(chunks, [](const ChunkInfo& one) { return !IsRemoval(one.key); });
+}
+
 void CommitCoordinator::WriteSeal(Outbox* out) {
-  INVARIANT(durable_);  // a seal promises its commit
-  if (out->scene().state->FindBucket(input_.commit.bucket) == nullptr) {
-    return Fail(NotFound("no bucket '{}'", input_.commit.bucket), out);
+  const Commit& commit = input_.commit;
+  INVARIANT(durable_ || commit.chunks.empty());  // a seal promises its commit
+  if (out->scene().state->FindBucket(commit.bucket) == nullptr) {
+    return Fail(NotFound("no bucket '{}'", commit.bucket), out);
   }
   phase_ = Phase::kSealing;
-  seal_writes_.Start(ToWrite(out->scene(), {}, input_.commit.seal), input_.commit.bucket, out);
+  seal_.Start(commit, AddsNewChunks(), out);
 }
 
 void CommitCoordinator::Handle(StatDone done, Outbox* out) {
@@ -345,7 +335,7 @@ void CommitCoordinator::Handle(ReadDone done, Outbox* out) {
 void CommitCoordinator::Handle(const WriteDone& done, Outbox* out) {
   repairs_.Handle(done, out);
   writes_.Handle(done, out);
-  seal_writes_.Handle(done, out);
+  seal_.Handle(done, out);
   removals_.Handle(done, out);
   GoOn(out);
 }
@@ -357,16 +347,16 @@ void CommitCoordinator::HandleTime(Outbox* out) {
     stats_.HandleTime(out);
     removed_stats_.HandleTime(out);
   }
-  if (phase_ >= Phase::kWriting) writes_.HandleTime(out);
+  if (phase_ >= Phase::kWriting && !input_.commit.chunks.empty()) writes_.HandleTime(out);
   removals_.HandleTime(out);
-  if (phase_ == Phase::kSealing) seal_writes_.HandleTime(out);
+  if (phase_ >= Phase::kSealing) seal_.HandleTime(out);
   GoOn(out);
 }
 
 // Members have other places in a newer cluster state: nothing goes on that names them.
 void CommitCoordinator::HandleNewState(Outbox* out) {
   writes_.AskNobodyElse();
-  seal_writes_.AskNobodyElse();
+  seal_.AskNobodyElse();
   removals_.Stop();
   repairs_ = ChunkRepairs();
   stats_ = StatRounds();
@@ -396,13 +386,12 @@ void CommitCoordinator::GoOn(Outbox* out) {
     case ReplicaWrites::Verdict::kMet:
       break;
   }
-  const bool seals_now = input_.commit.seal && !input_.commit.chunks.empty();
-  return seals_now ? WriteSeal(out) : Answer(out);
+  return input_.commit.seal ? WriteSeal(out) : Answer(out);
 }
 
 void CommitCoordinator::HandleVerdict(Outbox* out) {
   const bool sealing = phase_ == Phase::kSealing;
-  const ReplicaWrites& writes = sealing ? seal_writes_ : writes_;
+  const ReplicaWrites& writes = sealing ? seal_.writes() : writes_;
   switch (writes.verdict()) {
     case ReplicaWrites::Verdict::kWaiting:
       return;
@@ -416,7 +405,12 @@ void CommitCoordinator::HandleVerdict(Outbox* out) {
       }
       return Fail(writes.error(), out);
     case ReplicaWrites::Verdict::kMet:
-      if (sealing) return Answer(out);
+      if (sealing) {
+        const std::vector<ChunkInfo>& chunks = input_.commit.chunks;
+        if (!chunks.empty()) input_.origin.cell = chunks.back().key.cell;
+        if (seal_.Finish(input_.origin, out)) Answer(out);
+        return;
+      }
       phase_ = Phase::kRepairing;
       durable_ = true;
       stats_.AskAgain(out);
@@ -426,14 +420,14 @@ void CommitCoordinator::HandleVerdict(Outbox* out) {
 }
 
 void CommitCoordinator::Answer(Outbox* out) {
-  INVARIANT(phase_ != Phase::kAnswered && writes_.verdict() == ReplicaWrites::Verdict::kMet);
+  const Commit& commit = input_.commit;
+  const ReplicaWrites& writes = commit.chunks.empty() ? seal_.writes() : writes_;
+  INVARIANT(phase_ != Phase::kAnswered && writes.verdict() == ReplicaWrites::Verdict::kMet);
   phase_ = Phase::kAnswered;
-  if (const Commit& commit = input_.commit; commit.seal) {
-    if (!commit.chunks.empty()) input_.origin.cell = commit.chunks.back().key.cell;
-    out->scene().watermarks->Hear(SealOf(commit, out->scene()), input_.origin);
-  }
-  out->AnswerWith(WriteAnswer{.cost = {.replicas_written = writes_.acks()},
-                              .already_stored = writes_.already_stored()});
+  out->AnswerWith(
+      WriteAnswer{.cost = {.replicas_written = writes.acks()},
+                  .already_stored = writes.already_stored(),
+                  .is_late = commit.seal.has_value() && AddsNewChunks() && seal_.was_sealed()});
 }
 
 }  // namespace carillon

@@ -11,6 +11,7 @@
 #include "server/node/repair/chunk_repairs.h"
 #include "server/node/write/chunk_removals.h"
 #include "server/node/write/replica_writes.h"
+#include "server/node/write/seal_write.h"
 #include "server/node/write/stat_rounds.h"
 
 namespace carillon {
@@ -31,10 +32,10 @@ namespace carillon {
 // commit adds or replaces. An added chunk that expires sooner is first written again (kExtending),
 // which happens only after a change of the ttl (docs/design/0028-changing-a-ttl.md).
 //
-// A seal is written when the chunks of its commit are durable: whoever hears of it must find them.
-//
 // So two commits that name other bytes under one key are never both acknowledged, while homes are
 // not so far away that others stand in for them (docs/design/0012-one-key-one-value.md).
+//
+// A seal is written when the chunks of its commit are durable: whoever hears of it must find them.
 //
 // Under a ring that has changed meanwhile it begins again with the new one.
 // Pure. One owner at a time.
@@ -51,7 +52,7 @@ class CommitCoordinator {
   void HandleNewState(Outbox* out);
 
   bool done() const {
-    return phase_ == Phase::kAnswered && writes_.settled() && seal_writes_.settled() &&
+    return phase_ == Phase::kAnswered && writes_.settled() && seal_.writes().settled() &&
            stats_.idle() && removed_stats_.idle() && repairs_.done() && removals_.settled();
   }
 
@@ -77,10 +78,9 @@ class CommitCoordinator {
   bool Extend(Outbox* out);
   void HandleExtended(Outbox* out);
   void Write(Outbox* out);
-  ReplicaCommit ToWrite(const Scene& scene, std::vector<ChunkInfo> chunks,
-                        std::optional<Seal> seal) const;
   void Repair(Outbox* out);
   void Remove(Outbox* out);
+  bool AddsNewChunks() const;
   void WriteSeal(Outbox* out);
   // Goes on to the next phase as long as one is over.
   void GoOn(Outbox* out);
@@ -98,7 +98,7 @@ class CommitCoordinator {
   ChunkRepairs repairs_;
   ChunkRemovals removals_;
   ReplicaWrites writes_;
-  ReplicaWrites seal_writes_;  // of a seal that comes with chunks
+  SealWrite seal_;
   StateVersion version_;
   StateWait wait_;
   Phase phase_ = Phase::kChecking;

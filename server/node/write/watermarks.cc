@@ -1,300 +1,244 @@
 #include "server/node/write/watermarks.h"
 
 #include <algorithm>
-#include <limits>
+#include <utility>
 
 #include "base/time/clock.h"
+#include "ring/changes/bucket_change.h"
 
 namespace carillon {
-namespace {
 
-// These stand among the seals that are told to other nodes. A node that does not know one takes it
-// for a writer that has left.
-//
-// The dc is complete up to the epoch.
-constexpr std::uint64_t kSaysComplete = std::numeric_limits<std::uint64_t>::max();
-// The cluster has listened from the epoch until heard_at. The dc means nothing.
-constexpr std::uint64_t kSaysListened = kSaysComplete - 1;
-
-// Writers fall silent *with* the last one of a dc if they were heard this shortly before it.
-constexpr std::uint64_t kTogetherSeconds = 30;
-
-void Update(const WriterOrigin& news, WriterOrigin* origin) {
-  if (!news.address.empty()) origin->address = news.address;
-  if (!news.user.empty()) origin->user = news.user;
-  if (!news.cell.empty()) origin->cell = news.cell;
+WriterTable::Context Watermarks::ContextOf(const std::string& dc, bool is_of_all) const {
+  const auto of_all = is_of_all ? of_all_buckets_.end() : of_all_buckets_.find(dc);
+  return {.now = now_,
+          .live_from = live_from_,
+          .listed_from = listed_from_,
+          .of_all = of_all == of_all_buckets_.end() ? nullptr : &of_all->second};
 }
 
-}  // namespace
-
-void Watermarks::Heard::HandleSign(std::uint64_t heard_at) {
-  if (at != 0 && heard_at >= at + kQuietSeconds) silence = EpochsFrom(at, heard_at);
-  at = std::max(at, heard_at);
+WriterTable::Context Watermarks::ContextToChange(const std::string& dc, bool is_of_all) {
+  WriterTable::Context context = ContextOf(dc, is_of_all);
+  context.sequence = &sequence_;
+  return context;
 }
 
 template <typename Visit>
-void Watermarks::ForEachDc(const std::string& bucket, const Visit& visit) const {
-  const auto dcs = writers_.find(bucket);
-  if (dcs == writers_.end()) return;
-  for (const auto& [dc, writers] : dcs->second) visit(dc, writers);
+void Watermarks::ForEachTable(const Visit& visit) {
+  for (auto& [dc, table] : of_all_buckets_) visit(&table, ContextToChange(dc, /*is_of_all=*/true));
+  for (auto& [name, bucket] : buckets_) {
+    for (auto& [dc, table] : bucket.dcs) visit(&table, ContextToChange(dc));
+  }
+}
+
+void Watermarks::Judge() {
+  const std::uint64_t before = std::exchange(live_from_, outages_.Before(now_, kWriterLifeSeconds));
+  listed_from_ = outages_.Before(now_, kListedSeconds);
+  if (live_from_ == before) return;
+  ForEachTable([&](WriterTable* table, const WriterTable::Context& context) {
+    if (table->has_live_writer() || live_from_ < before) table->Judge(context);
+  });
 }
 
 void Watermarks::HandleTime(std::uint64_t now_seconds, std::uint64_t max_future_seconds) {
   horizon_ = Epoch(now_seconds + max_future_seconds + kClockToleranceSeconds);
-  if (now_seconds == latest_seconds_) return;
-  outages_.Trim(now_seconds, kListedSeconds);
-  latest_seconds_ = std::max(latest_seconds_, now_seconds);
-  if (!IsFromFuture(latest_seconds_, now_seconds)) return;
-  latest_seconds_ = now_seconds;
-  const auto set_back = [&](Writers* writers) {
-    for (auto& [number, writer] : writers->by_number) {
-      if (writer.heard.sealed > horizon_) writer.heard.sealed = Seal::kNothing;
-      writer.heard.at = std::min(writer.heard.at, now_seconds);
-      writer.heard.silence = {};
-    }
-    if (writers->complete > horizon_) writers->complete.reset();
-    writers->quiet_since = 0;
-  };
-  for (auto& [bucket, dcs] : writers_) {
-    for (auto& [dc, writers] : dcs) set_back(&writers);
-  }
-  for (auto& [dc, writers] : of_all_buckets_) set_back(&writers);
-}
-
-Watermarks::Writers& Watermarks::WritersFor(const HeardSeal& heard) {
-  return heard.seal.of_all_buckets() ? of_all_buckets_[heard.dc] : writers_[heard.bucket][heard.dc];
-}
-
-void Watermarks::Hear(const HeardSeal& heard, const WriterOrigin& origin) {
-  const Seal& seal = heard.seal;
-  if (seal.writer == kSaysComplete) return HearComplete(heard.bucket, heard.dc, seal.epoch);
-  if (seal.writer == kSaysListened) {
-    return outages_.HearListened({.first = seal.epoch, .limit = Epoch(heard.heard_at)});
-  }
-  if (seal.leaves() && seal.number() >= kReservedNumbers) return;
-  Writers& writers = WritersFor(heard);
-  Writer& writer = writers.by_number[seal.number()];
-  writer.heard.sealed =
-      std::max(writer.heard.sealed, seal.epoch > horizon_ ? Seal::kNothing : seal.epoch);
-  writer.heard.has_left = writer.heard.has_left || seal.leaves();
-  writer.heard.HandleSign(heard.heard_at);
-  if (origin != WriterOrigin()) {
-    if (writer.origin == nullptr) writer.origin = std::make_unique<WriterOrigin>();
-    Update(origin, writer.origin.get());
-  }
-  if (writers.by_number.size() >= writers.trim_at) Trim(heard, &writers);
-}
-
-void Watermarks::HearAttempt(const HeardSeal& attempt) {
-  const bool is_of_all = attempt.seal.of_all_buckets();
-  const auto bucket = writers_.find(attempt.bucket);
-  if (!is_of_all && bucket == writers_.end()) return;
-  std::map<std::string, Writers>& dcs = is_of_all ? of_all_buckets_ : bucket->second;
-  const auto dc = dcs.find(attempt.dc);
-  if (dc == dcs.end()) return;
-  const auto writer = dc->second.by_number.find(attempt.seal.number());
-  if (writer != dc->second.by_number.end()) writer->second.heard.HandleSign(attempt.heard_at);
-}
-
-void Watermarks::HearComplete(const std::string& bucket, const std::string& dc, Epoch epoch) {
-  if (epoch > horizon_) return;
-  std::optional<Epoch>& complete = writers_[bucket][dc].complete;
-  complete = std::max(complete.value_or(epoch), epoch);
-}
-
-void Watermarks::HandleListed(const std::string& bucket, const Marks& marks,
-                              std::uint64_t now_seconds) {
-  for (const auto& [dc, mark] : marks) HearComplete(bucket, dc, std::min(mark, Epoch(now_seconds)));
-  const auto dcs = writers_.find(bucket);
-  if (dcs == writers_.end()) return;
-  for (auto& [dc, writers] : dcs->second) {
-    std::uint64_t newest = 0;
-    for (const Joined& one : Join(dc, writers, now_seconds)) {
-      newest = std::max(newest, one.heard.at);
-    }
-    if (newest + kQuietSeconds <= now_seconds) writers.quiet_since = newest;
-  }
-}
-
-std::vector<Watermarks::Joined> Watermarks::Join(const std::string& dc, const Writers& writers,
-                                                 std::uint64_t now_seconds) const {
-  const auto of_dc = of_all_buckets_.find(dc);
-  const std::uint64_t live_from = outages_.Before(now_seconds, kWriterLifeSeconds);
-  const auto fell_silent_with_all = [&](std::uint64_t at) {
-    return at <= writers.quiet_since && at + kTogetherSeconds >= writers.quiet_since;
-  };
-  const auto has_just_returned = [&](const Writer& writer) {
-    const EpochRange& silence = writer.heard.silence;
-    return writers.quiet_since != 0 && fell_silent_with_all(silence.first.value()) &&
-           silence.limit.value() >= live_from;
-  };
-  bool was_cut_off = false;
-  std::vector<Joined> all;
-  all.reserve(writers.by_number.size());
-  for (const auto& [number, writer] : writers.by_number) {
-    Joined& one =
-        all.emplace_back(Joined{.number = number, .heard = writer.heard, .of_bucket = &writer});
-    was_cut_off = was_cut_off || has_just_returned(writer);
-    if (of_dc == of_all_buckets_.end()) continue;
-    const auto found = of_dc->second.by_number.find(number);
-    if (found == of_dc->second.by_number.end()) continue;
-    one.of_all = &found->second;
-    one.heard.sealed = std::max(one.heard.sealed, one.of_all->heard.sealed);
-    one.heard.at = std::max(one.heard.at, one.of_all->heard.at);
-    one.heard.has_left = one.heard.has_left || one.of_all->heard.has_left;
-    was_cut_off = was_cut_off || has_just_returned(*one.of_all);
-  }
-  for (Joined& one : all) {
-    one.is_recent =
-        one.heard.at >= live_from || (was_cut_off && fell_silent_with_all(one.heard.at));
-  }
-  return all;
-}
-
-// Each list looks at every writer, and each run of a short program is a new one. A writer that has
-// left stays while it is listed, because a node that has missed its last seal would list it as
-// given up. A silent one stays longer, because it may return with a seal for all its buckets only.
-void Watermarks::Trim(const HeardSeal& heard, Writers* writers) const {
-  constexpr std::size_t kMinGrowth = 64;
-  const std::uint64_t now = std::max(latest_seconds_, heard.heard_at);
-  const std::uint64_t listed_from = outages_.Before(now, kListedSeconds);
-  std::vector<Joined> live;
-  std::vector<Joined> former;
-  const std::vector<Joined> all = Join(heard.dc, *writers, now);
-  const Joined& greatest =
-      *std::ranges::max_element(all, {}, [](const Joined& one) { return one.heard.sealed; });
-  for (const Joined& one : all) {
-    if (&one == &greatest) continue;
-    // Without the last seal for all buckets, the writer would seem silent in each of them.
-    const bool is_obsolete =
-        one.heard.has_left && one.heard.at < listed_from && !heard.seal.of_all_buckets();
-    if (is_obsolete) {
-      writers->by_number.erase(one.number);
-    } else {
-      (one.is_live() ? live : former).push_back(one);
-    }
-  }
-  std::ranges::stable_sort(former, std::greater(), [](const Joined& one) { return one.heard.at; });
-  for (std::size_t i = kMaxFormerWriters; i < former.size(); ++i) {
-    writers->by_number.erase(former[i].number);
-  }
-  if (live.size() > kMaxWriters) Fold(std::move(live), writers);
-  writers->trim_at = writers->by_number.size() * 9 / 8 + kMinGrowth;
-}
-
-// Replaces the writers that were heard longest ago by one that is as slow as the slowest of them,
-// and lives as long as the last. So the limit delays seconds, and completes none.
-void Watermarks::Fold(std::vector<Joined> live, Writers* writers) {
-  std::ranges::stable_sort(live, {}, [](const Joined& one) { return one.heard.at; });
-  live.resize(live.size() - kMaxWriters + 1);
-  const Joined slowest =
-      *std::ranges::min_element(live, {}, [](const Joined& one) { return one.heard.sealed; });
-  Writer folded{.heard = {.sealed = slowest.heard.sealed, .at = live.back().heard.at},
-                .origin = std::move(writers->by_number.at(slowest.number).origin)};
-  for (const Joined& one : live) writers->by_number.erase(one.number);
-  // A number that no writer raises, and that another node gives only to an equal seal.
-  constexpr std::uint64_t kOdd = 0x9e3779b97f4a7c15;
-  const std::uint64_t number = (slowest.number + folded.heard.sealed.value()) * kOdd;
-  writers->by_number[number % kReservedNumbers] = std::move(folded);
-}
-
-Watermarks::Known Watermarks::KnownOf(const std::string& bucket, std::uint64_t now_seconds) const {
-  Known known;
-  ForEachDc(bucket, [&](const std::string& dc, const Writers& writers) {
-    KnownOfDc& of_dc = known[dc];
-    of_dc.complete = writers.complete;
-    for (const Joined& one : Join(dc, writers, now_seconds)) {
-      of_dc.greatest = std::max(of_dc.greatest, one.heard.sealed);
-      if (one.heard.has_left && !one.is_recent) continue;
-      of_dc.seals.emplace_back(one.number,
-                               one.heard.has_left ? Epoch(kMaxEpoch) : one.heard.sealed);
-    }
+  if (now_seconds == std::exchange(now_, now_seconds)) return;
+  outages_.Trim(now_, kListedSeconds);
+  Judge();
+  latest_ = std::max(latest_, now_);
+  if (!IsFromFuture(latest_, now_)) return;
+  latest_ = now_;
+  ForEachTable([this](WriterTable* table, const WriterTable::Context& context) {
+    table->SetBack(horizon_, context);
   });
+  for (auto& [name, bucket] : buckets_) bucket.positions.clear();
+}
+
+void Watermarks::HandleOutage(const EpochRange& seconds) {
+  outages_.Add(seconds);
+  Judge();
+}
+
+// A seal can reach a node before the state that has created its bucket.
+void Watermarks::HandleState(const ClusterState& state) {
+  if (state.version == std::exchange(version_, state.version)) return;
+  std::erase_if(buckets_, [&](const auto& one) {
+    const auto& [name, bucket] = one;
+    if (bucket.generation > state.version) return false;
+    return !state.buckets.contains(name) || GenerationOfBucket(state, name) != bucket.generation;
+  });
+  for (const auto& [name, properties] : state.buckets) {
+    buckets_.try_emplace(name, Bucket{.generation = GenerationOfBucket(state, name)});
+  }
+}
+
+Watermarks::Bucket* Watermarks::BucketFor(const std::string& name,
+                                          std::optional<StateVersion> generation) {
+  const auto found = buckets_.find(name);
+  if (found != buckets_.end() && (!generation || generation == found->second.generation)) {
+    return &found->second;
+  }
+  const bool is_new =
+      generation > version_ && (found == buckets_.end() || generation > found->second.generation);
+  if (!is_new) return nullptr;
+  return &buckets_.insert_or_assign(name, Bucket{.generation = *generation}).first->second;
+}
+
+const Watermarks::Tables& Watermarks::TablesOf(const std::string& bucket) const {
+  static const Tables kNone;
+  const auto found = buckets_.find(bucket);
+  return found == buckets_.end() ? kNone : found->second.dcs;
+}
+
+SealBefore Watermarks::HearLine(Bucket* bucket, HeardSealLine line, bool is_direct,
+                                const WriterOrigin& origin) {
+  Seal& seal = line.seal;
+  if (seal.leaves() && seal.number() >= Seal::kNumbers) return {};
+  if (seal.epoch > horizon_) seal.epoch = Seal::kNothing;
+  // Another clock may be ahead: its writers do not live longer for it.
+  line.heard_at = std::min(line.heard_at, now_);
+  line.shared_at = std::min(line.shared_at, now_);
+  if (!seal.of_all_buckets()) {
+    if (bucket == nullptr) return {};
+    return bucket->dcs[line.dc].Hear(line, is_direct, origin, ContextToChange(line.dc));
+  }
+  const std::uint64_t sequence = sequence_;
+  const SealBefore before = of_all_buckets_[line.dc].Hear(
+      line, is_direct, origin, ContextToChange(line.dc, /*is_of_all=*/true));
+  if (sequence_ != sequence) HandleOfAll(line.dc, seal.number());
+  return before;
+}
+
+void Watermarks::HandleOfAll(const std::string& dc, std::uint64_t number) {
+  const WriterTable::Context context = ContextToChange(dc);
+  for (auto& [name, bucket] : buckets_) {
+    const auto table = bucket.dcs.find(dc);
+    if (table != bucket.dcs.end()) table->second.HandleOfAll(number, context);
+  }
+}
+
+SealBefore Watermarks::Hear(const HeardSeal& heard, const WriterOrigin& origin) {
+  std::optional<StateVersion> generation;
+  if (heard.seal.stamp != 0) generation = heard.seal.generation;
+  return HearLine(BucketFor(heard.bucket, generation),
+                  {.dc = heard.dc, .seal = heard.seal, .heard_at = heard.heard_at},
+                  /*is_direct=*/true, origin);
+}
+
+void Watermarks::HearAttempt(const std::string& bucket, const std::string& dc, const Seal& seal) {
+  const bool is_of_all = seal.of_all_buckets();
+  Bucket* const known = BucketFor(bucket, std::nullopt);
+  if (seal.leaves() || (!is_of_all && known == nullptr)) return;
+  Tables& tables = is_of_all ? of_all_buckets_ : known->dcs;
+  const auto table = tables.find(dc);
+  if (table == tables.end()) return;
+  table->second.HearSign(seal.number(), ContextToChange(dc, is_of_all));
+  if (is_of_all) HandleOfAll(dc, seal.number());
+}
+
+void Watermarks::HandleListed(const std::string& bucket, const Marks& marks) {
+  Bucket* const known = BucketFor(bucket, std::nullopt);
+  if (known == nullptr) return;
+  for (auto& [dc, table] : known->dcs) {
+    const auto mark = marks.find(dc);
+    if (mark != marks.end()) table.HearComplete(std::min(mark->second, Epoch(now_)));
+    table.HandleListed(now_);
+  }
+}
+
+LogPosition Watermarks::PositionOf(const std::string& bucket, const NodeId& peer) const {
+  const auto known = buckets_.find(bucket);
+  if (known == buckets_.end()) return {};
+  const auto position = known->second.positions.find(peer);
+  return position == known->second.positions.end() ? LogPosition() : position->second;
+}
+
+WriterNews Watermarks::NewsOf(const std::string& bucket, const std::optional<LogPosition>& since,
+                              std::uint64_t boot) const {
+  WriterNews news{.listened = outages_.Listened(now_)};
+  std::optional<std::uint64_t> sequence;
+  if (since) {
+    sequence = since->boot == boot ? since->sequence : 0;
+    news.position = {.boot = boot, .sequence = sequence_};
+  }
+  for (const auto& [dc, table] : of_all_buckets_) {
+    table.AddNews(dc, sequence, ContextOf(dc, /*is_of_all=*/true), &news.seals);
+  }
+  for (HeardSealLine& line : news.seals) line.seal.writer |= Seal::kOfAllBuckets;
+  const auto known = buckets_.find(bucket);
+  if (known == buckets_.end()) return news;
+  news.generation = known->second.generation;
+  for (const auto& [dc, table] : known->second.dcs) {
+    table.AddNews(dc, sequence, ContextOf(dc), &news.seals);
+    if (table.complete()) news.complete[dc] = *table.complete();
+  }
+  return news;
+}
+
+void Watermarks::HearNews(const std::string& bucket, const NodeId& peer, const WriterNews& news) {
+  constexpr std::uint64_t kSkewSeconds = 2;
+  for (const EpochRange& range : news.listened) {
+    outages_.HearListened({.first = range.first, .limit = std::min(range.limit, Epoch(now_))});
+  }
+  Judge();
+  Bucket* const known =
+      BucketFor(bucket, news.position ? std::optional(news.generation) : std::nullopt);
+  // What this node's clock has cut must come again, because that clock may be the wrong one.
+  bool is_cut = false;
+  for (const HeardSealLine& line : news.seals) {
+    is_cut = is_cut || line.seal.epoch > horizon_ || line.heard_at > now_ + kSkewSeconds;
+    HearLine(known, line, /*is_direct=*/false, {});
+  }
+  if (known == nullptr) return;
+  for (const auto& [dc, epoch] : news.complete) {
+    if (epoch <= horizon_) known->dcs[dc].HearComplete(epoch);
+  }
+  // An older reply may set the position back, which only repeats some news.
+  if (news.position && !is_cut) known->positions[peer] = *news.position;
+}
+
+Watermarks::Known Watermarks::KnownOf(const std::string& bucket) const {
+  Known known;
+  for (const auto& [dc, table] : TablesOf(bucket)) {
+    known[dc] = {.generation = buckets_.at(bucket).generation,
+                 .sealed = table.sealed(),
+                 .arrivals = table.arrivals(),
+                 .complete = table.complete()};
+  }
   return known;
 }
 
-Watermarks::Marks Watermarks::MarksAfter(const Known& known, const std::string& bucket,
-                                         std::uint64_t now_seconds) const {
+Watermarks::Marks Watermarks::MarksAfter(const Known& known, const std::string& bucket) const {
   Marks marks;
-  ForEachDc(bucket, [&](const std::string& dc, const Writers& writers) {
-    const auto then = known.find(dc);
-    if (then == known.end()) return;
-    if (then->second.complete) marks[dc] = *then->second.complete;
-    Epoch mark = then->second.greatest;
-    auto seal = then->second.seals.begin();
-    const auto end = then->second.seals.end();
-    for (const Joined& one : Join(dc, writers, now_seconds)) {
-      if (!one.is_recent) continue;
-      while (seal != end && seal->first < one.number) ++seal;
-      if (seal == end || seal->first != one.number) return;  // it had sealed nothing then
-      mark = std::min(mark, seal->second);
-    }
+  for (const auto& [dc, table] : TablesOf(bucket)) {
+    const auto found = known.find(dc);
+    if (found == known.end()) continue;
+    const KnownOfDc& then = found->second;
+    if (then.generation != buckets_.at(bucket).generation) continue;
+    if (then.complete) marks[dc] = *then.complete;
+    // Of a writer that has turned up since, nobody knows what it had sealed then.
+    if (then.arrivals != table.arrivals() || then.sealed <= Seal::kNothing) continue;
     // A writer's clock may be ahead.
-    if (mark > Seal::kNothing) marks[dc] = std::max(marks[dc], std::min(mark, Epoch(now_seconds)));
-  });
+    marks[dc] = std::max(marks[dc], std::min(then.sealed, Epoch(now_)));
+  }
   return marks;
 }
 
-bool Watermarks::HasLiveWriter(const std::string& bucket, const std::string& dc,
-                               std::uint64_t now_seconds) const {
-  bool has_one = false;
-  ForEachDc(bucket, [&](const std::string& name, const Writers& writers) {
-    if (name == dc) has_one = std::ranges::any_of(Join(dc, writers, now_seconds), &Joined::is_live);
-  });
-  return has_one;
+bool Watermarks::WasComplete(const std::string& bucket, const std::string& dc, Epoch epoch) const {
+  const Tables& tables = TablesOf(bucket);
+  const auto table = tables.find(dc);
+  return table != tables.end() && table->second.complete() >= epoch;
 }
 
-std::vector<WriterStatus> Watermarks::WritersOf(const std::string& bucket,
-                                                std::uint64_t now_seconds) const {
-  const std::uint64_t listed_from = outages_.Before(now_seconds, kListedSeconds);
-  std::vector<WriterStatus> listed;
-  ForEachDc(bucket, [&](const std::string& dc, const Writers& writers) {
-    for (const Joined& one : Join(dc, writers, now_seconds)) {
-      if (!one.is_recent && one.heard.at < listed_from) continue;
-      const WriterState former = one.heard.has_left ? WriterState::kLeft : WriterState::kGivenUp;
-      WriterStatus& status =
-          listed.emplace_back(WriterStatus{.dc = dc,
-                                           .number = one.number,
-                                           .sealed = one.heard.sealed,
-                                           .heard_at = one.heard.at,
-                                           .state = one.is_live() ? WriterState::kLive : former});
-      for (const Writer* writer : {one.of_bucket, one.of_all}) {
-        if (writer != nullptr && writer->origin != nullptr) Update(*writer->origin, &status.origin);
-      }
-    }
-  });
-  return listed;
+bool Watermarks::HasLiveWriter(const std::string& bucket, const std::string& dc) const {
+  const Tables& tables = TablesOf(bucket);
+  const auto table = tables.find(dc);
+  return table != tables.end() && table->second.has_live_writer();
 }
 
-std::vector<HeardSeal> Watermarks::SealsOf(const std::string& bucket,
-                                           std::uint64_t now_seconds) const {
-  std::vector<HeardSeal> seals;
-  const auto add = [&](const std::string& dc, std::uint64_t writer, const Heard& of) {
-    seals.push_back(
-        {.bucket = bucket,
-         .dc = dc,
-         .seal = {.writer = writer | (of.has_left ? Seal::kLeaves : 0), .epoch = of.sealed},
-         .heard_at = of.at});
-  };
-  for (const EpochRange& range : outages_.Listened(now_seconds)) {
-    add("1", kSaysListened, {.sealed = range.first, .at = range.limit.value()});
-  }
-  const std::uint64_t live_from = outages_.Before(now_seconds, kWriterLifeSeconds);
-  for (const auto& [dc, writers] : of_all_buckets_) {
-    for (const auto& [number, writer] : writers.by_number) {
-      if (writer.heard.at >= live_from) add(dc, number | Seal::kOfAllBuckets, writer.heard);
-    }
-  }
-  ForEachDc(bucket, [&](const std::string& dc, const Writers& writers) {
-    const std::vector<Joined> all = Join(dc, writers, now_seconds);
-    const auto greatest = std::ranges::max_element(
-        all, {}, [](const Joined& one) { return one.of_bucket->heard.sealed; });
-    for (const Joined& one : all) {
-      if (one.is_recent || &one == &*greatest) add(dc, one.number, one.of_bucket->heard);
-    }
-    if (writers.complete) add(dc, kSaysComplete, {.sealed = *writers.complete});
-  });
-  return seals;
+std::vector<WriterStatus> Watermarks::WritersOf(const std::string& bucket) const {
+  std::vector<WriterStatus> writers;
+  for (const auto& [dc, table] : TablesOf(bucket)) table.AddStatus(dc, ContextOf(dc), &writers);
+  return writers;
 }
 
 }  // namespace carillon

@@ -2,16 +2,15 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/model/chunk_info.h"
+#include "ring/state/cluster_state.h"
 #include "server/node/write/outages.h"
-#include "server/node/write/writer_status.h"
+#include "server/node/write/writer_table.h"
 
 namespace carillon {
 
@@ -25,9 +24,9 @@ struct HeardSeal {
 
 // Up to where the seconds of each (bucket, dc) are complete: the least seal of its live writers.
 //
-// A writer is live from its first seal until it says that it leaves, or is given up. When none is
-// live, the greatest seal stands. What was complete once stays complete: a writer that begins there
-// adds late events. No second is complete before it has begun.
+// A writer is live from each seal until it leaves, or is given up. When none is live, the greatest
+// seal stands. What was complete once stays complete: a writer that begins there adds late events.
+// No second is complete before it has begun. Writers belong to one generation of their bucket.
 //
 // A writer is given up after kWriterLifeSeconds of silence in which the cluster could have heard
 // it. So these do not count:
@@ -39,30 +38,23 @@ struct HeardSeal {
 //
 // A seal may only be heard when everything that it promises is durable. So what a list may call
 // complete is what was sealed before its manifests were read: take Known then, and ask MarksAfter
-// when all that answered have told their seals.
+// when all that answered have told their news.
 //
-// Pure. Memory: a (bucket, dc) has about kMaxWriters live and kMaxFormerWriters other writers at
-// most. Cost of a question about a bucket: linear in its writers.
+// Pure. All answers are as of the last HandleTime. Cost: a list pays only for the writers that have
+// changed since the last one. Once a second, HandleTime is linear in the live writers.
 class Watermarks {
  public:
   static constexpr std::uint64_t kWriterLifeSeconds = 120;
   // WritersOf has a writer that is not live until this much listening time after its last seal.
   static constexpr std::uint64_t kListedSeconds = kWriterLifeSeconds + 900;
-  // All writers of a dc may be cut off if a list finds them silent for this long.
-  static constexpr std::uint64_t kQuietSeconds = 45;
-  // Beyond this number, one entry stands for many live writers until they would be given up.
-  static constexpr std::size_t kMaxWriters = 65'536;
-  static constexpr std::size_t kMaxFormerWriters = 4096;
-  // The numbers from this one on belong to no writer.
-  static constexpr std::uint64_t kReservedNumbers = Seal::kMarks - 3;
 
   using Marks = std::map<std::string, Epoch>;  // by dc: complete up to there
 
   // What had been sealed in a dc at some time.
   struct KnownOfDc {
-    // By writer. One that had left lately has sealed every epoch.
-    std::vector<std::pair<std::uint64_t, Epoch>> seals;
-    Epoch greatest;
+    StateVersion generation;
+    Epoch sealed;
+    std::uint64_t arrivals = 0;     // WriterTable::arrivals
     std::optional<Epoch> complete;  // said before
   };
   using Known = std::map<std::string, KnownOfDc>;
@@ -70,79 +62,70 @@ class Watermarks {
   // From now on, a seal that no node would accept at this time promises nothing. If the clock was
   // set back, that also holds for the seals that were heard before.
   void HandleTime(std::uint64_t now_seconds, std::uint64_t max_future_seconds);
+  // Forgets the writers of the buckets that were removed. Cheap if the state is the last one.
+  void HandleState(const ClusterState& state);
   // This node could not hear writers in these seconds.
-  void HandleOutage(const EpochRange& seconds) { outages_.Add(seconds); }
+  void HandleOutage(const EpochRange& seconds);
 
-  // A seal never goes back: a lesser one only shows that the writer lives. `origin`: of the
-  // request, if this node has coordinated it.
-  void Hear(const HeardSeal& heard, const WriterOrigin& origin = {});
+  // This node has stored or coordinated a seal. A seal never goes back: a lesser one only shows
+  // that the writer lives. One without a stamp is of the bucket's present generation. `origin`: of
+  // the request, if this node has coordinated it.
+  SealBefore Hear(const HeardSeal& heard, const WriterOrigin& origin = {});
   // The writer has tried to send this seal. That promises nothing, and announces no writer.
-  void HearAttempt(const HeardSeal& attempt);
+  void HearAttempt(const std::string& bucket, const std::string& dc, const Seal& seal);
   // A list was whole, and said that the seconds of the bucket are complete up to `marks`.
-  void HandleListed(const std::string& bucket, const Marks& marks, std::uint64_t now_seconds);
+  void HandleListed(const std::string& bucket, const Marks& marks);
 
-  Known KnownOf(const std::string& bucket, std::uint64_t now_seconds) const;
+  // The three steps by which a list learns another node's seals. This node asks `peer` for its news
+  // since PositionOf, the peer answers with NewsOf, and this node passes them to HearNews.
+  LogPosition PositionOf(const std::string& bucket, const NodeId& peer) const;
+  WriterNews NewsOf(const std::string& bucket, const std::optional<LogPosition>& since,
+                    std::uint64_t boot) const;
+  void HearNews(const std::string& bucket, const NodeId& peer, const WriterNews& news);
+
+  Known KnownOf(const std::string& bucket) const;
   // Up to where every writer that is live now, or has left since, had sealed by then. A dc of which
   // nothing had been sealed is missing.
-  Marks MarksAfter(const Known& known, const std::string& bucket, std::uint64_t now_seconds) const;
+  Marks MarksAfter(const Known& known, const std::string& bucket) const;
   // By what is known now.
-  Marks MarksOf(const std::string& bucket, std::uint64_t now_seconds) const {
-    return MarksAfter(KnownOf(bucket, now_seconds), bucket, now_seconds);
-  }
-  bool HasLiveWriter(const std::string& bucket, const std::string& dc,
-                     std::uint64_t now_seconds) const;
-  // The live writers, and those heard within kListedSeconds, by dc and number.
-  std::vector<WriterStatus> WritersOf(const std::string& bucket, std::uint64_t now_seconds) const;
-
-  // All that counts of a bucket, for another node: it hears each by Hear.
-  std::vector<HeardSeal> SealsOf(const std::string& bucket, std::uint64_t now_seconds) const;
+  Marks MarksOf(const std::string& bucket) const { return MarksAfter(KnownOf(bucket), bucket); }
+  // Whether this node knows that a list has called the second complete.
+  bool WasComplete(const std::string& bucket, const std::string& dc, Epoch epoch) const;
+  bool HasLiveWriter(const std::string& bucket, const std::string& dc) const;
+  // The live writers, and those heard within kListedSeconds, by dc and number. Linear.
+  std::vector<WriterStatus> WritersOf(const std::string& bucket) const;
 
  private:
-  struct Heard {
-    Epoch sealed;
-    std::uint64_t at = 0;
-    bool has_left = false;
-    EpochRange silence = {};  // its last one of kQuietSeconds or more that has ended
-
-    void HandleSign(std::uint64_t heard_at);
-  };
-  struct Writer {
-    Heard heard;
-    std::unique_ptr<WriterOrigin> origin;
-  };
-  struct Writers {
-    std::map<std::uint64_t, Writer> by_number;
-    std::size_t trim_at = 0;        // at this size
-    std::optional<Epoch> complete;  // said by a list
-    std::uint64_t quiet_since = 0;  // the last sign before the latest silence of all; 0: none
-  };
-  // A writer of a bucket, with what it has said for all its buckets.
-  struct Joined {
-    std::uint64_t number = 0;
-    Heard heard;
-    const Writer* of_bucket = nullptr;
-    const Writer* of_all = nullptr;  // null: it has said nothing
-    bool is_recent = false;          // not silent for too long
-
-    bool is_live() const { return is_recent && !heard.has_left; }
+  using Tables = std::map<std::string, WriterTable>;  // by dc
+  struct Bucket {
+    StateVersion generation;
+    Tables dcs = {};
+    std::map<NodeId, LogPosition> positions = {};  // up to which this node has each peer's news
   };
 
-  Writers& WritersFor(const HeardSeal& heard);
-  void HearComplete(const std::string& bucket, const std::string& dc, Epoch epoch);
-  // By number. They are valid until the next change.
-  std::vector<Joined> Join(const std::string& dc, const Writers& writers,
-                           std::uint64_t now_seconds) const;
-  // Calls visit(dc, writers) for each dc of the bucket.
+  // Null: the generation is over.
+  Bucket* BucketFor(const std::string& name, std::optional<StateVersion> generation);
+  const Tables& TablesOf(const std::string& bucket) const;
+  WriterTable::Context ContextOf(const std::string& dc, bool is_of_all = false) const;
+  WriterTable::Context ContextToChange(const std::string& dc, bool is_of_all = false);
+  SealBefore HearLine(Bucket* bucket, HeardSealLine line, bool is_direct,
+                      const WriterOrigin& origin);
+  void HandleOfAll(const std::string& dc, std::uint64_t number);
+  // Calls visit(table, context) for the tables of all buckets last.
   template <typename Visit>
-  void ForEachDc(const std::string& bucket, const Visit& visit) const;
-  void Trim(const HeardSeal& heard, Writers* writers) const;
-  static void Fold(std::vector<Joined> live, Writers* writers);
+  void ForEachTable(const Visit& visit);
+  void Judge();
 
-  std::map<std::string, std::map<std::string, Writers>> writers_;  // by bucket, dc
-  std::map<std::string, Writers> of_all_buckets_;                  // by dc
+  std::map<std::string, Bucket> buckets_;
+  Tables of_all_buckets_;
+  StateVersion version_;  // of the last HandleState
   Outages outages_;
-  Epoch horizon_{kMaxEpoch};          // later marks are from a clock that was ahead
-  std::uint64_t latest_seconds_ = 0;  // the latest time since the clock was last set back
+  std::uint64_t sequence_ = 0;
+  Epoch horizon_{kMaxEpoch};  // later marks are from a clock that was ahead
+  std::uint64_t now_ = 0;
+  std::uint64_t latest_ = 0;  // the latest time since the clock was last set back
+  std::uint64_t live_from_ = 0;
+  std::uint64_t listed_from_ = 0;
 };
 
 }  // namespace carillon

@@ -21,7 +21,7 @@ struct WriterOrigin {
 enum class WriterState : std::uint8_t {
   kLive,     // seconds wait for its seal
   kGivenUp,  // it was silent for too long, and is live again when it is heard
-  kLeft,     // it has sent its last seal
+  kLeft,     // it has left, and is live again when it seals
 };
 
 struct WriterStatus {
@@ -31,6 +31,10 @@ struct WriterStatus {
   std::uint64_t heard_at = 0;  // seconds since 1970
   WriterState state = WriterState::kLive;
   WriterOrigin origin = {};
+  std::string name = {};   // as in Seal
+  bool is_shared = false;  // lately, two processes have used the name
+
+  std::string Name() const { return name.empty() ? std::to_string(number) : name; }
   friend bool operator==(const WriterStatus&, const WriterStatus&) = default;
 };
 

@@ -18,26 +18,27 @@ void SealingWriters::Start() {
   shared_->events.After(kSecond, [this] { ReadSlowly(); });
 }
 
-void SealingWriters::Begin() {
+void SealingWriters::Begin(const Writer* former) {
   if (stopped_) return;
   const std::size_t index = writers_.size();
-  writers_.push_back(std::make_unique<Writer>(Writer{.number = 1000 + index}));
+  writers_.push_back(std::make_unique<Writer>(
+      former == nullptr ? Writer{.name = fmt::format("web{}", index), .mark = Seal::kNothing}
+                        : Writer{.name = former->name, .mark = former->sealed}));
   workload_->ListFor([this, index](const SecondsAnswer& list) { Announce(index, list); });
 }
 
 void SealingWriters::Announce(std::size_t index, const SecondsAnswer& list) {
   Writer& writer = *writers_[index];
-  writer.mark = Seal::kNothing;
   for (const auto& [dc, mark] : list.watermarks) writer.mark = std::max(writer.mark, mark);
   writer.sealed = writer.mark;
-  workload_->WriteAs(Now(), 0, Seal{.writer = writer.number, .epoch = writer.mark},
+  workload_->WriteAs(Now(), 0, SealOf(writer.name, writer.mark),
                      [this, index](const auto& written) {
                        if (!written) return Begin();
                        Writer& announced = *writers_[index];
                        announced.announced_at = shared_->events.now();
                        announced.leaves_at =
                            shared_->events.now() + 3 * kSecond + shared_->random.Below(8 * kSecond);
-                       shared_->Tell("writer {} comes at {}", announced.number, announced.mark);
+                       shared_->Tell("writer {} comes at {}", announced.name, announced.mark);
                        Work(index);
                      });
 }
@@ -75,7 +76,7 @@ void SealingWriters::SealNext(std::size_t index) {
   const bool is_open = !writer.open.empty() && *writer.open.begin() <= last;
   if (writer.sealing || is_open || last <= writer.sealed) return;
   writer.sealing = true;
-  workload_->WriteAs(last, shared_->random.Below(3), Seal{.writer = writer.number, .epoch = last},
+  workload_->WriteAs(last, shared_->random.Below(3), SealOf(writer.name, last),
                      [this, index, last](const auto& written) {
                        if (!written) return;
                        Writer& sealed = *writers_[index];
@@ -87,13 +88,17 @@ void SealingWriters::SealNext(std::size_t index) {
                      });
 }
 
+// A leave that was slow may have an attempt that is still under way, and that comes after a return.
 void SealingWriters::Leave(std::size_t index) {
-  const Writer& writer = *writers_[index];
-  shared_->Tell("writer {} leaves", writer.number);
-  workload_->WriteAs(Now(), 0,
-                     Seal{.writer = writer.number | Seal::kLeaves, .epoch = writer.sealed},
-                     [](const auto&) {});
-  Begin();
+  const Writer* const writer = writers_[index].get();
+  shared_->Tell("writer {} leaves", writer->name);
+  const bool returns = !shared_->random.OneIn(3);
+  workload_->WriteAs(Now(), 0, SealOf(writer->name, writer->sealed, Seal::kLeaves),
+                     [this, writer, returns, sent_at = shared_->events.now()](const auto& written) {
+                       const bool was_quick = shared_->events.now() < sent_at + kSecond / 2;
+                       if (returns) Begin(written && was_quick ? writer : nullptr);
+                     });
+  if (!returns) Begin();
 }
 
 // Asks for a range now, and takes it later.
@@ -137,9 +142,9 @@ void SealingWriters::Check() const {
     for (const Seen& seen : seen_) {
       if (seen.epoch != line.epoch || seen.asked_at < writer.announced_at) continue;
       if (line.epoch <= writer.mark || seen.keys.contains(line.key)) continue;
-      return shared_->Complain(fmt::format(
-          "A1: second {} was called complete at {:.3f} s without {} of writer {}", seen.epoch,
-          static_cast<double>(seen.asked_at) / 1e6, line.key, writer.number));
+      return shared_->Complain(
+          fmt::format("A1: second {} was called complete at {:.3f} s without {} of writer {}",
+                      seen.epoch, static_cast<double>(seen.asked_at) / 1e6, line.key, writer.name));
     }
   }
 }

@@ -12,8 +12,8 @@
 namespace carillon {
 
 // Writers that come and go: each announces itself, writes to the second that it is, seals one after
-// the other, and says goodbye. Lists, and readers of ranges who take their time, say which seconds
-// are complete:
+// the other, and leaves. Most then return under the same name. Lists, and readers of ranges who
+// take their time, say which seconds are complete:
 //   A1 a complete second has all that writers add to it who were live when it was asked for, also
 //   what they add later.
 class SealingWriters {
@@ -30,8 +30,8 @@ class SealingWriters {
 
  private:
   struct Writer {
-    std::uint64_t number = 0;
-    Epoch mark;                      // complete when it came
+    std::string name;
+    Epoch mark;                      // complete, or sealed under its name, when it came
     std::uint64_t announced_at = 0;  // 0: not yet
     std::uint64_t leaves_at = 0;
     Epoch sealed;
@@ -50,7 +50,8 @@ class SealingWriters {
   };
 
   Epoch Now() const;
-  void Begin();
+  // Without `former`, the writer has a new name.
+  void Begin(const Writer* former = nullptr);
   void Announce(std::size_t index, const SecondsAnswer& list);
   void Work(std::size_t index);
   void Write(std::size_t index, Epoch epoch);

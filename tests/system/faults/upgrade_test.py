@@ -11,7 +11,7 @@ import os
 import subprocess
 import time
 
-from harness import cluster, collector, releases, support
+from harness import cluster, collector, complete_seconds, releases, support
 
 MIXED_SECONDS = 4 * cluster.ROUNDS
 EVENTS = 50
@@ -39,13 +39,19 @@ class UpgradeTest(cluster.ClusterTest):
         self.await_well()
         cluster.pause(MIXED_SECONDS)
 
-    def check_nothing_is_to_finish(self):
-        first = self.members[0]
-        before = first.view()["version"], first.metric("carillon_ring_level")
-        for finish in ((), ("--finish",)):
-            status = json.loads(first.node.output("--format", "json", "ring", "upgrade", *finish))
-            self.assertEqual((status["finished"], status["missing"]), (True, []))
-        self.assertEqual((first.view()["version"], first.metric("carillon_ring_level")), before)
+    def check_writers(self, step):
+        """Each node learns of a seal through any other, whatever their releases."""
+        epoch = int(time.time()) - 1
+        for number, member in enumerate(self.members):
+            body = json.dumps({"seal": {"writer": 10 * step + number, "epoch": epoch - number}})
+            self.assertTrue(complete_seconds.ask(member.http, "POST", f"/v1/seconds/{epoch}-w{step}",
+                                                 body))
+        for member in self.members:
+            page = complete_seconds.ask(member.http, "GET", "/v1/seconds")
+            self.assertEqual(page["watermarks"][f"w{step}"], epoch - 2)
+
+    def upgrade_status(self, *flags):
+        return json.loads(self.members[0].cli("--format", "json", "ring", "upgrade", *flags).stdout)
 
     def test_members_are_upgraded_go_back_and_are_upgraded_again(self):
         first, second, third = self.make_cluster(3)
@@ -55,10 +61,14 @@ class UpgradeTest(cluster.ClusterTest):
         self.restart_as(first, support.DAEMON)
         with first.node.client() as client:
             self.assertEqual([one for one in client.get("/v1/nodes").json() if "error" in one], [])
+        self.check_writers(1)
         self.restart_as(second, support.DAEMON)
-        self.check_nothing_is_to_finish()
+        self.check_writers(2)
+        self.assertEqual(first.cli("ring", "upgrade", "--finish").returncode, 1)
         self.restart_as(third, support.DAEMON)
-        self.check_nothing_is_to_finish()
+        self.assertEqual(self.upgrade_status()["missing"], [])
+        self.assertTrue(complete_seconds.ask(first.http, "PUT",
+                                             f"/v1/writers/web7/{int(time.time()) - 1}", dc="named"))
         for program in (self.released["carillond"], support.DAEMON):
             for member in (second, first):
                 self.restart_as(member, program)
@@ -66,6 +76,8 @@ class UpgradeTest(cluster.ClusterTest):
         self.check_operations()
         self.finish()
         self.assertEqual({member.metric("carillon_ring_level") for member in self.members}, {level})
+        self.assertTrue(self.upgrade_status("--finish")["finished"])
+        self.check_writers(3)
         for member in self.members:  # each reads the state from its disk
             self.assertEqual(member.stop(), 0, member.node.log())
             member.start()

@@ -76,13 +76,13 @@ TEST_F(CommitTest, WritesASealWhenTheChunksOfItsCommitAreDurable) {
   EXPECT_FALSE(lines.commit.seal);
   Step(WriteDone{.operation = lines.operation, .status = OkStatus()});
   EXPECT_TRUE(Take<Answer>().empty());
-  EXPECT_TRUE(node_.WatermarksOf("events", kNow).empty());
+  EXPECT_TRUE(node_.WatermarksOf("events").empty());
   const auto seal = TakeOne<StoreCommit>();
   EXPECT_TRUE(seal.commit.chunks.empty());
   EXPECT_TRUE(seal.commit.seal);
   Step(WriteDone{.operation = seal.operation, .status = OkStatus()});
   EXPECT_TRUE(TakeOne<Answer>().status.ok());
-  EXPECT_EQ(node_.WatermarksOf("events", kNow).size(), 1u);
+  EXPECT_EQ(node_.WatermarksOf("events").size(), 1u);
 }
 
 TEST_F(CommitTest, CallsASecondCompleteOnlyWhenItsSealIsDurable) {
@@ -91,9 +91,9 @@ TEST_F(CommitTest, CallsASecondCompleteOnlyWhenItsSealIsDurable) {
   input.commit.seal = Seal{.writer = 1, .epoch = Epoch(kNow)};
   Step(std::move(input));
   const auto write = TakeOne<StoreCommit>();
-  EXPECT_TRUE(node_.WatermarksOf("events", kNow).empty());
+  EXPECT_TRUE(node_.WatermarksOf("events").empty());
   Step(WriteDone{.operation = write.operation, .status = OkStatus()});
-  const auto marks = node_.WatermarksOf("events", kNow);
+  const auto marks = node_.WatermarksOf("events");
   ASSERT_EQ(marks.size(), 1u);
   EXPECT_EQ(marks[0].second, Epoch(kNow));
 }

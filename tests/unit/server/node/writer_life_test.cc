@@ -13,8 +13,8 @@ class WriterLifeTest : public ThreeNodesFixture {
   static constexpr Seal kGone{.writer = 1, .epoch = Epoch(kNow - 9)};
   static constexpr Seal kLast{.writer = 2, .epoch = Epoch(kNow - 2)};
 
-  // Lists one second; the others say `seals` with it.
-  SecondsAnswer List(Epoch epoch, const std::vector<HeardSealLine>& seals) {
+  // Lists one second; the others say `news` with it.
+  SecondsAnswer List(Epoch epoch, const WriterNews& news) {
     effects_.clear();
     Step(ListSecondsInput{.request = RequestId(1),
                           .bucket = "events",
@@ -30,7 +30,7 @@ class WriterLifeTest : public ThreeNodesFixture {
         Step(ScanDone{.operation = scan.operation, .status = OkStatus(), .seconds = {second}});
       }
       for (const AskPeer& asked : TakeAsked<ReplicaScan>()) {
-        Reply(asked, ScanReply{.seconds = {second}, .next_from = {}, .seals = seals});
+        Reply(asked, ScanReply{.seconds = {second}, .next_from = {}, .writers = news});
       }
     }
     for (const Answer& answer : Take<Answer>()) return std::get<SecondsAnswer>(answer.value);
@@ -39,16 +39,33 @@ class WriterLifeTest : public ThreeNodesFixture {
   }
 
   // What the others say if they have run without a pause until now.
-  std::vector<HeardSealLine> Listened() const {
-    const HeardSeal heard = Watermarks().SealsOf("events", WallSeconds(time_.wall)).at(0);
-    return {{.dc = heard.dc, .seal = heard.seal, .heard_at = heard.heard_at}};
+  WriterNews Listened() const { return {.listened = {EpochsFrom(0, WallSeconds(time_.wall))}}; }
+
+  // Sends a seal after new chunks. The two other replicas answer each write of it with `before`.
+  // Returns the stamps of those writes.
+  std::vector<std::uint64_t> SendSeal(const Seal& seal, const SealBefore& before) {
+    effects_.clear();
+    Step(CommitInput{.request = RequestId(++requests_),
+                     .commit = {.bucket = "events", .epoch = seal.epoch, .dc = "1", .seal = seal},
+                     .follows_chunks = true});
+    std::vector<std::uint64_t> stamps;
+    for (auto asked = TakeAsked<ReplicaCommit>(); !asked.empty();
+         asked = TakeAsked<ReplicaCommit>()) {
+      stamps.push_back(std::get<ReplicaCommit>(asked[0].message).commit.seal->stamp);
+      for (const AskPeer& one : asked) Reply(one, WriteReply{.before = before});
+    }
+    return stamps;
   }
+  bool IsAnswerLate() { return std::get<WriteAnswer>(Take<Answer>().at(0).value).is_late; }
+  bool HasLiveWriter() const { return node_->watermarks().HasLiveWriter("events", "1"); }
 
   // Whether a second between the two seals is complete.
-  bool IsCompleteBetween(const std::vector<HeardSealLine>& seals) {
-    const std::vector<Second> found = List(Epoch(kNow - 5), seals).seconds;
+  bool IsCompleteBetween(const WriterNews& news) {
+    const std::vector<Second> found = List(Epoch(kNow - 5), news).seconds;
     return found.size() == 1 && found[0].complete;
   }
+
+  std::uint64_t requests_ = 10;
 };
 
 TEST_F(WriterLifeTest, IsNoLongerWhenTheClockWasAheadInAnEarlierLifeOfTheNode) {
@@ -61,8 +78,8 @@ TEST_F(WriterLifeTest, IsNoLongerWhenTheClockWasAheadInAnEarlierLifeOfTheNode) {
 
 TEST_F(WriterLifeTest, IsNoLongerWhenTheClockOfAnotherHomeIsAhead) {
   Start();
-  EXPECT_FALSE(IsCompleteBetween({{.dc = "1", .seal = kGone, .heard_at = kAhead},
-                                  {.dc = "1", .seal = kLast, .heard_at = kNow}}));
+  EXPECT_FALSE(IsCompleteBetween({.seals = {{.dc = "1", .seal = kGone, .heard_at = kAhead},
+                                            {.dc = "1", .seal = kLast, .heard_at = kNow}}}));
   GoTo(time_.now + seconds(Watermarks::kWriterLifeSeconds + 1));
   EXPECT_TRUE(IsCompleteBetween(Listened()));
 }
@@ -70,7 +87,7 @@ TEST_F(WriterLifeTest, IsNoLongerWhenTheClockOfAnotherHomeIsAhead) {
 TEST_F(WriterLifeTest, LastsThroughTheTimeInWhichAllNodesWereDown) {
   Start(std::vector<HeardSeal>{
       {.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow - 1000}});
-  EXPECT_FALSE(IsCompleteBetween({{.dc = "1", .seal = kLast, .heard_at = kNow}}));
+  EXPECT_FALSE(IsCompleteBetween({.seals = {{.dc = "1", .seal = kLast, .heard_at = kNow}}}));
   EXPECT_TRUE(IsCompleteBetween(Listened()));
 }
 
@@ -78,30 +95,60 @@ TEST_F(WriterLifeTest, LastsThroughTheTimeInWhichAllNodesWereSuspended) {
   Start(std::vector<HeardSeal>{{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow}});
   GoTo(time_.now + seconds(1000));
   Step(TickInput{});
-  EXPECT_TRUE(node_->watermarks().HasLiveWriter("events", "1", kNow + 1120));
-  EXPECT_FALSE(node_->watermarks().HasLiveWriter("events", "1", kNow + 1121));
+  EXPECT_TRUE(HasLiveWriter());
 }
 
 TEST_F(WriterLifeTest, LastsThroughTheTimeWithoutAMajority) {
   Start(std::vector<HeardSeal>{{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow}});
   Pass(seconds(300));  // nobody answers the gossip
-  EXPECT_TRUE(node_->watermarks().HasLiveWriter("events", "1", kNow + 300));
+  EXPECT_TRUE(HasLiveWriter());
 }
 
 TEST_F(WriterLifeTest, AListOfLaterSecondsHasTheNewestWatermarkOfAnyNode) {
   Start(std::vector<HeardSeal>{{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow}});
   const Seal newer{.writer = kGone.writer, .epoch = kLast.epoch};
-  const SecondsAnswer answer = List(Epoch(kNow), {{.dc = "1", .seal = newer, .heard_at = kNow}});
+  const SecondsAnswer answer =
+      List(Epoch(kNow), {.seals = {{.dc = "1", .seal = newer, .heard_at = kNow}}});
   EXPECT_EQ(answer.watermarks, (std::vector<std::pair<std::string, Epoch>>{{"1", newer.epoch}}));
 }
 
 TEST_F(WriterLifeTest, ShowsInTheFirstListOfANodeEvenIfNoListedSecondIsSealed) {
   Start();
-  const SecondsAnswer answer = List(Epoch(kNow), {{.dc = "1", .seal = kLast, .heard_at = kNow}});
+  const SecondsAnswer answer =
+      List(Epoch(kNow), {.seals = {{.dc = "1", .seal = kLast, .heard_at = kNow}}});
   EXPECT_EQ(answer.watermarks, (std::vector<std::pair<std::string, Epoch>>{{"1", kLast.epoch}}));
   ASSERT_EQ(answer.seconds.size(), 1);
   EXPECT_EQ(answer.seconds[0].chunks.size(), 1);
   EXPECT_FALSE(answer.seconds[0].complete);
+}
+
+TEST_F(WriterLifeTest, BeginsAgainAfterALeaveThroughANodeWhoseClockIsAhead) {
+  Start();
+  const std::uint64_t leave = (kNow + 2) * 1000;
+  EXPECT_EQ(SendSeal(kLast, {.sealed = kGone.epoch, .stamp = leave, .has_left = true}),
+            (std::vector{kNow * 1000, leave + 1}));
+  EXPECT_FALSE(IsAnswerLate());
+  EXPECT_TRUE(HasLiveWriter());
+}
+
+TEST_F(WriterLifeTest, ChunksAreLateIfAReplicaKnowsThatTheirWriterHasSealedTheSecond) {
+  Start();
+  EXPECT_EQ(SendSeal(kGone, {.sealed = kLast.epoch, .stamp = 1}).size(), 1);
+  EXPECT_TRUE(IsAnswerLate());
+  SendSeal(kLast, {.sealed = kGone.epoch, .stamp = 1});
+  EXPECT_FALSE(IsAnswerLate());
+}
+
+TEST_F(WriterLifeTest, AStoredSealOfAnEarlierReleaseCountsUnlessItsBucketWasCreatedSince) {
+  for (const std::uint64_t generation : {4, 6}) {
+    ClusterState state = State();
+    state.version = StateVersion(7);
+    state.seals_stamped_since = StateVersion(5);
+    state.bucket_generations["events"] = StateVersion(generation);
+    Start({.state = Share(state), .acceptor = {}, .lives = {54, 55}},
+          {{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow}});
+    EXPECT_EQ(HasLiveWriter(), generation == 4);
+  }
 }
 
 }  // namespace
