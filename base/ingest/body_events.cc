@@ -72,14 +72,7 @@ Status VisitItems(JsonValue list, bool has_bracket, std::size_t line, const Body
   return OkStatus();
 }
 
-}  // namespace
-
-std::string_view WithoutByteOrderMark(std::string_view body) {
-  constexpr std::string_view kMark = "\xEF\xBB\xBF";
-  return body.substr(body.starts_with(kMark) ? kMark.size() : 0);
-}
-
-Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
+Status VisitBody(std::string_view body, bool is_log, const BodyVisitor& visit) {
   body = WithoutByteOrderMark(body);
   const std::string_view whole = body;
   std::size_t line = 1 + SkipJsonSpace(&body);
@@ -87,7 +80,7 @@ Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
   if (body.starts_with('[')) {
     const Status parsed = document.Parse(body);
     if (parsed.ok()) return VisitItems(document.root(), /*has_bracket=*/true, line, visit);
-    if (BeginsArrayOfObjects(body)) return parsed;
+    if (!is_log && BeginsArrayOfObjects(body)) return parsed;
   }
   const std::size_t first_line = line;
   bool may_span_lines = true;  // tried once, so that the cost stays linear
@@ -98,7 +91,8 @@ Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
       const Status rest = document.ParseSequence(body);
       if (rest.ok()) return VisitItems(document.root(), /*has_bracket=*/false, line, visit);
       // The lines of such an object are no events, even if they are not indented.
-      if (line == first_line && text.find_last_not_of(kJsonSpace) == 0 && text[0] == '{') {
+      if (!is_log && line == first_line && text.find_last_not_of(kJsonSpace) == 0 &&
+          text[0] == '{') {
         return rest;
       }
     }
@@ -117,6 +111,21 @@ Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
     RETURN_IF_ERROR(RejectInnerLines(whole, IndentationAt(whole, text), &body, &line, visit));
   }
   return OkStatus();
+}
+
+}  // namespace
+
+std::string_view WithoutByteOrderMark(std::string_view body) {
+  constexpr std::string_view kMark = "\xEF\xBB\xBF";
+  return body.substr(body.starts_with(kMark) ? kMark.size() : 0);
+}
+
+Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
+  return VisitBody(body, /*is_log=*/false, visit);
+}
+
+Status ForEachLogValue(std::string_view body, const BodyVisitor& visit) {
+  return VisitBody(body, /*is_log=*/true, visit);
 }
 
 }  // namespace carillon

@@ -25,6 +25,8 @@ using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonVa
 // body has more than kMaxDocumentNodes. Other errors: those of `visit`.
 // Pure. Memory: 16 bytes for each value and name of a line, or of a body that is not NDJSON.
 Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit);
+// The same for a piece of a log, which may begin anywhere: any malformed body is read line by line.
+Status ForEachLogValue(std::string_view body, const BodyVisitor& visit);
 
 std::string_view WithoutByteOrderMark(std::string_view body);
 

@@ -1,19 +1,17 @@
 #include "feed/hooks/hook_results.h"
 
-#include <set>
+#include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "base/contains.h"
+#include "base/chunk/chunk_codec.h"
+#include "base/chunk/chunk_writes.h"
 #include "base/hash.h"
 #include "base/model/event_origin.h"
-#include "base/model/removed_chunk.h"
 #include "feed/documents.h"
 
 namespace carillon {
 namespace {
-
-constexpr int kMaxResultKeys = 10;  // that one revision may try
 
 // Without its number.
 ChunkKey ResultKeyOf(const Hook& hook, std::uint64_t epoch) {
@@ -31,7 +29,7 @@ bool IsResultOf(const Hook& hook, const HookSecond& second, const ChunkKey& resu
   for (const std::uint64_t revision : {RevisionOf(second.chunks), RevisionOf(second.chunks) + lost,
                                        second.Revision(), second.Revision() + lost}) {
     std::uint64_t number = ResultNumberOf(hook, result.epoch.value(), revision);
-    for (int i = 0; i < kMaxResultKeys; ++i, number = NextChunkNumber(number)) {
+    for (int i = 0; i <= kMaxNextNumbers; ++i, number = NextChunkNumber(number)) {
       if (number == result.number) return true;
     }
   }
@@ -116,34 +114,33 @@ bool IsPermanentRefusal(const Status& status) {
          status.code() == StatusCode::kOutOfRange || status.code() == StatusCode::kNotFound;
 }
 
-// The number follows from what was asked. A number is taken if another owner has put other bytes
-// under it. The next one is then used, and the commit removes the taken one, because that owner may
-// yet commit it.
+// The number follows from what was asked, so another owner's response under it is as good.
 Status StoreHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch,
                        std::uint64_t revision, ByteSpan lines,
                        const IsCurrentRevision& is_current) {
   if (lines.empty()) return RemoveHookResult(store, hook, epoch, is_current);
   ChunkKey key = ResultKeyOf(hook, epoch);
   key.number = ResultNumberOf(hook, epoch, revision);
-  std::set<ChunkKey> taken;
-  Status status;
-  for (int i = 0; i < kMaxResultKeys; ++i, key.number = NextChunkNumber(key.number)) {
-    ASSIGN_OR_RETURN(const std::vector<ChunkKey> before, StoredResults(store, hook, epoch));
-    if (Contains(before, key)) return RemoveRivalResults(store, hook, key, before, is_current);
-    ASSIGN_OR_RETURN(const bool may_replace, MayReplace(before, is_current));
+  const auto is_own = [&key](const ChunkKey& one) { return one == key || IsRemainderOf(one, key); };
+  ASSIGN_OR_RETURN(std::vector<ChunkKey> stored, StoredResults(store, hook, epoch));
+  if (std::ranges::none_of(stored, is_own)) {
+    ASSIGN_OR_RETURN(const bool may_replace, MayReplace(stored, is_current));
     if (!may_replace) return OkStatus();
-    std::set<ChunkKey> replaced = taken;
-    replaced.insert(before.begin(), before.end());
-    status = StoreLine(store, hook.StoreBucket(), key, lines, {replaced.begin(), replaced.end()});
-    if (status.ok()) break;
-    const bool was_removed = status.code() == StatusCode::kNotFound;
-    if (was_removed && before.empty()) return OkStatus();  // somebody has deleted it
-    if (!was_removed && status.code() != StatusCode::kAlreadyExists) return status;
-    if (KeyConflictOf(status) == KeyConflict::kOtherBytes) taken.insert(key);
+    const std::size_t events = ForEachEvent(lines, [](std::string_view) { return true; });
+    ChunkWrites::Order order{.bucket = hook.StoreBucket(),
+                             .chunks = {MakeChunkToWrite(key, SharedBytes(EncodeChunkValue(lines)),
+                                                         events, lines.size())},
+                             .keys = ChunkWrites::Keys::kRestoring,
+                             .last = {.epoch = key.epoch, .dc = key.dc},
+                             .accepts = [](ByteSpan /*stored*/, ByteSpan /*own*/) { return true; }};
+    for (const ChunkKey& old : stored) order.last.chunks.push_back(RemovalLine(old));
+    RETURN_IF_ERROR(WriteChunks(store, std::move(order)).status());
+    if (!is_current) return OkStatus();
+    ASSIGN_OR_RETURN(stored, StoredResults(store, hook, epoch));
   }
-  if (!status.ok() || !is_current) return status;
-  ASSIGN_OR_RETURN(std::vector<ChunkKey> after, StoredResults(store, hook, epoch));
-  return RemoveRivalResults(store, hook, key, std::move(after), is_current);
+  const auto own = std::ranges::find_if(stored, is_own);
+  return own == stored.end() ? OkStatus()
+                             : RemoveRivalResults(store, hook, *own, stored, is_current);
 }
 
 Status RemoveHookResult(BucketStore* store, const Hook& hook, std::uint64_t epoch,

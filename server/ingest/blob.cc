@@ -4,7 +4,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/body_events.h"
 #include "base/ingest/json_document.h"
@@ -48,8 +47,8 @@ std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limi
   return *std::move(ndjson);
 }
 
-StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
-                                  std::uint32_t max_chunk_bytes) {
+StatusOr<ChunkToWrite> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
+                                   std::uint32_t max_chunk_bytes) {
   const ByteSpan body = ndjson;
   ChunkInfo info{.key = key};
   bool is_unchanged = body.ends_with('\n');
@@ -80,7 +79,7 @@ StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBy
     info.raw_bytes += line.size() + 1;
     ++info.events;
   }
-  if (info.events == 0) return PostedChunk{.info = std::move(info), .value = {}};
+  if (info.events == 0) return ChunkToWrite{.info = std::move(info), .value = {}};
   const bool keeps_frame = is_unchanged && info.raw_bytes == body.size() && !frame.view().empty() &&
                            frame.size() <= max_chunk_bytes;
   const ByteSpan events = is_unchanged ? body.substr(0, info.raw_bytes) : ByteSpan(lines);
@@ -91,9 +90,7 @@ StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBy
         "under your next chunk numbers, as chunk1 follows chunk0",
         value.size(), max_chunk_bytes);
   }
-  info.value_bytes = static_cast<std::uint32_t>(value.size());
-  info.value_crc = Crc32c(value.view());
-  return PostedChunk{.info = std::move(info), .value = std::move(value)};
+  return MakeChunkToWrite(key, std::move(value), info.events, info.raw_bytes);
 }
 
 }  // namespace carillon

@@ -28,7 +28,7 @@ std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limi
 //
 // INVALID_ARGUMENT names the first line that is no JSON object. OUT_OF_RANGE: the chunk is too
 // large.
-StatusOr<PostedChunk> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
-                                  std::uint32_t max_chunk_bytes);
+StatusOr<ChunkToWrite> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
+                                   std::uint32_t max_chunk_bytes);
 
 }  // namespace carillon

@@ -19,7 +19,7 @@ bool CheckedFrames::Check(std::uint64_t id, ByteSpan value, ByteSpan decoded) {
   return decoded.ends_with('\n') && AddIfPortable(id, value);
 }
 
-void CheckedFrames::AddBlob(const PostedChunk& chunk) {
+void CheckedFrames::AddBlob(const ChunkToWrite& chunk) {
   if (chunk.info.events == 0) return;
   const ByteSpan value = chunk.value.view();
   AddIfPortable(IdOf(ToString(chunk.info.key), value, chunk.info.value_crc), value);

@@ -28,7 +28,7 @@ class CheckedFrames {
   // is complete. Requires: DecodeChunkValue made `decoded` from `value`.
   bool Check(std::uint64_t id, ByteSpan value, ByteSpan decoded);
   // The same for a result of ChunkOfBlob, which has checked the lines.
-  void AddBlob(const PostedChunk& chunk);
+  void AddBlob(const ChunkToWrite& chunk);
 
  private:
   bool AddIfPortable(std::uint64_t id, ByteSpan value);

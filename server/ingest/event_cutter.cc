@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/body_events.h"
 #include "base/ingest/event_fields.h"
@@ -45,18 +44,13 @@ class EventCutter {
           rules_->selected.empty() ? cut_.ids.events.empty() : rules_->selected[index];
       return is_filed ? File() : OkStatus();
     }
-    if (counts.errors.size() < kMaxPostErrors) {
-      counts.errors.push_back({.index = counts.accepted + counts.rejected,
-                               .line = line,
-                               .text = std::string(Message(shaped))});
-    }
-    ++counts.rejected;
+    counts.Reject(line, shaped);
     return OkStatus();
   }
 
   CutBody Finish() && {
     for (auto& [key, group] : groups_) Encode(key, &group);
-    std::ranges::sort(cut_.chunks, [](const PostedChunk& a, const PostedChunk& b) {
+    std::ranges::sort(cut_.chunks, [](const ChunkToWrite& a, const ChunkToWrite& b) {
       return a.info.key < b.info.key;
     });
     std::vector<std::string>& warnings = cut_.counts.warnings;
@@ -187,12 +181,8 @@ class EventCutter {
     Bytes value = EncodeChunkValue(lines);
     value.shrink_to_fit();
     held_bytes_ = held_bytes_ - lines.size() + value.size();
-    ChunkInfo info{.key = std::move(key),
-                   .events = std::exchange(group->events, 0),
-                   .raw_bytes = lines.size(),
-                   .value_bytes = static_cast<std::uint32_t>(value.size()),
-                   .value_crc = Crc32c(value)};
-    cut_.chunks.push_back({.info = std::move(info), .value = SharedBytes(std::move(value))});
+    cut_.chunks.push_back(MakeChunkToWrite(std::move(key), SharedBytes(std::move(value)),
+                                           std::exchange(group->events, 0), lines.size()));
   }
 
   const CutRules* const rules_;
@@ -226,9 +216,9 @@ StatusOr<CutBody> CutIntoChunks(std::string_view body, const CutRules& rules, Le
   return std::move(cutter).Finish();
 }
 
-StatusOr<std::vector<PostedChunk>> CutSelected(std::string_view body, CutRules rules,
-                                               Lease* memory) {
-  if (!std::ranges::contains(rules.selected, true)) return std::vector<PostedChunk>();
+StatusOr<std::vector<ChunkToWrite>> CutSelected(std::string_view body, CutRules rules,
+                                                Lease* memory) {
+  if (!std::ranges::contains(rules.selected, true)) return std::vector<ChunkToWrite>();
   ASSIGN_OR_RETURN(CutBody cut, CutIntoChunks(body, rules, memory));
   for (std::size_t i = kMaxChunksPerCommit; i < cut.chunks.size(); ++i) {
     if (cut.chunks[i].info.key.epoch != cut.chunks[i - kMaxChunksPerCommit].info.key.epoch)

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/model/chunk_info.h"
+#include "base/chunk/chunk_writes.h"
 #include "base/process/budget.h"
 #include "server/ingest/post_terms.h"
 
@@ -36,15 +36,20 @@ struct PostError {
 struct PostCounts {
   std::size_t accepted = 0;
   std::size_t rejected = 0;
-  std::size_t deleted = 0;            // of the accepted ones: ChunkWrites::deleted_events
-  bool already_stored = false;        // of a blob: an earlier request has committed these events
+  std::size_t deleted = 0;  // of the accepted ones, as in ChunkWrites::Outcome
+  // Of a blob or a writer's second: an earlier request has committed these events; they are late.
+  bool already_stored = false;
+  bool is_late = false;
   std::vector<PostError> errors;      // the first kMaxPostErrors
   std::vector<std::string> warnings;  // about accepted events
-};
 
-struct PostedChunk {
-  ChunkInfo info;
-  SharedBytes value;
+  void Reject(std::size_t line, const Status& why) {
+    if (errors.size() < kMaxPostErrors) {
+      errors.push_back(
+          {.index = accepted + rejected, .line = line, .text = std::string(Message(why))});
+    }
+    ++rejected;
+  }
 };
 
 // An accepted event that has an id.
@@ -62,7 +67,7 @@ struct BodyIds {
 
 struct CutBody {
   PostCounts counts;
-  std::vector<PostedChunk> chunks;  // ordered by key
+  std::vector<ChunkToWrite> chunks;  // ordered by key
   BodyIds ids;
 };
 
@@ -83,7 +88,7 @@ StatusOr<CutBody> CutIntoChunks(std::string_view body, const CutRules& rules, Le
 // The chunks of the events in `rules.selected`, with the errors of CutIntoChunks. They have the
 // places of the request only if the chunks of each second fit into one commit: a RepeatCheck takes
 // the first place of a second for all.
-StatusOr<std::vector<PostedChunk>> CutSelected(std::string_view body, CutRules rules,
-                                               Lease* memory);
+StatusOr<std::vector<ChunkToWrite>> CutSelected(std::string_view body, CutRules rules,
+                                                Lease* memory);
 
 }  // namespace carillon

@@ -6,12 +6,14 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <shared_mutex>
 #include <string>
 
 #include "base/ingest/body_unpacker.h"
 #include "base/process/budget.h"
 #include "base/time/clock.h"
 #include "server/ingest/event_cutter.h"
+#include "server/ingest/writer_second.h"
 
 namespace carillon {
 
@@ -19,6 +21,7 @@ class CheckedFrames;
 class LostRepeats;
 class RequestTrace;
 class ServerCore;
+struct IngestWorkers;
 
 struct IngestOptions {
   std::size_t memory_bytes = std::size_t{256} << 20;  // for all requests in progress
@@ -31,20 +34,26 @@ struct PostRequest {
   ContentCoding coding = ContentCoding::kIdentity;
   Bytes body = {};
   std::shared_ptr<RequestTrace> trace = {};
-  // If set, the body is a blob (blob.h) with this key, and of `target` only the bucket counts.
+  // If set, the body is a blob (blob.h) with this key, whose dc and cell are those of `target`.
   std::optional<ChunkKey> blob = {};
-  std::optional<Seal> seal = {};                       // of a blob; it follows the commit
-  std::shared_ptr<CheckedFrames> checked_frames = {};  // if set, it learns a blob's chunk
+  std::optional<WriterSecond> second = {};             // if set, the body is that second
+  std::optional<Seal> seal = {};                       // of either
+  std::shared_ptr<CheckedFrames> checked_frames = {};  // if set, it learns the chunks of either
 };
 
-// Stores the events of POST /v1/events, and blobs. Its threads decompress, parse, and compress;
+// The request of a writer. An empty `target.cell` is the writer's name. Without a `coding`, the
+// body shows its compression. INVALID_ARGUMENT: as Validate.
+StatusOr<PostRequest> RequestOfWriter(WriterSecond second, PostTarget target, Bytes body,
+                                      ContentCoding coding);
+
+// Stores posted events, blobs, and writers' seconds. Its threads decompress, parse, and compress;
 // they start with the first request. A request that waits for the cluster holds no thread. Threads:
 // any, at once.
 class IngestService {
  public:
   static constexpr std::size_t kMaxBodyBytes = std::size_t{16} << 20;  // decompressed
-  // How long a POST /v1/events keeps retrying puts and commits that fail because of a quota, a busy
-  // node, or an unavailable replica (ChunkWrites::Handle). A blob waits as long (BlobWrite).
+  // How long a request keeps retrying puts and commits that fail because of a quota, a busy node,
+  // or an unavailable replica (ChunkWrites::Handle).
   static constexpr std::chrono::seconds kPatience{20};
 
   // `core` outlives it. The caller has checked the rights.
@@ -59,20 +68,19 @@ class IngestService {
   using Done = std::function<void(StatusOr<PostCounts>)>;
   void Post(PostRequest request, Done done);
 
-  // Waits for the requests in progress, which stop retrying their puts and commits. Requires: the
-  // node still runs, and no Post comes later.
+  // Waits for the requests in progress, which stop retrying their puts and commits. Later
+  // requests are UNAVAILABLE. Requires: the node still runs, unless no request is in progress.
   void Stop();
 
  private:
-  class Job;
-  struct Workers;
-
   ServerCore* const core_;
   const IngestOptions options_;
   const std::shared_ptr<Budget> memory_;
   const std::unique_ptr<LostRepeats> lost_repeats_;
+  std::shared_mutex stop_mutex_;  // Post holds it until its job holds the workers
+  bool is_stopped_ = false;
   std::once_flag started_;
-  std::shared_ptr<Workers> workers_;
+  std::shared_ptr<IngestWorkers> workers_;
 };
 
 }  // namespace carillon

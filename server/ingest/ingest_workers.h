@@ -21,14 +21,14 @@ namespace carillon {
 // The threads of an IngestService, and the state that its requests share. Threads: any.
 //
 // Jobs share it, as the node's threads may still be handing over a result when the service ends.
-struct IngestService::Workers {
-  Workers(std::size_t threads, NodeLoop* loop) : node(loop), pool(threads) {}
+struct IngestWorkers {
+  IngestWorkers(std::size_t threads, NodeLoop* loop) : node(loop), pool(threads) {}
 
   // A logger is known by its cell and its writer's number.
   bool ShouldWait(const PostRequest& request) {
-    if (!request.blob) return false;
+    if (!request.blob && !request.second) return false;
     const std::uint64_t logger =
-        Hash64(request.blob->cell) + (request.seal ? request.seal->number() : 0);
+        Hash64(request.target.cell) + (request.seal ? request.seal->number() : 0);
     const std::lock_guard lock(crowd_mutex);
     return crowd.ShouldWait(logger, request.body.size(), SystemClock().Now());
   }

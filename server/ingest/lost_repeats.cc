@@ -22,7 +22,7 @@ bool LostRepeats::Covers(const std::string& bucket, Epoch epoch) const {
   });
 }
 
-void LostRepeats::Check(std::string bucket, PostedChunk chunk, std::uint64_t written_at,
+void LostRepeats::Check(std::string bucket, ChunkToWrite chunk, std::uint64_t written_at,
                         std::function<void(StatusOr<std::uint64_t>)> done) {
   constexpr std::size_t kThreads = 8;
   constexpr auto kLongestWait = std::chrono::seconds(20);

@@ -29,7 +29,7 @@ class LostRepeats {
   // If deletions change `chunk`, it stores what they leave. Calls `done` once, on another thread,
   // with the number of deleted events; 0: the caller must store the chunk. `written_at`: as in
   // OldChunk. UNAVAILABLE: the check has waited too long for a thread.
-  void Check(std::string bucket, PostedChunk chunk, std::uint64_t written_at,
+  void Check(std::string bucket, ChunkToWrite chunk, std::uint64_t written_at,
              std::function<void(StatusOr<std::uint64_t>)> done);
 
  private:

@@ -16,7 +16,7 @@ StatusOr<BucketProperties> BucketForPost(const ClusterState& state, const std::s
   return *bucket;
 }
 
-Status CheckFitsQuota(const std::vector<PostedChunk>& chunks, std::uint64_t quota) {
+Status CheckFitsQuota(const std::vector<ChunkToWrite>& chunks, std::uint64_t quota) {
   constexpr auto kSeconds = static_cast<std::uint64_t>(IngestService::kPatience.count() / 2);
   std::uint64_t bytes = 0;
   // Nothing waits for the debt of the last chunk.

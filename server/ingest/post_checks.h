@@ -16,6 +16,6 @@ StatusOr<BucketProperties> BucketForPost(const ClusterState& state, const std::s
 
 // OUT_OF_RANGE: `chunks` would never pass a quota of so many bytes a second, because a repeat is
 // charged for its stored chunks too. A quota of 0 is none.
-Status CheckFitsQuota(const std::vector<PostedChunk>& chunks, std::uint64_t quota);
+Status CheckFitsQuota(const std::vector<ChunkToWrite>& chunks, std::uint64_t quota);
 
 }  // namespace carillon

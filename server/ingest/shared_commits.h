@@ -21,7 +21,7 @@ class SharedCommits {
     std::vector<Done> waiting;
   };
 
-  // Requires: `commit` has one chunk, and no seal. Cost: O(joined commits).
+  // Requires: `commit` has no seal and no removal. Cost: O(joined commits).
   void Add(Commit commit, Done done);
   // Returns all that was added since the last call.
   std::vector<Joined> Take();

@@ -20,7 +20,7 @@ void Try(std::string_view body) {
   const StatusOr<CutBody> cut = CutIntoChunks(body, rules, &memory);
   if (!cut.ok()) return;
   std::size_t events = 0;
-  for (const PostedChunk& chunk : cut->chunks) {
+  for (const ChunkToWrite& chunk : cut->chunks) {
     CHECK(Validate(chunk.info.key).ok() && chunk.value.size() <= kChunkBytes);
     const StatusOr<Bytes> lines = DecodeChunkValue(chunk.value.view());
     CHECK(lines.ok() && lines->size() == chunk.info.raw_bytes);

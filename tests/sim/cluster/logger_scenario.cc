@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "server/ingest/blob.h"
-#include "server/ingest/blob_write.h"
+#include "server/ingest/node_calls.h"
 #include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/support/quiet_log.h"
 
@@ -77,7 +77,7 @@ class LoggerWorld {
  private:
   static constexpr std::uint64_t kRounds = 40;
   struct Blob {
-    PostedChunk chunk;
+    ChunkToWrite chunk;
     bool has_own_key = false;
     bool is_acknowledged = false;  // its logger may not have heard that
     bool is_deleted = false;
@@ -86,7 +86,7 @@ class LoggerWorld {
   struct Attempt {
     Blob* blob;
     ClusterNode* node;
-    BlobWrite write;
+    ChunkWrites write;
   };
 
   void RunFor(std::uint64_t time) {
@@ -128,38 +128,41 @@ class LoggerWorld {
       Call(std::make_shared<Attempt>(
           Attempt{.blob = blob,
                   .node = AnyNode(),
-                  .write = BlobWrite({.bucket = kLoggedBucket, .chunk = blob->chunk})}));
+                  .write = ChunkWrites({.bucket = kLoggedBucket,
+                                        .chunks = {blob->chunk},
+                                        .keys = ChunkWrites::Keys::kFixed})}));
     });
   }
 
   void Call(const std::shared_ptr<Attempt>& attempt) {
+    std::vector<ChunkWrites::Call> calls = attempt->write.NextRound();
+    if (calls.empty()) return HandleStored(*attempt);
     const RequestId request = attempt->node->NewRequest();
-    Input call = attempt->write.NextCall(request);
+    Input call =
+        InputOfCall(std::move(calls.front()), kLoggedBucket, PutTurns::kIfTieLasts, request);
     auto* const put = std::get_if<PutChunkInput>(&call);
     if (put != nullptr && puts_at_once_) put->turns = PutTurns::kNever;
     if (!std::holds_alternative<GetChunksInput>(call)) {
       return attempt->node->Ask(request, std::move(call), [this, attempt](const Answer& answer) {
-        Handle(attempt, answer, {});
+        Handle(attempt, ResultOfAnswer(answer));
       });
     }
     const auto got = std::make_shared<StreamItem>();
-    attempt->node->Open(request, std::move(call),
-                        {.on_item = [got](const StreamItem& item) { *got = item; },
-                         .on_end =
-                             [this, attempt, got](const Status& end) {
-                               Handle(attempt, {.status = end.ok() ? got->status : end},
-                                      got->value);
-                             }});
+    attempt->node->Open(
+        request, std::move(call),
+        {.on_item = [got](const StreamItem& item) { *got = item; },
+         .on_end =
+             [this, attempt, got](const Status& end) {
+               Handle(attempt, {.status = end.ok() ? got->status : end, .value = got->value});
+             }});
   }
 
-  void Handle(const std::shared_ptr<Attempt>& attempt, const Answer& answer,
-              const SharedBytes& value) {
+  void Handle(const std::shared_ptr<Attempt>& attempt, const ChunkWrites::Result& result) {
     Blob* const blob = attempt->blob;
     ChunkInfo& info = blob->chunk.info;
-    const StatusOr<Duration> pause = attempt->write.Handle(answer, value, shared_->random.OneIn(2));
+    const StatusOr<Duration> pause = attempt->write.Handle({result}, shared_->random.OneIn(2));
     shared_->Tell("BLOB {} {:08x} through {}: {}", ToString(info.key), info.value_crc,
-                  attempt->node->number(), ToString(answer.status));
-    if (pause.ok() && attempt->write.done()) return HandleStored(*attempt);
+                  attempt->node->number(), ToString(result.status));
     if (pause.ok())
       return shared_->events.After(*pause / std::chrono::microseconds(1),
                                    [this, attempt] { Call(attempt); });
@@ -174,7 +177,7 @@ class LoggerWorld {
     Blob* const blob = attempt.blob;
     const ChunkKey& key = blob->chunk.info.key;
     blob->is_acknowledged = true;
-    deleted_repeats_ += attempt.write.counts().deleted;
+    deleted_repeats_ += attempt.write.outcome().deleted_events;
     if (shared_->random.OneIn(6)) {
       blob->is_deleted = true;
       Ask(CommitInput{.commit = {.bucket = kLoggedBucket,

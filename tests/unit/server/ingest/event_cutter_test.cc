@@ -27,7 +27,7 @@ StatusOr<CutBody> CutOf(std::string_view body, const CutRules& rules = UsualRule
 // Of each chunk, the key without its number, and then the lines.
 std::vector<std::string> Contents(const CutBody& cut) {
   std::vector<std::string> contents;
-  for (const PostedChunk& chunk : cut.chunks) {
+  for (const ChunkToWrite& chunk : cut.chunks) {
     const std::string key = ToString(chunk.info.key);
     contents.push_back(key.substr(0, key.rfind(':')) + "\n" +
                        *DecodeChunkValue(chunk.value.view()));
@@ -148,7 +148,7 @@ TEST(EventCutterTest, KeepsTheOrderOfEventsInChunksThatFitTheBucket) {
     const auto cut = CutOf(body, rules);
     ASSERT_TRUE(cut.ok());
     std::string stored;
-    for (const PostedChunk& chunk : cut->chunks) {
+    for (const ChunkToWrite& chunk : cut->chunks) {
       EXPECT_LE(chunk.value.size(), limit);
       stored += *DecodeChunkValue(chunk.value.view());
     }

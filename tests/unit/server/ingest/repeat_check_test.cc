@@ -49,7 +49,7 @@ class RepeatCheckTest : public testing::Test {
       rules.idempotency_key = selection->key;
       Lease memory;
       ASSIGN_OR_RETURN(const auto chunks, CutSelected(request->body, rules, &memory));
-      for (const PostedChunk& chunk : chunks) chunks_.insert_or_assign(chunk.info.key, chunk);
+      for (const ChunkToWrite& chunk : chunks) chunks_.insert_or_assign(chunk.info.key, chunk);
     } else if (const auto* calls = std::get_if<RepeatCheck::Calls>(&step)) {
       std::vector<Answer> answers;
       for (const RepeatCheck::Call& call : *calls) {
@@ -104,7 +104,7 @@ class RepeatCheckTest : public testing::Test {
 
   std::uint64_t now_ms_ = 1'700'000'000'250;
   std::map<ClaimId, ClaimOwner> claims_;
-  std::map<ChunkKey, PostedChunk> chunks_;
+  std::map<ChunkKey, ChunkToWrite> chunks_;
   Status claim_status_;
   Status commit_status_;
 };

@@ -1,0 +1,169 @@
+#include "server/ingest/writer_second.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/chunk/chunk_codec.h"
+#include "base/hash.h"
+#include "base/ingest/body_events.h"
+#include "base/ingest/native_event.h"
+#include "base/model/event_name.h"
+#include "base/model/event_origin.h"
+
+// Nodes of all versions must make the same numbers: see docs/FORMATS.md, "A writer's chunks".
+namespace carillon {
+namespace {
+
+constexpr int kPlaceShift = 31;
+
+// Numbers the chunks of one request.
+struct WriterKeys {
+  std::uint64_t request = 0;  // a hash of the events, the writer, the part, and the generation
+  std::uint32_t part = 0;
+  std::uint32_t max_chunk_bytes = 0;
+
+  // Places keep the parts, and the chunks of each, in order. The first part has the most bits of
+  // the hash, because many writers may share a cell.
+  std::uint64_t FirstPlace() const {
+    if (part == 0) return PlaceInNumber(request >> 34);
+    return (std::uint64_t{1} << 31) | (std::uint64_t{part} << 23) | (request >> 53 << 12);
+  }
+
+  // `rest_bytes`: of the type's lines from this chunk on; 0 for its first chunk.
+  std::uint64_t Number(std::uint64_t place, std::size_t rest_bytes) const {
+    const std::uint64_t hash = Hash64(fmt::format("{}:{}", request, rest_bytes));
+    return (place << kPlaceShift) | (hash >> (64 - kPlaceShift));
+  }
+
+  std::vector<ChunkToWrite> Cut(ChunkKey key, std::uint64_t place, ByteSpan lines) const {
+    std::vector<ChunkToWrite> chunks;
+    std::size_t rest_bytes = lines.size();
+    for (EncodedChunk& piece : EncodeLines(lines, max_chunk_bytes)) {
+      key.number = Number(place, place == FirstPlace() ? 0 : rest_bytes);
+      ++place;
+      rest_bytes -= piece.raw_bytes;
+      piece.value.shrink_to_fit();
+      chunks.push_back(MakeChunkToWrite(key, SharedBytes(std::move(piece.value)), piece.events,
+                                        piece.raw_bytes));
+    }
+    return chunks;
+  }
+};
+
+Status TooManyChunks() {
+  return OutOfRange(
+      "the events need more than {} chunks, at least one for each type and subtype: send them in "
+      "parts",
+      kMaxChunksPerCommit);
+}
+
+// Sorts the events of a body by type and subtype.
+class WriterLines {
+ public:
+  struct Run {
+    Bytes lines;
+    std::uint64_t events = 0;
+  };
+  using Name = std::pair<std::string, std::string>;  // type and subtype
+
+  explicit WriterLines(const WriterRules* rules) : rules_(rules) {}
+
+  Status Add(std::size_t line, const StatusOr<JsonValue>& value) {
+    const Status filed = value.ok() ? File(*value) : value.status();
+    if (filed.ok()) {
+      ++counts_.accepted;
+    } else {
+      counts_.Reject(line, filed);
+    }
+    return runs_.size() > kMaxChunksPerCommit ? TooManyChunks() : OkStatus();
+  }
+
+  const std::map<Name, Run>& runs() const { return runs_; }
+  std::uint64_t hash() const { return hash_; }
+  PostCounts TakeCounts() { return std::move(counts_); }
+
+ private:
+  void SetName(JsonValue value, const std::string& otherwise, std::string* name) {
+    name->clear();
+    AppendName(value.Text(&scratch_), name);
+    if (name->empty()) *name = otherwise;
+  }
+
+  Status File(JsonValue event) {
+    constexpr std::uint64_t kOdd = 0x9e3779b97f4a7c15;
+    const NativeFields fields = NativeFieldsOf(event);
+    RETURN_IF_ERROR(
+        CheckNativeEvent(event, {.type = fields.type, .subtype = fields.subtype}).status());
+    SetName(fields.type, rules_->target.type, &name_.first);
+    SetName(fields.subtype, rules_->target.subtype, &name_.second);
+    const std::string_view line = event.Line(&scratch_);
+    hash_ = (hash_ * kOdd) + Hash64(line);  // whatever the bucket's limit is
+    RETURN_IF_ERROR(CheckEvent(line, rules_->max_chunk_bytes));
+    if (last_ == nullptr || last_->first != name_) last_ = &*runs_.try_emplace(name_).first;
+    last_->second.lines.append(line).push_back('\n');
+    ++last_->second.events;
+    return OkStatus();
+  }
+
+  const WriterRules* const rules_;
+  PostCounts counts_;
+  std::map<Name, Run> runs_;
+  std::pair<const Name, Run>* last_ = nullptr;  // of the last event
+  std::uint64_t hash_ = 0;
+  Name name_;
+  std::string scratch_;
+};
+
+}  // namespace
+
+Seal WriterSecond::seal() const {
+  const std::uint64_t sealed = epoch.value() - std::min<std::uint64_t>(epoch.value(), has_more);
+  return SealOf(writer, std::max(Epoch(sealed), Seal::kNothing));
+}
+
+Status Validate(const WriterSecond& second, const PostTarget& target) {
+  RETURN_IF_ERROR(CheckName("writer", second.writer));
+  if (second.epoch.value() > kMaxEpoch) {
+    return InvalidArgument("epoch {} is above {}: want seconds, not milliseconds", second.epoch,
+                           kMaxEpoch);
+  }
+  if (second.part > kMaxWriterPart) {
+    return InvalidArgument("part {} is above {}", second.part, kMaxWriterPart);
+  }
+  RETURN_IF_ERROR(CheckName("dc", target.dc));
+  RETURN_IF_ERROR(CheckName("cell", target.cell));
+  return CheckName("type", target.type);
+}
+
+StatusOr<WriterChunks> CutWriterSecond(ByteSpan body, SharedBytes frame, const WriterRules& rules) {
+  WriterLines lines(&rules);
+  RETURN_IF_ERROR(ForEachLogValue(body, std::bind_front(&WriterLines::Add, &lines)));
+  const WriterSecond& second = rules.second;
+  const WriterKeys keys{.request = Hash64(fmt::format("{}:{}:{}:{}", second.writer, second.part,
+                                                      rules.generation.value(), lines.hash())),
+                        .part = second.part,
+                        .max_chunk_bytes = rules.max_chunk_bytes};
+  WriterChunks cut{.counts = lines.TakeCounts(),
+                   .chunks = {},
+                   .recut = [keys](const ChunkKey& before, ByteSpan rest) {
+                     return keys.Cut(before, PlaceOfNumber(before.number) + 1, rest);
+                   }};
+  for (const auto& [name, run] : lines.runs()) {
+    const ChunkKey key{.epoch = second.epoch,
+                       .dc = rules.target.dc,
+                       .cell = rules.target.cell,
+                       .type = name.first,
+                       .subtype = name.second,
+                       .number = keys.Number(keys.FirstPlace(), 0)};
+    if (!frame.view().empty() && frame.size() <= rules.max_chunk_bytes && run.lines == body) {
+      cut.chunks.push_back(MakeChunkToWrite(key, frame, run.events, body.size()));
+    } else {
+      cut.chunks.append_range(keys.Cut(key, keys.FirstPlace(), run.lines));
+    }
+    if (cut.chunks.size() > kMaxChunksPerCommit) return TooManyChunks();
+  }
+  return cut;
+}
+
+}  // namespace carillon
