@@ -38,6 +38,7 @@
 #include "server/feed/group_service.h"
 #include "server/feed/hook_post.h"
 #include "server/http/http_server.h"
+#include "server/ingest/ingest_service.h"
 #include "server/ingest/plain_json.h"
 #include "server/local/node_runtime.h"
 #include "server/members/cluster_log.h"
@@ -259,12 +260,13 @@ void SayReady(const ServerConfig& config, ServerCore* core, const GrpcServer& gr
 // nullptr: the configuration wants none.
 StatusOr<std::unique_ptr<HttpServer>> StartHttp(const ServerConfig& config, const TlsDoor& door,
                                                 ServerCore* core, QueryService* queries,
-                                                MemberReports* members, CatalogService* catalog) {
+                                                MemberReports* members, CatalogService* catalog,
+                                                std::shared_ptr<IngestService> ingest) {
   if (config.http.empty()) return nullptr;
   HttpServerOptions options{.address = config.http,
                             .insecure_public = config.insecure_listen_anywhere,
                             .names = {config.http_names, OwnHostNames(config)},
-                            .max_future_seconds = config.max_future_seconds,
+                            .ingest = std::move(ingest),
                             .tls = door};
   options.limits.max_connections = config.max_connections;
   options.limits.max_followers = MaxFollowersFor(MemoryBytesOf(config), config.max_connections);
@@ -389,15 +391,18 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
       {core.get(), &members, &followers, &network, OtherSeed(config, core_options.address)});
   AbsentMembers absent(core.get(), &network, &runtime.scheduler);
   if (config.expected_nodes <= 1) absent.AwaitCalls(config.listen);
+  const auto ingest = std::make_shared<IngestService>(
+      core.get(), IngestOptions{MemoryPlanOf(config).request_bodies, config.max_future_seconds});
   ASSIGN_OR_RETURN(const auto http,
-                   StartHttp(config, door, core.get(), &queries, &members, &catalog));
+                   StartHttp(config, door, core.get(), &queries, &members, &catalog, ingest));
   calls =
       std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries, &members,
                                    &groups, core->budgets().responses, followers.hook_calls());
   peers = PeerServer::Start(&network, calls.get(), core->metrics(), core->self(), FrameThreads(),
                             door, core->gate(), absent.OnLeft());
-  ASSIGN_OR_RETURN(const auto grpc, GrpcServer::Start(std::move(acceptor), core.get(), peers.get(),
-                                                      &queries, &groups, &members, door, &catalog));
+  ASSIGN_OR_RETURN(const auto grpc,
+                   GrpcServer::Start(std::move(acceptor), core.get(), peers.get(), &queries,
+                                     &groups, &members, door, &catalog, ingest.get()));
   network.LearnAddresses(core->View());
   RecordStart(core.get(), core_options.directories.front());
   core->node()->Start();

@@ -13,6 +13,8 @@ constexpr bool kAudited = true;
 
 constexpr AccessRule kCalls[] = {
     // EventsService, and frames. In `dictionaries` a chunk's key names its bucket (caller.h).
+    {"PutSecond", Need::kWrite},
+    {"DeleteWriter", Need::kWrite},
     {"PutChunk", Need::kWrite},
     {"PutChunks", Need::kWriteSome},  // kWrite for each batch
     {"CommitSecond", Need::kWrite},
@@ -49,6 +51,8 @@ constexpr AccessRule kRoutes[] = {
     {"levels", Need::kLogin},
     {"events", Need::kRead},
     {"post_events", Need::kWrite},
+    {"put_second", Need::kWrite},
+    {"delete_writer", Need::kWrite},
     {"take_batches", Need::kReadSome},
     {"seconds", Need::kReadOrWrite},
     {"hours", Need::kRead},

@@ -6,7 +6,8 @@ namespace carillon {
 
 bool StoresEvents(std::string_view call) {
   return call == "PutChunk" || call == "PutChunks" || call == "CommitSecond" ||
-         call == "put_chunk" || call == "commit" || call == "post_events";
+         call == "put_chunk" || call == "commit" || call == "post_events" || call == "PutSecond" ||
+         call == "put_second";
 }
 
 bool SlowWrites::HasSpell(Instant now) const {

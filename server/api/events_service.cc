@@ -1,5 +1,6 @@
 #include "server/api/events_service.h"
 
+#include "base/model/event_name.h"
 #include "proto/byte_buffer.h"
 #include "proto/wire.h"
 #include "server/api/chunk_stream.h"
@@ -9,6 +10,7 @@
 #include "server/api/put_stream.h"
 #include "server/api/request_access.h"
 #include "server/api/unary_call.h"
+#include "server/ingest/ingest_service.h"
 
 namespace carillon {
 namespace {
@@ -49,7 +51,76 @@ EpochRange RangeOf(std::uint64_t from, std::uint64_t to) {
   return {.first = Epoch(std::min(from, kMaxEpoch)), .limit = Epoch(std::min(to, kMaxEpoch))};
 }
 
+std::string TextOr(const std::string& text, std::string_view otherwise) {
+  return text.empty() ? std::string(otherwise) : text;
+}
+
+StatusOr<PostRequest> RequestOfSecond(const v1::PutSecondRequest& request) {
+  const PostTarget defaults;
+  PostTarget target{.bucket = TextOr(request.bucket(), kDefaultBucket),
+                    .dc = TextOr(request.dc(), defaults.dc),
+                    .cell = request.cell(),
+                    .type = {}};
+  AppendName(TextOr(request.type(), defaults.type), &target.type);
+  AppendName(request.subtype(), &target.subtype);
+  return RequestOfWriter({.writer = request.writer(),
+                          .epoch = Epoch(request.epoch()),
+                          .part = request.part(),
+                          .has_more = request.more()},
+                         std::move(target), request.events(), ContentCoding::kIdentity);
+}
+
+void FillCounts(const PostCounts& counts, v1::PutSecondResponse* response) {
+  response->set_accepted(counts.accepted);
+  response->set_rejected(counts.rejected);
+  response->set_already_stored(counts.already_stored);
+  response->set_late(counts.is_late);
+  response->set_deleted(counts.deleted);
+  for (const std::string& warning : counts.warnings) response->add_warnings(warning);
+  for (const PostError& error : counts.errors) {
+    v1::RejectedEvent* const rejected = response->add_errors();
+    rejected->set_index(error.index);
+    rejected->set_line(error.line);
+    rejected->set_error(error.text);
+  }
+}
+
 }  // namespace
+
+grpc::ServerUnaryReactor* EventsService::PutSecond(grpc::CallbackServerContext* context,
+                                                   const v1::PutSecondRequest* request,
+                                                   v1::PutSecondResponse* response) {
+  const UnaryCall call("PutSecond", context, metrics_, gate_,
+                       TextOr(request->bucket(), kDefaultBucket));
+  if (call.is_refused()) return call.reactor();
+  if (ingest_ == nullptr) return call.Finish(Unimplemented("this node cuts no events into chunks"));
+  StatusOr<PostRequest> post = RequestOfSecond(*request);
+  if (!post.ok()) return call.Finish(post.status());
+  post->trace = call.trace();
+  ingest_->Post(*std::move(post), [call, response](const StatusOr<PostCounts>& counts) {
+    if (counts.ok()) FillCounts(*counts, response);
+    call.Finish(counts.status());
+  });
+  return call.reactor();
+}
+
+grpc::ServerUnaryReactor* EventsService::DeleteWriter(grpc::CallbackServerContext* context,
+                                                      const v1::DeleteWriterRequest* request,
+                                                      v1::DeleteWriterResponse* /*response*/) {
+  const std::string bucket = TextOr(request->bucket(), kDefaultBucket);
+  const UnaryCall call("DeleteWriter", context, metrics_, gate_, bucket);
+  if (call.is_refused()) return call.reactor();
+  if (const Status named = CheckName("writer", request->writer()); !named.ok()) {
+    return call.Finish(named);
+  }
+  const RequestId id = node_->NewRequest();
+  Commit leave = CommitOfLeave(bucket, TextOr(request->dc(), PostTarget().dc), request->writer(),
+                               Epoch(WallSeconds(clock_->WallNow())));
+  node_->Ask(
+      id, CommitInput{.request = id, .route = {}, .commit = std::move(leave)},
+      [call](const Answer& answer) { call.Finish(answer.status); }, call.trace());
+  return call.reactor();
+}
 
 grpc::ServerUnaryReactor* EventsService::PutChunk(grpc::CallbackServerContext* context,
                                                   const grpc::ByteBuffer* request,

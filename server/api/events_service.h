@@ -6,8 +6,11 @@
 #include "server/api/reader_watch.h"
 #include "server/shell/metrics.h"
 #include "server/shell/node_loop.h"
+#include "server/shell/server_core.h"
 
 namespace carillon {
+
+class IngestService;
 
 // carillon.v1.EventsService: translates, asks the node, translates back. The methods that carry
 // chunk bytes are raw: the bytes go from the wire's slices to the disk, and back, without a copy.
@@ -20,18 +23,33 @@ using EventsServiceBase = v1::EventsService::WithRawCallbackMethod_PutChunk<
                     v1::EventsService::WithRawCallbackMethod_GetChunks<
                         v1::EventsService::WithRawCallbackMethod_ReadRange<
                             v1::EventsService::WithCallbackMethod_Claim<
-                                v1::EventsService::Service>>>>>>>>;
+                                v1::EventsService::WithCallbackMethod_PutSecond<
+                                    v1::EventsService::WithCallbackMethod_DeleteWriter<
+                                        v1::EventsService::Service>>>>>>>>>>;
 
 class EventsService final : public BoundedService<v1::EventsService, EventsServiceBase> {
  public:
-  // All outlive the service.
-  EventsService(NodeLoop* node, Metrics* metrics, AccessGate* gate, ReaderWatch* readers)
-      : node_(node), metrics_(metrics), gate_(gate), readers_(readers) {
+  // All outlive the service. Without `ingest`, PutSecond is UNIMPLEMENTED.
+  EventsService(ServerCore* core, ReaderWatch* readers, IngestService* ingest)
+      : node_(core->node()),
+        metrics_(core->metrics()),
+        gate_(core->gate()),
+        clock_(&core->clock()),
+        readers_(readers),
+        ingest_(ingest) {
+    Register(&EventsService::PutSecond);
+    Register(&EventsService::DeleteWriter);
     Register(&EventsService::CommitSecond);
     Register(&EventsService::ListSeconds);
     Register(&EventsService::Claim);
   }
 
+  grpc::ServerUnaryReactor* PutSecond(grpc::CallbackServerContext* context,
+                                      const v1::PutSecondRequest* request,
+                                      v1::PutSecondResponse* response) override;
+  grpc::ServerUnaryReactor* DeleteWriter(grpc::CallbackServerContext* context,
+                                         const v1::DeleteWriterRequest* request,
+                                         v1::DeleteWriterResponse* response) override;
   grpc::ServerUnaryReactor* PutChunk(grpc::CallbackServerContext* context,
                                      const grpc::ByteBuffer* request,
                                      grpc::ByteBuffer* response) override;
@@ -58,7 +76,9 @@ class EventsService final : public BoundedService<v1::EventsService, EventsServi
   NodeLoop* node_;
   Metrics* metrics_;
   AccessGate* gate_;
+  const Clock* clock_;
   ReaderWatch* readers_;
+  IngestService* ingest_;
 };
 
 }  // namespace carillon

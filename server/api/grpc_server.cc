@@ -26,11 +26,11 @@ class AcceptingServer final : public GrpcServer {
  public:
   AcceptingServer(std::unique_ptr<Acceptor> acceptor, ServerCore* core, PeerServer* peers,
                   QueryService* queries, GroupService* groups, MemberReports* members,
-                  const TlsDoor& door, CatalogService* catalog)
+                  const TlsDoor& door, CatalogService* catalog, IngestService* ingest)
       : acceptor_(std::move(acceptor)),
         door_(door),
         readers_(core->budgets().responses),
-        events_(core->node(), core->metrics(), core->gate(), &readers_),
+        events_(core, &readers_, ingest),
         feed_(core->node(), core->metrics(), core->gate()),
         admin_(MakeAdminServices(core, members, catalog)),
         peers_(peers) {
@@ -146,9 +146,10 @@ StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(std::unique_ptr<Acceptor
                                                         ServerCore* core, PeerServer* peers,
                                                         QueryService* queries, GroupService* groups,
                                                         MemberReports* members, const TlsDoor& door,
-                                                        CatalogService* catalog) {
+                                                        CatalogService* catalog,
+                                                        IngestService* ingest) {
   auto server = std::make_unique<AcceptingServer>(std::move(acceptor), core, peers, queries, groups,
-                                                  members, door, catalog);
+                                                  members, door, catalog, ingest);
   RETURN_IF_ERROR(server->Begin());
   return server;
 }

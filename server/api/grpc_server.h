@@ -14,6 +14,7 @@
 
 namespace carillon {
 
+class IngestService;
 class MemberReports;
 
 // The gRPC side of a node: EventsService, ClusterService, health, reflection. Threads: gRPC's own.
@@ -23,14 +24,12 @@ class GrpcServer {
   // closed. Without `queries` no SQL is answered, without `groups` no members of groups.
   // Without `members` nobody says what they do, or hears what collectors say. All outlive the
   // server. `door`: as that of the acceptor's mode. Without `catalog` there are no definitions, and
-  // no bucket is protected.
-  static StatusOr<std::unique_ptr<GrpcServer>> Start(std::unique_ptr<Acceptor> acceptor,
-                                                     ServerCore* core, PeerServer* peers = nullptr,
-                                                     QueryService* queries = nullptr,
-                                                     GroupService* groups = nullptr,
-                                                     MemberReports* members = nullptr,
-                                                     const TlsDoor& door = {},
-                                                     CatalogService* catalog = nullptr);
+  // no bucket is protected. Without `ingest` there is no PutSecond.
+  static StatusOr<std::unique_ptr<GrpcServer>> Start(
+      std::unique_ptr<Acceptor> acceptor, ServerCore* core, PeerServer* peers = nullptr,
+      QueryService* queries = nullptr, GroupService* groups = nullptr,
+      MemberReports* members = nullptr, const TlsDoor& door = {}, CatalogService* catalog = nullptr,
+      IngestService* ingest = nullptr);
   virtual ~GrpcServer() = default;  // Stop
 
   // "HOST:PORT" as bound.

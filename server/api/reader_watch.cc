@@ -83,7 +83,7 @@ class ResponseInterceptors final : public grpc::experimental::ServerInterceptorF
     if (call->type() != ServerRpcInfo::Type::UNARY) return nullptr;
     // Writes do not pay for it, and their acknowledgements are never withheld.
     const bool is_write = method.ends_with("/PutChunk") || method.ends_with("/CommitSecond") ||
-                          method.ends_with("/Claim");
+                          method.ends_with("/Claim") || method.ends_with("/PutSecond");
     return is_write ? nullptr : new ResponseInterceptor(watch_, call->server_context());
   }
 

@@ -1,6 +1,7 @@
 #include "server/http/post_route.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/checksum.h"
@@ -16,10 +17,7 @@
 namespace carillon {
 namespace {
 
-StatusOr<PostTarget> ParsePostTarget(std::string_view text) {
-  ASSIGN_OR_RETURN(const QueryString query,
-                   QueryString::Parse(text, {"bucket", "dc", "cell", "type", "subtype"}));
-  const PostTarget defaults;
+StatusOr<PostTarget> ParsePostTarget(const QueryString& query, const PostTarget& defaults = {}) {
   PostTarget target{.type = {}};
   ASSIGN_OR_RETURN(target.bucket, BucketOf(query));
   target.dc = query.Find("dc").value_or(defaults.dc);
@@ -40,7 +38,9 @@ std::string_view WithoutQuotes(std::string_view key) {
 
 StatusOr<PostRequest> ParsePost(HttpRequest http) {
   PostRequest post{.body = std::move(http.body), .trace = std::move(http.visit.trace)};
-  ASSIGN_OR_RETURN(post.target, ParsePostTarget(http.query));
+  ASSIGN_OR_RETURN(const QueryString query,
+                   QueryString::Parse(http.query, {"bucket", "dc", "cell", "type", "subtype"}));
+  ASSIGN_OR_RETURN(post.target, ParsePostTarget(query));
   ASSIGN_OR_RETURN(post.coding, ParseContentCoding(http.content_encoding));
   if (!http.idempotency_key) return post;
   post.idempotency_key = WithoutQuotes(*http.idempotency_key);
@@ -57,10 +57,8 @@ StatusOr<std::optional<Seal>> ParseBlobSeal(const QueryString& query, Epoch seco
   ASSIGN_OR_RETURN(const bool leaves, query.Flag("leaves"));
   if (!writer && (epoch || leaves)) return InvalidArgument("seal_epoch and leaves need seal");
   if (!writer) return std::optional<Seal>();
-  Seal seal{.epoch = second};
-  ASSIGN_OR_RETURN(seal.writer,
-                   ParseDecimal("seal, the writer's number,", *writer, Seal::kMarks - 1));
-  if (leaves) seal.writer |= Seal::kLeaves;
+  RETURN_IF_ERROR(CheckName("seal, the writer's name,", *writer));
+  Seal seal = SealOf(*writer, second, leaves ? Seal::kLeaves : 0);
   if (epoch) {
     ASSIGN_OR_RETURN(const std::uint64_t sealed,
                      ParseDecimal("seal_epoch", *epoch, second.value()));
@@ -84,6 +82,8 @@ StatusOr<PostRequest> ParseBlob(HttpRequest http) {
   }
   PostRequest post{.body = std::move(http.body), .trace = std::move(http.visit.trace), .blob = key};
   ASSIGN_OR_RETURN(post.target.bucket, BucketOf(query));
+  post.target.dc = key.dc;
+  post.target.cell = key.cell;
   ASSIGN_OR_RETURN(post.coding, ParseContentCoding(http.content_encoding));
   // A logger may send its usual Content-Encoding with the empty body of a seal.
   if (post.coding == ContentCoding::kIdentity || post.body.empty()) {
@@ -91,6 +91,40 @@ StatusOr<PostRequest> ParseBlob(HttpRequest http) {
   }
   ASSIGN_OR_RETURN(post.seal, ParseBlobSeal(query, key.epoch));
   return post;
+}
+
+StatusOr<PostRequest> ParseWriterSecond(HttpRequest http) {
+  ASSIGN_OR_RETURN(
+      const QueryString query,
+      QueryString::Parse(http.query, {"bucket", "dc", "cell", "type", "subtype", "part", "more"}));
+  if (http.has_content_range) return InvalidArgument("send parts, without Content-Range");
+  const std::size_t slash = http.parameter.rfind('/');
+  if (slash == std::string::npos) {
+    return InvalidArgument("the path lacks the second: PUT /v1/writers/NAME/EPOCH");
+  }
+  WriterSecond second{.writer = http.parameter.substr(0, slash)};
+  RETURN_IF_ERROR(CheckName("writer", second.writer));
+  ASSIGN_OR_RETURN(const std::uint64_t epoch,
+                   ParseDecimal("epoch", std::string_view(http.parameter).substr(slash + 1),
+                                std::numeric_limits<std::uint64_t>::max()));
+  second.epoch = Epoch(epoch);
+  ASSIGN_OR_RETURN(const std::uint64_t part,
+                   ParseDecimal("part", query.Find("part").value_or("0"), kMaxWriterPart));
+  second.part = static_cast<std::uint32_t>(part);
+  ASSIGN_OR_RETURN(second.has_more, query.Flag("more"));
+  ASSIGN_OR_RETURN(PostTarget target, ParsePostTarget(query, {.cell = second.writer}));
+  ASSIGN_OR_RETURN(const ContentCoding coding, ParseContentCoding(http.content_encoding));
+  ASSIGN_OR_RETURN(PostRequest post, RequestOfWriter(std::move(second), std::move(target),
+                                                     std::move(http.body), coding));
+  post.trace = std::move(http.visit.trace);
+  return post;
+}
+
+StatusOr<Commit> ParseDeleteWriter(const HttpRequest& http, Epoch now) {
+  ASSIGN_OR_RETURN(const QueryString query, QueryString::Parse(http.query, {"bucket", "dc"}));
+  ASSIGN_OR_RETURN(PostTarget target, ParsePostTarget(query));
+  RETURN_IF_ERROR(CheckName("writer", http.parameter));
+  return CommitOfLeave(std::move(target.bucket), std::move(target.dc), http.parameter, now);
 }
 
 // ALREADY_EXISTS is about the key of a blob, or else about an Idempotency-Key.
@@ -101,12 +135,14 @@ HttpResponse PostProblem(const Status& status, bool is_blob = false) {
   return Problem(status);
 }
 
-// The body is a collector's, with `line`, `deleted`, and `already_stored` added.
-HttpResponse PostResponse(const PostCounts& counts) {
+// The body is a collector's, with `line`, `deleted`, `already_stored`, and `late` added. A request
+// that has sealed its second has succeeded, even if all its events were rejected.
+HttpResponse PostResponse(const PostCounts& counts, bool has_sealed) {
   JsonWriter json;
   json.Field("accepted", counts.accepted).Field("rejected", counts.rejected);
   if (counts.deleted > 0) json.Field("deleted", counts.deleted);
   if (counts.already_stored) json.Key("already_stored").Bool(true);
+  if (counts.is_late) json.Key("late").Bool(true);
   if (!counts.warnings.empty()) {
     json.Key("warnings").BeginArray();
     for (const std::string& warning : counts.warnings) json.Text(warning);
@@ -118,7 +154,7 @@ HttpResponse PostResponse(const PostCounts& counts) {
     json.Field("error", error.text).EndObject();
   }
   const std::string members = json.EndArray().Take();
-  if (counts.accepted > 0 || counts.rejected == 0) {
+  if (counts.accepted > 0 || counts.rejected == 0 || has_sealed) {
     return TextResponse(kJsonType, fmt::format("{{{}}}\n", members));
   }
   const PostError& first = counts.errors.front();
@@ -131,10 +167,11 @@ void StoreEvents(const RouteContext& context, StatusOr<PostRequest> post, Reply 
   if (!post.ok()) return reply(PostProblem(post.status()));
   const bool is_blob = post->blob.has_value();
   post->checked_frames = context.checked_frames;
-  context.ingest->Post(
-      *std::move(post), [is_blob, reply = std::move(reply)](const StatusOr<PostCounts>& counts) {
-        reply(counts.ok() ? PostResponse(*counts) : PostProblem(counts.status(), is_blob));
-      });
+  const bool seals = post->seal.has_value();
+  context.ingest->Post(*std::move(post), [is_blob, seals, reply = std::move(reply)](
+                                             const StatusOr<PostCounts>& counts) {
+    reply(counts.ok() ? PostResponse(*counts, seals) : PostProblem(counts.status(), is_blob));
+  });
 }
 
 }  // namespace
@@ -153,6 +190,24 @@ void HandlePutBlob(const RouteContext& context, HttpRequest request, Reply reply
   StatusOr<PostRequest> blob = ParseBlob(std::move(request));
   if (!blob.ok()) context.core->metrics()->CountRejectedEvents(1);
   StoreEvents(context, std::move(blob), std::move(reply));
+}
+
+void HandlePutSecond(const RouteContext& context, HttpRequest request, Reply reply) {
+  StatusOr<PostRequest> second = ParseWriterSecond(std::move(request));
+  if (!second.ok()) context.core->metrics()->CountRejectedEvents(1);
+  StoreEvents(context, std::move(second), std::move(reply));
+}
+
+void HandleDeleteWriter(const RouteContext& context, HttpRequest request, Reply reply) {
+  StatusOr<Commit> leave = ParseDeleteWriter(request, Epoch(WallSeconds(context.clock->WallNow())));
+  if (!leave.ok()) return reply(Problem(leave.status()));
+  const RequestId id = context.core->node()->NewRequest();
+  context.core->node()->Ask(
+      id, CommitInput{.request = id, .route = {}, .commit = *std::move(leave)},
+      [reply = std::move(reply)](const Answer& answer) {
+        reply(answer.status.ok() ? TextResponse(kJsonType, "{}\n") : Problem(answer.status));
+      },
+      request.visit.trace);
 }
 
 }  // namespace carillon

@@ -17,4 +17,10 @@ void HandlePostEvents(const RouteContext& context, HttpRequest request, Reply re
 // (server/ingest/blob.h).
 void HandlePutBlob(const RouteContext& context, HttpRequest request, Reply reply);
 
+// PUT /v1/writers/NAME/EPOCH?bucket&dc&cell&type&subtype&part&more: stores and seals a second
+// (server/ingest/writer_second.h).
+void HandlePutSecond(const RouteContext& context, HttpRequest request, Reply reply);
+// DELETE /v1/writers/NAME?bucket&dc: the writer leaves.
+void HandleDeleteWriter(const RouteContext& context, HttpRequest request, Reply reply);
+
 }  // namespace carillon

@@ -66,10 +66,13 @@ RouteHost::RouteHost(RouteContext context, const HttpServerOptions& options, boo
       options_(options),
       guard_(options.names, is_private),
       routes_(NodeRoutes()),
-      ingest_(context.core, {.memory_bytes = options.limits.max_bodies_bytes,
-                             .max_future_seconds = options.max_future_seconds}),
+      ingest_(
+          options.ingest != nullptr
+              ? options.ingest
+              : std::make_shared<IngestService>(
+                    context.core, IngestOptions{.memory_bytes = options.limits.max_bodies_bytes})),
       context_([&] {
-        context.ingest = &ingest_;
+        context.ingest = ingest_.get();
         context.streams = StreamBudget(options.limits.max_streams);
         context.followers = StreamBudget(options.limits.max_followers);
         context.dictionaries = &dictionaries_;

@@ -36,7 +36,7 @@ class RouteHost final : public ServerHost {
   const RequestGuard guard_;
   const Routes routes_;
   DictionaryCache dictionaries_;
-  IngestService ingest_;
+  const std::shared_ptr<IngestService> ingest_;
   const RouteContext context_;  // without a poster
   std::mutex mutex_;            // serializes updates of the metric
 };

@@ -34,7 +34,7 @@ std::optional<std::string_view> MatchPath(const HttpRoute& route, std::string_vi
   path.remove_suffix(route.action.size());
   if (!path.starts_with(route.path)) return std::nullopt;
   const std::string_view segment = path.substr(route.path.size());
-  if (segment.empty() || segment.find('/') != std::string_view::npos) return std::nullopt;
+  if (segment.empty() || (segment.contains('/') && !route.has_long_parameter)) return std::nullopt;
   return segment;
 }
 
@@ -91,6 +91,13 @@ std::vector<HttpRoute> NodeRoutes() {
       {"GET", "/", "index", 0, HandleIndex},
       {"GET", "/v1/events", "events", 0, HandleEvents},
       {"POST", "/v1/events", "post_events", kMaxPostBodyBytes, HandlePostEvents},
+      {.method = "PUT",
+       .path = "/v1/writers/",
+       .name = "put_second",
+       .max_body_bytes = kMaxPostBodyBytes,
+       .handler = HandlePutSecond,
+       .has_long_parameter = true},
+      {"DELETE", "/v1/writers/", "delete_writer", 0, HandleDeleteWriter},
       {"POST", "/v1/groups/", "take_batches", kMaxTakeBodyBytes, HandleTakeBatches,
        RouteKind::kChange, RouteObject::kBucketOfPath, "/take"},
       {"GET", "/v1/seconds", "seconds", 0, HandleListSeconds},

@@ -55,7 +55,8 @@ struct HttpRoute {
   RouteHandler handler = nullptr;
   RouteKind kind = RouteKind::kChange;
   RouteObject about = RouteObject::kBucketOfQuery;
-  std::string_view action = {};  // what follows the parameter in the path: "/replay"
+  std::string_view action = {};     // what follows the parameter in the path: "/replay"
+  bool has_long_parameter = false;  // the parameter may have several segments
 };
 
 struct RouteMatch {

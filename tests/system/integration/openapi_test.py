@@ -35,7 +35,7 @@ class OpenApiTest(support.NodeTest):
         """Checks both bodies against their schemas, and returns the answer."""
         method, path, operation = OPERATIONS[name]
         if "{" in path:
-            path = path[:path.index("{")] + part + path[path.index("}") + 1:]
+            path = path[:path.index("{")] + part + path[path.rindex("}") + 1:]
         if isinstance(body, dict):
             validate(body, operation["requestBody"]["content"]["application/json"]["schema"])
             body = json.dumps(body)
@@ -68,6 +68,9 @@ class OpenApiTest(support.NodeTest):
         now = int(time.time())
         self.done("postEvents", {"type": "WEB", "timestamp": now - 20})
         self.assertEqual(self.call("postEvents", b"oops").json()["errors"][0]["line"], 1)
+        self.done("putSecond", b'{"type":"WEB"}', f"web7/{now - 30}", dc="named")
+        self.assertTrue(self.done("putSecond", b"{}", f"web7/{now - 30}", dc="named").json()["late"])
+        self.done("deleteWriter", dc="named")
         self.done("query", {"sql": "SELECT count(*) FROM events WHERE time > '-1h'"})
         self.done("putBucket", {"ttl": "1d"})
         self.done("createGroup", {"bucket": "events", "since": "-1m"})

@@ -95,6 +95,8 @@ FOLLOWED = {
     "integration/silence_test": {
         "collector_silent": "test_a_dead_collector_is_named_until_it_is_forgotten",
         "source_unreadable": "test_a_source_that_cannot_be_read_is_named_with_the_reason"},
+    "integration/put_second_test": {
+        "writer_shared": "test_two_processes_under_one_name_are_reported_and_both_are_stored"},
     "integration/writers_test": {
         "writer_behind": "test_the_first_command_names_the_one_of_fifty_loggers_that_is_behind"},
     "integration/wrong_clocks_test": {

@@ -23,6 +23,7 @@ const VerbText kSecondsText = {
         "  carillon seconds\n"
         "  carillon seconds --from -1h --dc 1\n"
         "  carillon seconds --writers\n"
+        "  carillon seconds --dismiss web7\n"
         "  carillon seconds --from 2015-05-17T10:05:00Z --to 2015-05-17T10:06:00Z\n"
         "  carillon seconds --format json | jq '.seconds[] | select(.events > 1000)'",
 };
@@ -172,7 +173,11 @@ void AddSeconds(CommandParser* parser, Session* session) {
   auto lists_writers = std::make_shared<bool>(false);
   verb.Flag("--writers", lists_writers.get(),
             "list the writers that seal the bucket's seconds instead, the slowest first");
+  auto dismissed = std::make_shared<std::optional<std::string>>();
+  verb.Value("--dismiss", dismissed.get(),
+             "stop waiting for the writer of this name instead, until it seals again");
   verb.OnRun([=] {
+    if (*dismissed) return RunDismissWriter(session, *options, **dismissed);
     return *lists_writers ? RunListWriters(session, *options)
                           : OutcomeOfRead(RunSeconds(session, *options));
   });

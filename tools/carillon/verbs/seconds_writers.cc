@@ -6,6 +6,7 @@
 
 #include "base/contains.h"
 #include "base/text/controls.h"
+#include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "base/time/clock.h"
 #include "client/admin/catalog.h"
@@ -31,14 +32,17 @@ StatusOr<v1::ListWritersResponse> AskWriters(Session* session, const Filter& fil
   return list;
 }
 
-// Empty: the cluster knows only its number.
+// Empty: the cluster knows only its name.
 std::string SenderOfWriter(const v1::Writer& writer) {
   std::vector<std::string> parts;
   if (!writer.collector().empty()) parts.push_back("collector " + writer.collector());
   if (!writer.replication().empty()) parts.push_back("replication from " + writer.replication());
-  if (!writer.cell().empty()) parts.push_back("cell " + writer.cell());
+  if (!writer.cell().empty() && writer.cell() != writer.writer()) {
+    parts.push_back("cell " + writer.cell());
+  }
   if (!writer.user().empty()) parts.push_back("user " + writer.user());
   if (!writer.address().empty()) parts.push_back(writer.address());
+  if (writer.shared()) parts.emplace_back("several processes");
   return fmt::format("{}", fmt::join(parts, ", "));
 }
 
@@ -89,6 +93,30 @@ Outcome RunListWriters(Session* session, const RangeOptions& options) {
   if (!list.partial()) return ExitCode::kDone;
   PrintError("writers may be missing, or further ahead: nodes are down (ring status)");
   return ExitCode::kPartial;
+}
+
+Outcome RunDismissWriter(Session* session, const RangeOptions& options, const std::string& name) {
+  ASSIGN_OR_USAGE(const Filter filter, options.MakeFilter());
+  ASSIGN_OR_RETURN(const v1::ListWritersResponse list, AskWriters(session, filter));
+  ASSIGN_OR_RETURN(Client* const client, session->client());
+  const std::string& bucket = session->options.bucket;
+  const std::uint64_t number = SealOf(name, {}).number();
+  std::vector<std::string> dcs;
+  for (const v1::Writer& writer : list.writers()) {
+    if (SealOf(writer.writer(), {}).number() != number) continue;
+    RETURN_IF_ERROR(client->CommitSecond(CommitOfLeave(bucket, writer.dc(), name, Now())));
+    dcs.push_back(writer.dc());
+  }
+  if (dcs.empty()) {
+    return NotFound("bucket {} has no writer '{}'; carillon seconds --writers lists them", bucket,
+                    name);
+  }
+  RETURN_IF_ERROR(session->out().Write(
+      session->json()
+          ? fmt::format("{{\"dismissed\":{}}}\n", JsonString(name))
+          : fmt::format("dismissed writer {} in dc {}; readers wait for it again if it returns\n",
+                        name, fmt::join(dcs, ", "))));
+  return ExitCode::kDone;
 }
 
 bool IsHeldByWriter(const SecondsPage& page, const std::string& dc, const EpochRange& range) {

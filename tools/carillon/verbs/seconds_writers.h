@@ -11,6 +11,8 @@ namespace carillon {
 
 // `seconds --writers`. Of the options, it takes the dc and the cell.
 Outcome RunListWriters(Session* session, const RangeOptions& options);
+// `seconds --dismiss`: lets the writer `name` leave, in each dc of the options that lists it.
+Outcome RunDismissWriter(Session* session, const RangeOptions& options, const std::string& name);
 
 // Whether seconds of `range` have waited for a live writer for half a minute. `dc` may be empty.
 bool IsHeldByWriter(const SecondsPage& page, const std::string& dc, const EpochRange& range);
