@@ -12,14 +12,16 @@ import signal
 import sys
 import time
 
-from harness import cluster, complete_seconds, ledger, process, support, writers
+from harness import cluster, complete_seconds, ledger, loggers, process, support, writers
 
 STALL_SECONDS = 5
 GIVE_UP_SECONDS = 120
+CATCH_UP_SECONDS = 600  # only stops a hang
 
 
 class CompleteLedger(cluster.ClusterTest):
     config = support.SMALL_SEGMENTS + "partitions = 8\n"
+    LOGGERS = 3  # for each n_val, beside the writers of the bucket `events`
 
     def setUp(self):
         super().setUp()
@@ -40,6 +42,7 @@ class CompleteLedger(cluster.ClusterTest):
         self.start_writers(self.writers)
         self.watcher = complete_seconds.Watcher(self, self.addresses)
         self.watcher.await_complete(self.dcs)
+        self.fleet = loggers.Fleet(self, nodes[0].node, self.addresses, self.LOGGERS)
         self.fed = pathlib.Path(self.root, "fed")
         with self.fed.open("wb") as file:
             self.feeder = process.Process([sys.executable, ledger.FEEDER, *self.addresses],
@@ -63,6 +66,7 @@ class CompleteLedger(cluster.ClusterTest):
         self.faults.append((int(time.time()), fault.__name__))
         fault(*arguments)
         self.watcher.await_complete(self.dcs, GIVE_UP_SECONDS - 20)
+        self.fleet.await_complete(CATCH_UP_SECONDS)
 
     @contextlib.contextmanager
     def stalled(self, processes):
@@ -110,6 +114,9 @@ class CompleteLedger(cluster.ClusterTest):
         return False
 
     def check(self):
+        summary, broken = self.fleet.finish()
+        self.say(summary)
+        self.assertFalse(broken, self.faults)
         for writer in self.writers:
             writer.stop()
         self.watcher.await_complete(self.dcs)

@@ -1,5 +1,6 @@
 """The ledger of complete seconds with the long faults: an outage of three minutes, writers that are
-killed, and a rebalance. Short faults at random fill the rest of CARILLON_LEDGER_SECONDS (540).
+killed, a rebalance, and a split of the partitions, beside 150 named loggers. Short faults at random
+fill the rest of CARILLON_LEDGER_SECONDS (540).
 
 For 20 minutes, set it to 1200, and CARILLON_FAULT_SECONDS to 2000.
 """
@@ -19,6 +20,8 @@ support.TEST_SECONDS = SECONDS + 600
 
 
 class CompleteLongTest(CompleteLedger):
+    LOGGERS = 50
+
     def setUp(self):
         super().setUp()
         self.killed = {}  # by dc: the second in which its writer was killed
@@ -75,6 +78,11 @@ class CompleteLongTest(CompleteLedger):
         self.await_well(MOVE_SECONDS)
         self.addresses.append(node.http)
 
+    def split(self):
+        self.await_well(MOVE_SECONDS)
+        self.change_ring(self.members[0], "split")
+        self.await_well(MOVE_SECONDS)
+
     def test_no_complete_second_grows_unless_its_writer_was_given_up(self):
         end = time.monotonic() + SECONDS
         short = [self.stall_the_nodes, self.stall_the_writers, self.slow_down_the_spools,
@@ -82,6 +90,7 @@ class CompleteLongTest(CompleteLedger):
                  self.kill_the_far_node, self.stall_a_node]
         self.play(self.kill_nodes, self.members, OUTAGE_SECONDS)
         self.play(self.rebalance)
+        self.play(self.split)
         self.play(self.kill_the_writers)
         self.assertTrue(self.given_up[self.writers[0].dc], "the absent collector is listed")
         while time.monotonic() < end:

@@ -106,9 +106,9 @@ class Watcher(Checker):
 
     PAUSE_SECONDS = 0.1
 
-    def __init__(self, test, nodes):
+    def __init__(self, test, nodes, bucket="events"):
         super().__init__(int(time.time()) + 1)
-        self.nodes = nodes
+        self.nodes, self.bucket = nodes, bucket
         self.stopped = threading.Event()
         test.addCleanup(self.stopped.set)
         threading.Thread(target=self._run, daemon=True).start()
@@ -117,7 +117,8 @@ class Watcher(Checker):
         while not self.stopped.is_set():
             for node in list(self.nodes):
                 first, began = self.next_second(), time.monotonic()
-                if page := ask(node, "GET", "/v1/seconds", from_=first, to="now+1m", chunks=1):
+                if page := ask(node, "GET", "/v1/seconds", from_=first, to="now+1m", chunks=1,
+                               bucket=self.bucket):
                     self.note_list(page, first)
                 self.stopped.wait(self.PAUSE_SECONDS + min(time.monotonic() - began, 0.3))
 
