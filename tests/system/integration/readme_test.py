@@ -191,12 +191,13 @@ exec setpriv --pdeathsig KILL {program} "$@"
             self.assert_shown(shown, self.type(commands), commands)
         self.assertEqual(self.type("jobs -r"), [], "the tutorial stops all that it starts")
 
-    def test_the_logger_of_readme_prints_the_reason_of_a_refusal_once(self):
+    def test_example_of_sending_stores_a_second_and_leaves(self):
         self.start_as_in_the_tutorial("carillond")
-        logger = blocks("README.md", "sh", "signup::chunk")[0].replace('"NL"', "NL")
-        printed = "".join(self.type(f'{logger.rstrip()} || echo " exit $?"'))
-        self.assertEqual(printed.count("line 1: JSON"), 1, printed)
-        self.assertIn("exit 22", printed)
+        put, leave = blocks(SENDING, "sh", "/v1/writers/web7")
+        self.assertEqual(self.type(put), blocks(SENDING, "")[0].splitlines())
+        self.assertIn("web7", "".join(self.type("carillon seconds --writers")))
+        self.type(leave)
+        self.assertNotIn("web7", "".join(self.type("carillon seconds --writers")))
 
     def test_the_drill_of_a_restore_prints_what_it_shows(self):
         self.start_as_in_the_tutorial("carillond", "carillon load")
@@ -327,7 +328,7 @@ exec setpriv --pdeathsig KILL {program} "$@"
         (curl,) = blocks(SENDING, "sh", "7490/v1/events")
         _, reader = blocks(SENDING, "python", "/v1/events")
         self.start_as_in_the_tutorial("carillond", "carillon-collector")
-        self.assertEqual(self.type(curl), blocks(SENDING, "")[0].splitlines())
+        self.assertEqual(self.type(curl), blocks(SENDING, "")[1].splitlines())
         for sender in senders:
             self.type(sender)
         self.wait_until(
@@ -349,7 +350,7 @@ exec setpriv --pdeathsig KILL {program} "$@"
         (commands,) = blocks(SENDING, "sh", "Idempotency-Key")
         self.start_as_in_the_tutorial("carillond")
         for _ in range(2):
-            self.assertEqual(self.type(commands), blocks(SENDING, "")[1].splitlines())
+            self.assertEqual(self.type(commands), blocks(SENDING, "")[2].splitlines())
         self.assertEqual(len(self.type("carillon read")), 2)
 
     def test_example_of_sending_commits_a_chunk(self):
