@@ -44,6 +44,7 @@ const isSlow = (/** @type {any} */ one) => isLive(one) && one.lag_seconds >= slo
 function nameOf({ writer, collector, replication, user, address, cell }) {
   if (collector) return `collector ${collector}`;
   if (replication) return `replication from ${replication}`;
+  if (!/^\d+$/.test(writer)) return writer;
   const sender = user && address ? `${user} at ${address}` : address;
   return [sender, cell && `cell ${cell}`].filter(Boolean).join(', ') || `writer ${writer}`;
 }
@@ -60,7 +61,7 @@ const rowOf = (one) =>
   h(
     'tr',
     {},
-    h('th', { scope: 'row', title: `writer ${one.writer}` }, nameOf(one)),
+    h('th', { scope: 'row', title: [`writer ${one.writer}`, one.address].filter(Boolean).join(' at ') }, nameOf(one)),
     h('td', {}, one.bucket, h('small', {}, ` dc ${one.dc}`)),
     h('td', { class: isSlow(one) ? 'wrong' : null }, isSlow(one) ? 'behind' : isLive(one) ? 'ok' : 'given up'),
     number(one.sealed ? full(one.sealed) : '–'),
