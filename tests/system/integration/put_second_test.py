@@ -69,7 +69,7 @@ class PutSecondTest(support.NodeTest):
             self.assertEqual(answer, {"accepted": 2, "rejected": 0, "errors": [],
                                       **({"already_stored": True} if n else {})})
         [key] = self.keys(ring[0], 0)
-        self.assertEqual(ring[1].output("get", "--raw", key), frame)
+        self.assertEqual(ring[1].output("get", key), frame)
         ring[0].output("delete", "--from", "-1h", "--to", "now", "--where", '"user" = 1', "--yes")
         self.assertEqual(self.put(ring[1], "web7", 0, LINES)["deleted"], 2)
         self.assertEqual(ring[0].output("read", "--from", "-1h"), LINES.splitlines(True)[1])

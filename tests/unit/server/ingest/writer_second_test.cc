@@ -54,7 +54,7 @@ TEST(WriterSecondTest, KeepsAFrameOnlyIfItHoldsExactlyOneChunk) {
 // Nodes of all releases must agree on these numbers.
 TEST(WriterSecondTest, KeysFollowFromTheWriterThePartTheGenerationAndTheEvents) {
   const std::vector<ChunkKey> keys = KeysOfSecond("{\"a\":1}\n{\"a\":2}\n");
-  EXPECT_EQ(ToString(keys.at(0)), "9:1:web7:event::chunkGOLDEN");
+  EXPECT_EQ(ToString(keys.at(0)), "9:1:web7:event::chunk1183286940363531562");
   EXPECT_EQ(KeysOfSecond("[{\"a\":1}, {\"a\":2}]"), keys);
   EXPECT_NE(KeysOfSecond("{\"a\":2}\n{\"a\":1}\n"), keys);
   WriterRules other = RulesOfWeb7();
