@@ -267,8 +267,10 @@ Status ChunkWrites::HandleRemoved(const SecondsAnswer& page, Item* item) {
                       (chunk.raw_bytes == info.raw_bytes && IsRemainderOf(chunk.key, info.key));
     }
   }
-  if (!crc && page.partial) return ListIsPartial();
-  if (order_.keys == Keys::kFixed) {
+  const bool is_fixed = order_.keys == Keys::kFixed;
+  const bool is_in_loss = info.key.epoch < order_.whole_from;
+  if (!crc && page.partial && (is_fixed || !is_in_loss)) return ListIsPartial();
+  if (is_fixed) {
     ASSIGN_OR_RETURN(const Bytes lines, Open(*item, item->chunk.value.view()));
     const bool is_repeat = crc ? crc == info.value_crc || crc == order_.other_crc ||
                                      crc == Crc32c(EncodeChunkValue(lines))
@@ -279,7 +281,7 @@ Status ChunkWrites::HandleRemoved(const SecondsAnswer& page, Item* item) {
       return Restate(removed, removed.code(),
                      fmt::format("chunk {}; {}", Message(removed), kUseNextChunk));
     }
-  } else if (!crc && info.key.epoch >= order_.whole_from && Contains(page.removed, info.key)) {
+  } else if (!crc && !is_in_loss && Contains(page.removed, info.key)) {
     return Move(item);  // it was never committed
   }
   outcome_.deleted_events += info.events;

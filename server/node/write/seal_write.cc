@@ -70,8 +70,8 @@ bool SealWrite::Finish(const WriterOrigin& origin, Outbox* out) {
                                                         .seal = *commit.seal,
                                                         .heard_at = out->scene().now_seconds()},
                                                        origin);
-  Note(own);
   Seal& seal = *commit.seal;
+  if (seal.stamp != 0) Note(own);  // a list may have brought this very seal
   const bool is_overtaken = newest_.stamp >= seal.stamp && newest_.has_left != seal.leaves();
   if (!is_overtaken || !may_restamp_ || is_restamped_) return true;
   seal.stamp = newest_.stamp + 1;

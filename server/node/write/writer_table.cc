@@ -43,7 +43,7 @@ void WriterTable::Heard::Merge(const Heard& other) {
   if (other.has_left != has_left) {
     if (std::tie(other.stamp, other.has_left) < std::tie(stamp, has_left)) return;
     has_left = other.has_left;
-    at = std::min(at, other.at);  // the time of the loser does not count
+    at = other.at;  // the time of the loser does not count, and a leave is no silence
   }
   stamp = std::max(stamp, other.stamp);
   HandleSign(other.at);
