@@ -38,6 +38,32 @@ TEST(CommitTest, AGoodOneIsAccepted) {
   EXPECT_TRUE(Validate(GoodCommit()).ok());
 }
 
+TEST(CommitTest, AStampedSealHasTheBytesOfFormat10AndAnyOtherThoseOfEarlierReleases) {
+  Commit commit = Empty();
+  commit.seal = Seal{.writer = 3, .epoch = Epoch(99), .name = "web7", .process = 4};
+  EXPECT_EQ(EncodeCommitValue(commit), Bytes("\1\3c\0", 4));
+  commit.seal->stamp = 5;
+  commit.seal->generation = StateVersion(6);
+  const Bytes value("\2\3c\4web7\4\5\6\0", 12);
+  EXPECT_EQ(EncodeCommitValue(commit), value);
+  Commit decoded = Empty();
+  ASSERT_EQ(DecodeCommitValue(value, &decoded), OkStatus());
+  EXPECT_EQ(decoded, commit);
+}
+
+TEST(SealTest, ANumberIsANameAndAnyTextGivesOne) {
+  EXPECT_EQ(SealOf("7", Epoch(9), Seal::kLeaves), (Seal{7 | Seal::kLeaves, Epoch(9)}));
+  for (const char* name : {"07", "7a", "web7", "4611686018427387903"}) {
+    const Seal seal = SealOf(name, Epoch(9));
+    EXPECT_TRUE(seal.name == name && seal.writer != 7 && seal.writer < Seal::kNumbers) << name;
+  }
+  EXPECT_EQ(WriterNameOf("load.web7"), "load.web7");
+  for (const std::string& text : {std::string("a b"), std::string(100, 'a'), std::string()}) {
+    EXPECT_EQ(CheckName("writer", WriterNameOf(text)), OkStatus());
+    EXPECT_NE(WriterNameOf(text), WriterNameOf(text + "/"));
+  }
+}
+
 TEST(CommitTest, NamesWhatIsWrong) {
   EXPECT_EQ(ErrorAfter([](Commit* commit) { commit->bucket = ""; }), "bucket is empty");
   EXPECT_EQ(ErrorAfter([](Commit* commit) { commit->dc = ""; }), "dc is empty");

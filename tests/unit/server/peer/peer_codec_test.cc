@@ -8,6 +8,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "server/node/protocol/peer_fields.h"
 #include "tests/unit/server/peer/peer_samples.h"
 
 namespace carillon {
@@ -47,6 +48,43 @@ TEST(PeerCodecTest, BringsTheTotalOfADigestRequestBack) {
       Rope(BytesOf(SyncDigests{.partition = PartitionId(7), .unless_total = total})));
   ASSERT_TRUE(decoded.ok()) << ToString(decoded.status());
   EXPECT_EQ(std::get<SyncDigests>(decoded->message).unless_total, total);
+}
+
+TEST(PeerCodecTest, BringsWritersAndGapsBackInBothForms) {
+  const HeardSealLine line{"1", {.writer = 5, .epoch = Epoch(6), .name = "web7", .stamp = 7}, 8, 9};
+  ScanReply reply{
+      .writers = {.generation = StateVersion(3),
+                  .seals = {line},
+                  .listened = {EpochsFrom(0, 4)},
+                  .complete = {{"1", Epoch(2)}}},
+      .gaps = {true, {{PartitionId(1), std::chrono::milliseconds(2)}}, {PartitionId(3)}}};
+  for (const auto& position : {std::optional<LogPosition>(), {LogPosition{1, 2}}}) {
+    const auto request = DecodePeerRequest(Rope(BytesOf(ReplicaScan{.bucket = "b",
+                                                                    .partitions = {PartitionId(1)},
+                                                                    .max_chunks = 1,
+                                                                    .writers_since = position})));
+    EXPECT_EQ(std::get<ReplicaScan>(request.value().message).writers_since, position);
+    reply.writers.position = position;
+    const auto back =
+        std::get<ScanReply>(DecodePeerReply(EncodePeerReply({.value = reply}))->value);
+    EXPECT_TRUE(back.seconds.empty());
+    EXPECT_EQ(back.gaps, reply.gaps);
+    EXPECT_EQ(back.writers.position, position);
+    EXPECT_EQ(back.writers.listened, reply.writers.listened);
+    EXPECT_EQ(back.writers.complete, reply.writers.complete);
+    ASSERT_EQ(back.writers.seals.size(), 1);
+    EXPECT_EQ(back.writers.seals[0].seal, position ? line.seal : (Seal{5, Epoch(6)}));
+  }
+}
+
+TEST(PeerCodecTest, PassesOverAnOptionalFieldOfALaterRelease) {
+  const Bytes known =
+      EncodePeerReply({.value = WriteReply{.before = SealBefore{.stamp = 7}}}).Flatten();
+  Bytes head = known.substr(0, known.size() - 4);  // without its CRC
+  peer::PutOptional(&head, 99, "later");
+  const auto decoded = DecodePeerReply(peer::EndHead(head));
+  ASSERT_EQ(decoded.status(), OkStatus());
+  EXPECT_EQ(std::get<WriteReply>(decoded->value).before.value_or(SealBefore()).stamp, 7);
 }
 
 TEST(PeerCodecTest, BringsTheExpiryOfFoundChunksBackIfItWasSent) {
