@@ -152,6 +152,7 @@ class PostJob final : public IngestJob {
     if (const auto* done = std::get_if<RepeatCheck::Done>(&step)) {
       RETURN_IF_ERROR(CheckGeneration());
       counts_.deleted += done->deleted_events;
+      counts_.warnings.append_range(done->warnings);
       return Succeed(std::move(counts_));
     }
     if (workers().stopping) return Unavailable("the node is shutting down");

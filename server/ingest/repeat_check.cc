@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/model/error_reason.h"
 #include "base/model/removed_chunk.h"
+#include "base/text/units.h"
 
 namespace carillon {
 namespace {
@@ -59,7 +60,7 @@ RepeatCheck::Step RepeatCheck::Claim(std::uint64_t now_ms, bool may_claim) {
     }
     return Calls{ClaimInput{.request = {}, .order = std::move(order), .deadline = {}}};
   }
-  for (const IdentifiedEvent& event : rest) selected_[event.index] = true;
+  for (const IdentifiedEvent& event : rest) SelectUnchecked(event);
   to_claim_.clear();
   claimed_ = 0;
   stage_ = Stage::kListing;
@@ -89,7 +90,7 @@ RepeatCheck::Calls RepeatCheck::NextLists() {
 RepeatCheck::Step RepeatCheck::AfterLists(std::uint64_t now_ms, bool may_claim) {
   constexpr Duration kFirstPause = std::chrono::milliseconds(20);
   constexpr Duration kLastPause = std::chrono::seconds(1);
-  if (held_.empty()) return Done{.deleted_events = deleted_events_};
+  if (held_.empty()) return Result();
   auto all = held_ | std::views::values | std::views::join | std::views::values;
   const auto is_at_work = [now_ms](const Held& held) {
     return now_ms < held.arrival_ms + static_cast<std::uint64_t>(kHolderPatience.count());
@@ -133,15 +134,35 @@ Status RepeatCheck::Handle(const std::vector<Answer>& answers) {
   return OkStatus();
 }
 
+void RepeatCheck::SelectUnchecked(const IdentifiedEvent& event) {
+  selected_[event.index] = true;
+  ++unchecked_events_;
+}
+
+RepeatCheck::Done RepeatCheck::Result() const {
+  Done done{.deleted_events = deleted_events_};
+  if (unchecked_events_ > 0) {
+    done.warnings.push_back(
+        fmt::format("stored {} without a check for repeats, because the cluster gave no verdict on "
+                    "their ids: see carillon ring status",
+                    Counted(unchecked_events_, "event")));
+  }
+  return done;
+}
+
 void RepeatCheck::HandleClaims(const Answer& answer) {
   if (!answer.status.ok()) {  // further claims would only wait as long
-    for (; claimed_ < to_claim_.size(); ++claimed_) selected_[to_claim_[claimed_].index] = true;
+    for (; claimed_ < to_claim_.size(); ++claimed_) SelectUnchecked(to_claim_[claimed_]);
     return;
   }
   const auto& claims = std::get<ClaimsAnswer>(answer.value);
   const std::uint64_t self = HashOfRequest(KeyOfBallot(), terms_.fingerprint);
   for (std::size_t i = 0; i < claims.verdicts.size(); ++i) {
     const IdentifiedEvent& event = to_claim_[claimed_++];
+    if (claims.verdicts[i] == ClaimVerdict::kUndecided) {
+      SelectUnchecked(event);
+      continue;
+    }
     const EventHolder holder = HolderOfOwner(claims.owners[i]);
     const bool lasts =
         holder.arrival_ms + (kEventIdSeconds * 1000) > terms_.arrival_ms + (2 * kPromiseMs);

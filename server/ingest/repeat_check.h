@@ -21,7 +21,7 @@ namespace carillon {
 //         ^                                                                       |
 //         \------------ the next ballot, for the events without such a commit ---/
 //
-// An event whose id gets no verdict is stored.
+// An event whose id gets no verdict is stored, with a warning.
 //
 // Pure. One caller at a time.
 class RepeatCheck {
@@ -41,6 +41,7 @@ class RepeatCheck {
   };
   struct Done {
     std::size_t deleted_events = 0;  // repeats whose chunks a deletion has changed
+    std::vector<std::string> warnings = {};
   };
   using Step = std::variant<Calls, Selection, Duration /* a pause */, Done>;
 
@@ -69,6 +70,8 @@ class RepeatCheck {
   Step Claim(std::uint64_t now_ms, bool may_claim);
   Calls NextLists();
   Step AfterLists(std::uint64_t now_ms, bool may_claim);
+  void SelectUnchecked(const IdentifiedEvent& event);
+  Done Result() const;
   void HandleClaims(const Answer& answer);
   void HandleList(const SecondsAnswer& page, Groups::iterator group);
   Status HandleCommit(const Status& status, Groups::iterator group);
@@ -90,6 +93,7 @@ class RepeatCheck {
   bool must_list_again_ = false;
   Duration waited_{0};
   std::size_t deleted_events_ = 0;
+  std::size_t unchecked_events_ = 0;
 };
 
 }  // namespace carillon

@@ -20,6 +20,13 @@ std::uint32_t CountOf(std::uint16_t mask) {
   return static_cast<std::uint32_t>(std::popcount(mask));
 }
 
+// Whether others may be asked to vote for `claim`: it is not contested, and has not expired
+// elsewhere.
+bool MayHelp(const OtherClaim& claim, const Scene& scene) {
+  return !claim.owner.value().IsNil() &&
+         (claim.expire_at == 0 || claim.expire_at > scene.now_seconds() + kHelpsUntilSeconds);
+}
+
 }  // namespace
 
 void ClaimCoordinator::Start(Outbox* out) {
@@ -79,6 +86,7 @@ void ClaimCoordinator::Ask(Outbox* out) {
   to_vote_.clear();
   to_tell_.clear();
   open_ = claims_.size();
+  std::map<MemberIndex, Places> reads;
   for (std::uint32_t place = 0; place < claims_.size(); ++place) {
     Claim& claim = claims_[place];
     const ClaimId& id = input_.order.ids[place];
@@ -98,25 +106,59 @@ void ClaimCoordinator::Ask(Outbox* out) {
       claim.waiting |= bit;
     }
     claim.later = claim.waiting;
-    // The first home may have missed the vote that the absent one took part in, and its own vote
-    // would split the rest until that one returns. So the later homes are read first. A batch is
-    // spared the round trip, because its caller can go on without a verdict.
-    const auto behind_lead = static_cast<Mask>(claim.later & (claim.later - 1));
-    if (claims_.size() > 1 || claim.waiting == group.voters || behind_lead == 0) {
-      AskLead(place);
-      continue;
+    if (claim.waiting != group.voters && CountOf(claim.waiting) >= group.wanted) {
+      claim.reading = static_cast<Mask>(claim.later & (claim.later - 1));
     }
-    claim.expire_at = kLongExpired;
-    claim.telling = behind_lead;
-    const Told nobody{.owner = ClaimOwner(id.value())};  // so that each home names its owner
+    if (claim.reading == 0) AskLead(place);
     for (std::size_t i = 0; i < group.homes.size(); ++i) {
-      if ((behind_lead >> i & 1) != 0) to_tell_[group.homes[i]][nobody].push_back(place);
+      if ((claim.reading >> i & 1) != 0) reads[group.homes[i]].push_back(place);
     }
-    turn_ends_at_ = scene.time.now + kTurn;
-    out->WakeAt(turn_ends_at_);
   }
   SendVotes(out);
-  SendTold(out);
+  SendReads(reads, out);
+}
+
+void ClaimCoordinator::SendReads(const std::map<MemberIndex, Places>& reads, Outbox* out) {
+  if (reads.empty()) return;
+  // No claim has this owner, so each home names the owners that it has.
+  const Told nobody{.owner = ClaimOwner(input_.order.ids.front().value())};
+  for (const auto& [member, places] : reads) {
+    ReplicaClaims message{.bucket = input_.order.bucket,
+                          .mode = ClaimMode::kCopy,
+                          .sync = properties_.sync,
+                          .sets = {SetOf(nobody, kLongExpired, places)}};
+    asked_.emplace(out->Claim(member, std::move(message)),
+                   Asked{.member = member, .places = places, .purpose = Purpose::kRead});
+  }
+  turn_ends_at_ = out->scene().time.now + kTurn;
+  out->WakeAt(turn_ends_at_);
+}
+
+// The vote begins with the first claim that is found, or else when all homes are read. A home that
+// fails does not vote: the first one must not vote without knowing what that home has.
+void ClaimCoordinator::HandleRead(const Asked& asked, const ClaimsDone& done, const Scene& scene) {
+  auto other = done.others.begin();
+  for (std::uint32_t i = 0; i < asked.places.size(); ++i) {
+    const std::uint32_t place = asked.places[i];
+    Claim& claim = claims_[place];
+    if (claim.reading == 0 || claim.stage != Stage::kVoting || !tells_more_) continue;
+    const auto rest = static_cast<Mask>(~BitOf(claim, asked.member));
+    claim.reading &= rest;
+    if (!done.status.ok()) {
+      claim.waiting &= rest;
+      claim.later &= rest;
+    }
+    while (other != done.others.end() && other->place < i) ++other;
+    const bool has_other = done.status.ok() && other != done.others.end() && other->place == i &&
+                           other->owner != input_.order.owner;
+    if (has_other && MayHelp(*other, scene)) {
+      claim.reading = 0;
+      claim.others.push_back({.claim = *other, .by = 0});
+      AskLater(place, &*other, scene);
+    } else if (claim.reading == 0) {
+      AskLead(place);
+    }
+  }
 }
 
 // Of those that are left, the one whose turn it is. Too few for a majority do not begin a vote:
@@ -129,15 +171,12 @@ void ClaimCoordinator::AskLead(std::uint32_t place) {
   to_vote_[groups_[claim.group].homes[static_cast<std::size_t>(lead)]].own.push_back(place);
 }
 
-// One has voted: for `first`, or, if that is null, for the owner that asks. One that is contested
-// helps nobody, nor does one that may have expired elsewhere.
+// One has voted: for `first`, or, if that is null, for the owner that asks.
 void ClaimCoordinator::AskLater(std::uint32_t place, const OtherClaim* first, const Scene& scene) {
   Claim& claim = claims_[place];
   if (claim.later == 0) return;  // whom they help, if anybody, stays
   const std::vector<MemberIndex>& homes = groups_[claim.group].homes;
-  const bool helps =
-      first != nullptr && !first->owner.value().IsNil() &&
-      (first->expire_at == 0 || first->expire_at > scene.now_seconds() + kHelpsUntilSeconds);
+  const bool helps = first != nullptr && MayHelp(*first, scene);
   Told whom;
   if (helps) {
     whom = {.owner = first->owner, .claimed_at = first->claimed_at};
@@ -213,21 +252,9 @@ void ClaimCoordinator::Handle(ClaimsDone done, Outbox* out) {
   asked_.erase(found);
   if (done.stale_ring && !answered_) return BeginAgain(out);
   if (!done.status.ok()) error_ = done.status;
-  if (Claim& claim = claims_[asked.places.front()]; asked.tells && claim.stage == Stage::kVoting) {
-    // A home was read before the vote, which begins with the first claim that is found.
-    claim.telling &= static_cast<Mask>(~BitOf(claim, asked.member));
-    const bool has_claim =
-        done.status.ok() && !done.others.empty() && !done.others.front().owner.value().IsNil() &&
-        done.others.front().owner != input_.order.owner &&
-        done.others.front().expire_at > out->scene().now_seconds() + kHelpsUntilSeconds;
-    const bool may_begin = tells_more_ && claim.later == claim.waiting;
-    if (may_begin && has_claim && CountOf(claim.later) >= groups_[claim.group].wanted) {
-      claim.others.push_back({.claim = done.others.front(), .by = 0});
-      AskLater(0, &done.others.front(), out->scene());
-    } else if (may_begin && claim.telling == 0) {
-      AskLead(0);
-    }
-  } else if (asked.tells) {
+  if (asked.purpose == Purpose::kRead) {
+    HandleRead(asked, done, out->scene());
+  } else if (asked.purpose == Purpose::kTell) {
     HandleTold(asked, done);
   } else {
     HandleVotes(asked, done, out->scene());
@@ -381,7 +408,7 @@ void ClaimCoordinator::SendTold(Outbox* out) {
                           .mode = ClaimMode::kCopy,
                           .sync = properties_.sync,
                           .sets = {}};
-    Asked asked{.member = member, .places = {}, .tells = true};
+    Asked asked{.member = member, .places = {}, .purpose = Purpose::kTell};
     for (const auto& [what, places] : sets) {
       message.sets.push_back(SetOf(what, claims_[places.front()].expire_at, places));
       asked.places.insert(asked.places.end(), places.begin(), places.end());
@@ -414,7 +441,14 @@ void ClaimCoordinator::HandleTime(Outbox* out) {
 // Whoever is silent so long may be dying, and others would wait for it until they are told so.
 void ClaimCoordinator::EndTurn(Outbox* out) {
   if (wait_.waits() || out->scene().time.now < turn_ends_at_) return;
-  for (std::uint32_t place = 0; place < claims_.size(); ++place) AskLead(place);
+  for (std::uint32_t place = 0; place < claims_.size(); ++place) {
+    Claim& claim = claims_[place];
+    // A vote that needs a silent home gains nothing by beginning before that home is read.
+    const auto responsive = static_cast<Mask>(claim.later & ~claim.reading);
+    if (CountOf(responsive) < groups_[claim.group].wanted) continue;
+    claim.reading = 0;
+    AskLead(place);
+  }
   SendVotes(out);
 }
 

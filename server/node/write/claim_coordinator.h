@@ -40,6 +40,9 @@ struct VerdictCounts {
 // to those who do not know it, and nobody waits for that. There are no fallbacks. Under a ring that
 // has changed meanwhile it begins again.
 //
+// While a home of an id is down, the homes after the first are read before the vote. The first one
+// may have missed an earlier vote, and would split the homes that are left.
+//
 // Pure. One owner at a time. Memory: some 100 bytes an id.
 class ClaimCoordinator {
  public:
@@ -63,6 +66,7 @@ class ClaimCoordinator {
   using Places = std::vector<std::uint32_t>;  // of ids in the request, ascending
   using Mask = std::uint16_t;                 // of the homes of a group, by their place in it
   enum class Stage : std::uint8_t { kVoting, kTelling, kFinal };
+  enum class Purpose : std::uint8_t { kRead, kVote, kTell };
 
   struct Vote {  // for another owner
     OtherClaim claim;
@@ -86,6 +90,7 @@ class ClaimCoordinator {
     ClaimVerdict verdict = ClaimVerdict::kUndecided;
     Mask waiting = 0;  // asked, or about to be, and silent so far
     Mask later = 0;    // of them: are asked when one before them has voted
+    Mask reading = 0;  // of those: are being read, and the vote has not begun
     Mask own = 0;      // have it of the owner that asks
     std::vector<Vote> others;
     std::optional<std::uint8_t> helped;  // of `others`: for whom the later ones are asked to vote
@@ -101,7 +106,7 @@ class ClaimCoordinator {
     MemberIndex member = 0;
     Places places;           // in the order of the message
     std::size_t helped = 0;  // so many of them, the last, are to vote for another owner
-    bool tells = false;
+    Purpose purpose = Purpose::kVote;
   };
   struct Told {  // what a member is to be told of some ids, or asked to vote for
     ClaimOwner owner;
@@ -122,6 +127,8 @@ class ClaimCoordinator {
   void AskLead(std::uint32_t place);
   void AskLater(std::uint32_t place, const OtherClaim* first, const Scene& scene);
   ClaimSet SetOf(const Told& what, std::uint64_t expire_at, const Places& places) const;
+  void SendReads(const std::map<MemberIndex, Places>& reads, Outbox* out);
+  void HandleRead(const Asked& asked, const ClaimsDone& done, const Scene& scene);
   void SendVotes(Outbox* out);
   void HandleVotes(const Asked& asked, const ClaimsDone& done, const Scene& scene);
   void CountVote(Claim* claim, Mask bit, bool helped, const OtherClaim* other) const;

@@ -93,9 +93,10 @@ class PostIdsTest(support.NodeTest):
     def test_events_are_stored_if_their_ids_cannot_be_checked(self) -> None:
         node = self.start()
         node.output("bucket", "create", "claims-3600s", "--ttl", "1h", "--quota", "1")
-        for n in range(3):
-            self.assertEqual(post(node, events([n])).status, 200)
+        answers = [post(node, events([n])) for n in range(3)]
+        self.assertEqual([answer.status for answer in answers], [200] * 3)
         self.assertEqual(numbers(node), [0, 1, 2])
+        self.assertIn("stored 1 event without a check", answers[-1].json()["warnings"][0])
 
 
 class PostIdsToClusterTest(cluster.ClusterTest):
@@ -112,6 +113,31 @@ class PostIdsToClusterTest(cluster.ClusterTest):
                 list(pool.map(deliver, members, 3 * [events(range(first, first + 20))]))
         deliver(members[1], events(range(50, 120)))
         self.assertEqual(numbers(members[2]), list(range(120)))
+
+    def test_ids_are_recognized_although_one_node_has_missed_them_and_another_is_down(self) -> None:
+        first, second, third = self.make_cluster(3)
+
+        def await_dead(*names: str) -> None:
+            def is_so() -> bool:
+                return {one["name"]: one["health"] for one in second.view()["members"]
+                        if one["health"] != "alive"} == dict.fromkeys(names, "dead")
+            self.wait_until(is_so, f"only {names} are dead")
+
+        def deliver(sent: list[dict[str, Any]]) -> None:
+            self.wait_until(lambda: post(second, sent).status == 200, "a 200")
+
+        deliver(events([0]))
+        first.kill()
+        await_dead("node1")
+        deliver(events(range(100)))
+        first.start()
+        await_dead()
+        third.kill()
+        await_dead("node3")
+        deliver(events(range(109, -1, -1)))
+        third.start()
+        await_dead()
+        self.assertEqual(numbers(second), list(range(110)))
 
 
 if __name__ == "__main__":

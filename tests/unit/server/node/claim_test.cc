@@ -87,6 +87,23 @@ class ClaimTest : public ThreeNodesFixture {
     Start({.state = Share(std::move(state)), .acceptor = {}, .lives = {54, 55}});
     (void)Take<AskPeer>();
   }
+  // Node 3 leaves, and the homes of every id are `homes`.
+  void LoseThird(std::vector<std::uint16_t> homes) {
+    Move(std::move(homes), {}, Phase::kStable);
+    const BootId boot{.counter = 3, .id = 33};
+    Step(GossipReceived{
+        .message = {
+            .kind = GossipKind::kGossip,
+            .from = NodeOf(3),
+            .to = NodeOf(1),
+            .boot = boot,
+            .state = {},
+            .target = {},
+            .rumors = {
+                {.node = NodeOf(3), .liveness = Liveness::kLeft, .boot = boot, .from = {}}}}});
+    ASSERT_TRUE(node_->ring().reachability().IsDead(NodeOf(3)));
+    effects_.clear();
+  }
   static AskPeer To(const std::vector<AskPeer>& asked, std::uint8_t number) {
     const auto found = std::find_if(asked.begin(), asked.end(),
                                     [&](const AskPeer& one) { return one.to == NodeOf(number); });
@@ -201,6 +218,47 @@ TEST_F(ClaimTest, DecidesWhileOneHomeIsAway) {
   ExpectNoAnswerYet();
   Vote(asked[1]);
   EXPECT_THAT(TakeVerdicts(), ElementsAre(kMine));
+}
+
+TEST_F(ClaimTest, RecognizesIdsThatTheFirstHomeHasMissedWhileAnotherIsDown) {
+  LoseThird({0, 1, 2});
+  Claim({IdOf(1), IdOf(2), IdOf(3)});
+  EXPECT_THAT(Take<StoreClaims>(), IsEmpty());
+  const auto read = TakeAsked<ReplicaClaims>();
+  ASSERT_THAT(read, SizeIs(1));
+  ASSERT_THAT(MessageOf(read[0]).sets, SizeIs(1));
+  EXPECT_THAT(MessageOf(read[0]).sets[0].claims, SizeIs(3));
+  EXPECT_EQ(MessageOf(read[0]).mode, ClaimMode::kCopy);
+  EXPECT_LT(MessageOf(read[0]).sets[0].expire_at, kNow) << "a read stores nothing";
+  Vote(read[0], {Other(0, 7), Other(1, 0), Other(2, 8)});
+  const StoreClaims own = TakeStore();
+  ASSERT_THAT(own.claims.sets, SizeIs(3));
+  EXPECT_THAT(own.claims.sets[0].claims, ElementsAre(IdIs(IdOf(2))));
+  EXPECT_EQ(own.claims.sets[1].owner, Owner(7));
+  EXPECT_EQ(own.claims.sets[2].owner, Owner(8));
+  Vote(To(TakeAsked<ReplicaClaims>(), 2));
+  Vote(own);
+  Vote(To(TakeAsked<ReplicaClaims>(), 2));  // on the new id, after the first home
+  EXPECT_THAT(TakeVerdicts(), ElementsAre(kTaken, kMine, kTaken));
+  EXPECT_EQ(node_->counters().in_flight, 0u);
+}
+
+TEST_F(ClaimTest, ReadsNoHomeWhileAllHomesOfAnIdAreUp) {
+  LoseThird({0, 1, 3});
+  Claim({IdOf(1), IdOf(2)});
+  EXPECT_THAT(TakeAsked<ReplicaClaims>(), IsEmpty());
+  EXPECT_EQ(TakeStore().claims.mode, ClaimMode::kVote);
+}
+
+TEST_F(ClaimTest, BeginsNoVoteBeforeAHomeThatItNeedsIsRead) {
+  LoseThird({2, 0, 1});
+  Claim({IdOf(1), IdOf(2)});
+  const AskPeer read = To(TakeAsked<ReplicaClaims>(), 2);
+  Pass(2 * ClaimCoordinator::kTurn);
+  EXPECT_THAT(Take<StoreClaims>(), IsEmpty());
+  ReplyWith(read, Unavailable("away"));
+  EXPECT_THAT(Take<StoreClaims>(), IsEmpty());
+  EXPECT_THAT(TakeVerdicts(), IsEmpty());
 }
 
 TEST_F(ClaimTest, TheNextHomeVotesFirstWhenTheFirstOneFails) {
