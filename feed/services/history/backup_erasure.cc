@@ -7,6 +7,7 @@
 #include "feed/services/backup/check.h"
 #include "feed/services/backup/prune.h"
 #include "feed/services/backup/restore_source.h"
+#include "feed/services/history/saved_derivations.h"
 
 namespace carillon {
 namespace {
@@ -17,11 +18,12 @@ using backup::Line;
 class HourErasure {
  public:
   HourErasure(backup::Repository* repository, const BackupErasure& erasure,
-              const backup::SavedBucket& bucket, Epoch first_whole, std::uint64_t hour,
-              EventEraser* eraser, bool erases)
+              const backup::SavedBucket& bucket, const Derivation& derived, Epoch first_whole,
+              std::uint64_t hour, EventEraser* eraser, bool erases)
       : repository_(repository),
         erasure_(erasure),
         bucket_(bucket),
+        derived_(derived),
         first_whole_(first_whole),
         hour_{bucket.life, hour},
         eraser_(eraser),
@@ -68,9 +70,15 @@ class HourErasure {
     std::vector<const Line*> lines;
     std::vector<ChunkInfo> chunks;
     for (const Line& line : catalog.lines) {
-      if (!line.has_value() || backup::IsViewPiece(catalog.KeyOf(line))) continue;
-      lines.push_back(&line);
-      chunks.push_back(catalog.InfoOf(line));
+      if (!line.has_value()) continue;
+      const ChunkKey key = catalog.KeyOf(line);
+      if (derived_.Has(key) && (line.removed_at != 0 || bucket_.removed_at != 0)) {
+        eraser_->tally()->has_work = true;
+        if (erases_) Drop(key, line);
+      } else if (bucket_.life.name == erasure_.bucket && !backup::IsViewPiece(key)) {
+        lines.push_back(&line);
+        chunks.push_back(catalog.InfoOf(line));
+      }
     }
     packs_.Start(hour_,
                  loaded.named_packs.empty() ? backup::FileId() : *loaded.named_packs.rbegin());
@@ -86,6 +94,12 @@ class HourErasure {
 
   bool MayBeInCluster(const ChunkKey& key, const Line& line) const {
     return bucket_.removed_at == 0 && line.removed_at == 0 && key.epoch >= first_whole_;
+  }
+
+  void Drop(const ChunkKey& key, Line line) {
+    line.removed_at = line.saved_at;  // so that a restore as of no time looks for it
+    line.value_bytes = line.value_crc = 0;
+    replaced_.Add(key, line, std::nullopt);
   }
 
   Status ExamineChunk(const ChunkKey& key, Line line, ByteSpan lines) {
@@ -105,9 +119,7 @@ class HourErasure {
     eraser_->tally()->has_work = true;
     if (!erases_) return OkStatus();
     if (matches == events.size()) {
-      line.removed_at = line.saved_at;  // so that a restore as of no time looks for it
-      line.value_bytes = line.value_crc = 0;
-      replaced_.Add(key, line, std::nullopt);
+      Drop(key, line);
       return OkStatus();
     }
     Bytes kept;
@@ -143,6 +155,7 @@ class HourErasure {
   backup::Repository* const repository_;
   const BackupErasure& erasure_;
   const backup::SavedBucket& bucket_;
+  const Derivation& derived_;
   const Epoch first_whole_;  // of the bucket in its cluster
   const backup::BucketHour hour_;
   EventEraser* const eraser_;
@@ -162,20 +175,33 @@ StatusOr<std::vector<ErasurePart>> PartsOfBackup(backup::Repository* repository,
   const backup::SavedState state = found ? found->second : backup::SavedState();
   ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(erasure.bucket));
   ASSIGN_OR_RETURN(const backup::CheckedStates states, backup::CheckStates(repository));
+  if (std::ranges::any_of(buckets, &backup::SavedBucket::is_system)) {
+    return InvalidArgument("bucket {} holds no events: it is a system bucket", erasure.bucket);
+  }
   std::vector<ErasurePart> parts;
-  for (const backup::SavedBucket& bucket : buckets) {
-    if (bucket.is_system())
-      return InvalidArgument("bucket {} holds no events: it is a system bucket", bucket.life.name);
+  auto found_derived = FindSavedDerivations(repository, state, erasure.bucket);
+  if (!found_derived.ok()) {  // the events are erased all the same
+    const Status error = Annotate(found_derived.status(), "rows of views and results of hooks");
+    parts.push_back({"", [error](EventEraser* /*eraser*/, bool /*erases*/) { return error; }});
+    found_derived.emplace();
+  }
+  found_derived->try_emplace(erasure.bucket);
+  for (const backup::SavedBucket& bucket : state.buckets) {
+    if (!bucket.has_events || !found_derived->contains(bucket.life.name)) continue;
+    const Derivation derived = found_derived->at(bucket.life.name);
     const Epoch whole = states.EdgesOf(bucket.life, repository->Now()).whole;
+    // A view stores the rows of a day in its first hour.
+    const std::uint64_t first = erasure.range.first.value();
+    const Epoch from(derived.is_view ? first / kDaySeconds * kDaySeconds : first);
     ASSIGN_OR_RETURN(const auto hours, repository->ListHoursWithFiles(bucket.life));
     for (const std::uint64_t hour : hours) {
       const EpochRange seconds = EpochsOfHour(hour);
-      if (seconds.limit <= erasure.range.first || seconds.first >= erasure.range.limit) continue;
+      if (seconds.limit <= from || seconds.first >= erasure.range.limit) continue;
+      const auto run = [=](EventEraser* eraser, bool erases) {
+        return HourErasure(repository, erasure, bucket, derived, whole, hour, eraser, erases).Run();
+      };
       parts.push_back(
-          {DirectoryOf(backup::kPacksRoot, backup::BucketHour{bucket.life, hour}),
-           [=](EventEraser* eraser, bool erases) {
-             return HourErasure(repository, erasure, bucket, whole, hour, eraser, erases).Run();
-           }});
+          {DirectoryOf(backup::kPacksRoot, backup::BucketHour{bucket.life, hour}), run});
     }
   }
   return parts;

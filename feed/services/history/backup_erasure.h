@@ -21,6 +21,9 @@ struct BackupErasure {
 // Divides an erasure from a backup into units of work (parts), one for each hour. They also cover
 // the chunks that are saved only so that a deletion can be undone.
 //
+// The rows of the bucket's views and the results of its hooks cannot be judged by the condition.
+// Further parts drop those that the cluster has removed, as it does for a deletion.
+//
 // A chunk with matching events keeps its key and its times. One new catalog file points it to new
 // bytes without those events, or to none, and from then on no reader sees them. Pruning the hour
 // (backup::Prune) then removes the old bytes.

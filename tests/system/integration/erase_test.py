@@ -8,7 +8,7 @@ import subprocess
 import time
 import unittest
 
-from harness import backups, peers, support
+from harness import backups, hook_program, peers, support
 
 FIRST = backups.past_hour(30)
 BOB = ("--where", "event.user = 'bob'")
@@ -240,6 +240,37 @@ class EraseTest(backups.BackupTest):
         self.assert_events(other, [line for line in kept if '"cat"' not in line], "now")
         self.run_on(other, backup, "restore", "--as-of", before, *restore, "then")
         self.assert_events(other, kept, "then")
+
+    def test_a_backup_loses_the_rows_of_views_and_the_results_of_hooks(self):
+        program = hook_program.Program(lambda epoch, events: (200, "".join(
+            json.dumps({"who": event["user"]}) + "\n" for event in events).encode()))
+        self.addCleanup(program.stop)
+        self.node.output("bucket", "create", "copied")
+        self.node.output("hook", "create", "copy", program.url, "--events", "--store", "copied:WEB",
+                         "--since", FIRST)
+        self.node.output("view", "create", "people", "SELECT date_trunc('hour', time) AS t, "
+                         "event.user, count(*) FROM events GROUP BY 1, 2", "--since", FIRST)
+
+        def bobs(node, bucket):
+            """The number of chunks that name him."""
+            with node.client() as client:
+                return sum(b"bob" in client.request("GET", f"/v1/chunks/{key}", bucket=bucket,
+                                                    headers={"Accept": "application/x-ndjson"}).body
+                           for keys in client.seconds(bucket=bucket).values() for key in keys)
+
+        self.wait_until(lambda: bobs(self.node, "people") >= 2 and bobs(self.node, "copied"),
+                        "the view and the hook have stored him")
+        backup = self.directory_destination()
+        self.back_up(self.node, backup)
+        before = self.next_second()
+        self.delete(self.node, *BOB)
+        self.back_up(self.node, backup)
+        self.erase(backup, *BOB, "--yes")
+        self.assertIn("0 hours to rewrite", self.erase(backup, *BOB))
+        self.run_on(None, backup, "backup verify", "--read")
+        other = self.start_other("other")
+        self.run_on(other, backup, "restore", "--as-of", before, "--yes")
+        self.assertEqual([bobs(other, bucket) for bucket in ("people", "copied")], [0, 0])
 
     def test_dictionaries_go_when_the_cluster_needs_them_no_more(self):
         backup = self.directory_destination()
