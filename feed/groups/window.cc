@@ -18,6 +18,7 @@ namespace carillon {
 namespace {
 
 constexpr std::size_t kMaxRemoved = 10'000;  // in a batch
+constexpr char kCheckMark = '?';
 
 std::string EncodeBatch(const GroupBatch& batch) {
   JsonWriter json;
@@ -301,11 +302,19 @@ bool GroupWindow::Finish(const BatchId& id, std::string result) {
   return true;
 }
 
-bool GroupWindow::Revise(std::uint32_t number) {
-  if (number == 0 || number > batches_.size()) return false;
+bool GroupWindow::Revise(const Group& group, std::uint32_t number) {
+  if (number > batches_.size() || (number == 0 && HasOpen(group))) return false;
+  if (number == 0) {
+    reported_ += kCheckMark;
+    return true;
+  }
   GroupBatch& batch = batches_[number - 1];
   if (std::exchange(batch.done, false)) ++batch.revision;
   return true;
+}
+
+bool GroupWindow::IsCheckDue() const {
+  return reported_ == ResultsDigest() + kCheckMark;
 }
 
 std::string GroupWindow::ResultsDigest() const {

@@ -107,8 +107,12 @@ class GroupWindow {
   // the same `generation` as the consumer group.
   bool Finish(const BatchId& id, std::string result);
   // Opens the finished batch `number` of an export again, with a new revision. An open batch stays
-  // as it is. False: there is no such batch.
-  bool Revise(std::uint32_t number);
+  // as it is. Number 0 makes a check due, unless anything is open. False: there is no such batch,
+  // or no check has become due.
+  bool Revise(const Group& group, std::uint32_t number);
+  // Whether the due report is only a *check*: the manifest file is current, and the export must
+  // search the window's files for deleted events that the cluster no longer shows.
+  bool IsCheckDue() const;
   // Whether an export must write the window's report (its manifest file): all files are done, and
   // the last report does not cover their current results.
   bool IsReportDue(const Group& group) const;
@@ -138,7 +142,7 @@ class GroupWindow {
   std::uint64_t start_;
   std::uint64_t end_ = 0;
   std::vector<GroupBatch> batches_;  // by number
-  std::string reported_;             // ResultsDigest() of the last report
+  std::string reported_;             // ResultsDigest() of the last report; "?" follows for a check
 };
 
 }  // namespace carillon

@@ -209,7 +209,9 @@ StatusOr<bool> DictionaryPurge::HaveWritersDropped() {
     const Epoch dropped(one.retired_at + kWriterGraceSeconds);
     ASSIGN_OR_RETURN(const bool have_sent,
                      HaveWritersSent(host_, request_.bucket, one.key.dc, dropped));
-    if (!have_sent || (!is_quiet && store_->NowSeconds() < dropped.value())) return false;
+    if (have_sent && (is_quiet || store_->NowSeconds() >= dropped.value())) continue;
+    waits_for_ = DescribeWriters(one.key.dc, dropped) + ", because it removes their dictionary";
+    return false;
   }
   return true;
 }
@@ -232,6 +234,7 @@ StatusOr<bool> DictionaryPurge::RemoveDoomed() {
 }
 
 StatusOr<bool> DictionaryPurge::Step() {
+  waits_for_.clear();
   if (!retired_) RETURN_IF_ERROR(Retire());
   if (!doomed_) RETURN_IF_ERROR(ChooseDoomed());
   if (!doomed_ || doomed_->empty()) return doomed_.has_value();

@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <vector>
 
 #include <absl/container/flat_hash_set.h>
@@ -34,6 +35,8 @@ class DictionaryPurge {
   Status Note(const std::vector<Second>& seconds);
   // Call it when the events are deleted, and until it returns true, also after an error.
   StatusOr<bool> Step();
+  // For whom the last Step has waited. Empty: for nobody.
+  const std::string& waits_for() const { return waits_for_; }
 
  private:
   using Terms = absl::flat_hash_set<std::uint64_t>;  // their hashes
@@ -68,6 +71,7 @@ class DictionaryPurge {
   std::optional<DictionaryStatuses> doomed_;
   bool are_dropped_ = false;  // by the writers
   Epoch recompressed_to_;
+  std::string waits_for_;
 };
 
 }  // namespace carillon

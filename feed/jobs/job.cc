@@ -136,6 +136,7 @@ std::string EncodeJob(const Job& job) {
   json.Field("chunks", job.deleted.chunks).Field("events", job.deleted.events);
   json.Field("stored_bytes", job.deleted.value_bytes).Field("finished_at", job.finished_at);
   if (job.met_loss) json.Key("met_loss").Bool(true);
+  if (!job.waits_for.empty()) json.Field("waits_for", job.waits_for);
   std::string error(Message(job.error));
   if (!simdjson::validate_utf8(error)) std::erase_if(error, [](char c) { return (c & 0x80) != 0; });
   json.Field("code", static_cast<std::uint64_t>(job.error.code())).Field("error", error);
@@ -182,6 +183,7 @@ StatusOr<Job> DecodeJob(std::string_view line) {
   const std::uint64_t code =
       number("code", static_cast<std::uint64_t>(StatusCode::kUnauthenticated));
   job.error = MakeStatus(static_cast<StatusCode>(code), text("error"));
+  job.waits_for = text("waits_for");
   const std::string kind = text("kind");
   const std::string state = text("state");
   if (kind == ToString(Job::Kind::kRemoveBucket)) job.kind = Job::Kind::kRemoveBucket;

@@ -32,7 +32,8 @@ struct Job {
   State state = State::kRunning;
   Epoch position = {};  // the seconds before it are done
   DeletedCounts deleted = {};
-  Status error = {};  // why it has failed, or why it makes no progress now
+  Status error = {};           // why it has failed, or why it makes no progress now
+  std::string waits_for = {};  // without an error: for whom it waits, as in "export lake"
   std::uint64_t finished_at = 0;
   bool met_loss = false;  // MeetsLoss was true while it ran
   // The job's versions in kJobsBucket, the newest last. Empty: the job is only in one node's

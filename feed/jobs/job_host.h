@@ -7,10 +7,17 @@
 #include <string>
 #include <vector>
 
+#include "feed/groups/group.h"
 #include "feed/jobs/chunk_search.h"
 #include "feed/jobs/deletion.h"
 
 namespace carillon {
+
+struct ExportStatus {
+  Group group;
+  bool is_running = false;
+  bool is_failing = false;
+};
 
 // The services that a job needs from its node. Calls block. Threads: any, at once.
 class JobHost {
@@ -48,8 +55,10 @@ class JobHost {
   }
 
   // These take the deleted events out of what the cluster has derived from them, and may be
-  // repeated (server/catalog/derived_data.h). The job calls the first before it changes `seconds`,
-  // the second when it is done with `range`, and the others at its end.
+  // repeated (server/catalog/derived_data.h). The job calls the first before it changes anything,
+  // the second before it changes `seconds`, the third when it is done with `range`, and the fourth
+  // at its end.
+  virtual Status CheckViewsInReach(const DeletionRequest& /*request*/) { return OkStatus(); }
   virtual Status ForgetViewHours(const DeletionRequest& /*request*/,
                                  const std::vector<Second>& /*seconds*/) {
     return OkStatus();
@@ -58,10 +67,16 @@ class JobHost {
                                    const EpochRange& /*range*/) {
     return OkStatus();
   }
-  virtual Status DropViewGroups(const DeletionRequest& /*request*/) { return OkStatus(); }
-  virtual StatusOr<bool> HaveExportsFollowed(const DeletionRequest& /*request*/,
-                                             Epoch /*deleted_at*/) {
-    return true;
+  virtual Status EraseFromViews(const DeletionRequest& /*request*/) { return OkStatus(); }
+
+  // The exports of `bucket`. UNAVAILABLE: the status of one is unknown.
+  virtual StatusOr<std::vector<ExportStatus>> ExportsOf(const std::string& /*bucket*/) {
+    return std::vector<ExportStatus>();
+  }
+  // Gives the batches `ids` back to an export's group, and returns the ids that it has refused.
+  virtual StatusOr<std::set<std::string>> ReturnBatches(const std::string& /*group*/,
+                                                        const std::vector<std::string>& /*ids*/) {
+    return std::set<std::string>();
   }
 };
 

@@ -45,7 +45,8 @@ JobRun::JobRun(JobHost* host, Job job, bool is_new)
       checked_at_(started_at_),
       settled_(job_.deleted),
       uncommitted_(std::in_place, host, job_.request),
-      dictionaries_(std::in_place, host, job_.request, is_new) {}
+      dictionaries_(std::in_place, host, job_.request, is_new),
+      exports_(host, job_.request) {}
 
 StatusOr<bool> JobRun::IsNewest() {
   const StatusOr<Job> stored = ReadJob(store_, job_.name);
@@ -110,6 +111,15 @@ bool JobRun::KeepMatchingSeconds(SecondsAnswer* page) {
   std::erase_if(page->seconds, [&](const Second& one) { return !matching->contains(one.epoch); });
   page->next_from = next_from;
   return true;
+}
+
+Status JobRun::BeginDeletion() {
+  if (job_.position == job_.request.range.first) {
+    RETURN_IF_ERROR(host_->CheckViewsInReach(job_.request));
+  }
+  exports_.NoteRunning();
+  has_begun_ = true;
+  return OkStatus();
 }
 
 Status JobRun::PlanSlices() {
@@ -195,18 +205,20 @@ StatusOr<bool> JobRun::EndPass() {
 StatusOr<bool> JobRun::FinishDeletion() {
   if (uncommitted_) {
     ASSIGN_OR_RETURN(const bool is_swept, uncommitted_->Step());
+    job_.waits_for = uncommitted_->waits_for();
     if (!is_swept) return false;
     uncommitted_.reset();
   }
   if (dictionaries_) {
     ASSIGN_OR_RETURN(const bool is_purged, dictionaries_->Step());
+    job_.waits_for = dictionaries_->waits_for();
     if (!is_purged) return false;
     dictionaries_.reset();
-    deleted_at_ = Epoch(store_->NowSeconds());
   }
-  ASSIGN_OR_RETURN(const bool have_followed, host_->HaveExportsFollowed(job_.request, deleted_at_));
+  ASSIGN_OR_RETURN(const bool have_followed, exports_.Step());
+  job_.waits_for = exports_.waits_for();
   if (!have_followed) return false;
-  RETURN_IF_ERROR(host_->DropViewGroups(job_.request));
+  RETURN_IF_ERROR(host_->EraseFromViews(job_.request));
   return true;
 }
 
@@ -223,6 +235,7 @@ StatusOr<bool> JobRun::Work() {
     return removes_bucket ? EndPass() : FinishDeletion();
   }
   RETURN_IF_ERROR(CheckKeepsMeaning(job_.request, job_.name));
+  if (!removes_bucket && !has_begun_) RETURN_IF_ERROR(BeginDeletion());
   if (slices_.empty()) RETURN_IF_ERROR(PlanSlices());
   RETURN_IF_ERROR(RunSlices());
   if (!slices_.empty()) return false;
@@ -236,6 +249,7 @@ StatusOr<bool> JobRun::Work() {
 StatusOr<bool> JobRun::Step() {
   if (!outcome_) {
     RETURN_IF_ERROR(Checkpoint());
+    job_.waits_for.clear();
     const StatusOr<bool> done = Work();
     job_.error = done.status();
     job_.met_loss = job_.met_loss || MeetsLoss(*store_, job_);

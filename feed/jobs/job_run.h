@@ -7,6 +7,7 @@
 
 #include "feed/documents.h"
 #include "feed/jobs/dictionary_purge.h"
+#include "feed/jobs/export_wait.h"
 #include "feed/jobs/job.h"
 #include "feed/jobs/job_host.h"
 #include "feed/jobs/uncommitted_sweep.h"
@@ -22,8 +23,8 @@ Status StoreNewJob(BucketStore* store, Job* job);
 //
 // A deletion with a condition first has the host search the page, and skips the seconds without a
 // match. If the search fails, it reads all chunks. It is done only when the cluster's other copies
-// lack the events too: uncommitted chunks (UncommittedSweep), dictionaries (DictionaryPurge), and
-// what views, hooks, and exports have derived (JobHost).
+// lack the events too: uncommitted chunks (UncommittedSweep), dictionaries (DictionaryPurge), the
+// files of running exports (ExportWait), and what views and hooks have derived (JobHost).
 //
 // A job that removes a bucket repeats this until a pass finds no chunks, and then takes the bucket
 // out of the cluster state. The bucket was closed for the removal, so an open bucket of that name
@@ -47,6 +48,7 @@ class JobRun {
   Status Save(Job job);
   Status Checkpoint();
   bool KeepMatchingSeconds(SecondsAnswer* page);
+  Status BeginDeletion();
   Status PlanSlices();
   Status RunSlices();
   StatusOr<bool> EndPass();
@@ -67,7 +69,8 @@ class JobRun {
   bool is_last_pass_ = false;  // it began late enough, and has found nothing so far
   std::optional<UncommittedSweep> uncommitted_;  // nullopt: done
   std::optional<DictionaryPurge> dictionaries_;  // nullopt: done
-  Epoch deleted_at_;                             // when both were done
+  ExportWait exports_;
+  bool has_begun_ = false;
 };
 
 }  // namespace carillon

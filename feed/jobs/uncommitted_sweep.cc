@@ -105,7 +105,10 @@ Status UncommittedSweep::RemoveShared() {
     const ChunkKey key = *shared_.begin();
     ASSIGN_OR_RETURN(const bool is_abandoned,
                      HaveWritersSent(host_, request_.bucket, key.dc, found_in_));
-    if (!is_abandoned) break;
+    if (!is_abandoned) {
+      waits_for_ = DescribeWriters(key.dc, found_in_);
+      break;
+    }
     std::set<ChunkKey> one = {key};
     RETURN_IF_ERROR(DropCommitted(&one));
     if (!one.empty()) RETURN_IF_ERROR(RemoveChunks(store_, request_.bucket, {key}));
@@ -115,6 +118,7 @@ Status UncommittedSweep::RemoveShared() {
 }
 
 StatusOr<bool> UncommittedSweep::Step() {
+  waits_for_.clear();
   if (!hours_) {
     ASSIGN_OR_RETURN(const HoursAnswer stored, store_->ListTokens(request_.bucket, request_.range));
     hours_ = std::ranges::to<std::deque>(std::views::keys(stored.tokens));

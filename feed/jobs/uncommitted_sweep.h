@@ -4,6 +4,7 @@
 #include <deque>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "feed/jobs/job_host.h"
@@ -29,6 +30,8 @@ class UncommittedSweep {
   // Examines one hour, or removes what it has found. True: all is done. After an error, call it
   // again.
   StatusOr<bool> Step();
+  // For whom the last Step has waited. Empty: for nobody.
+  const std::string& waits_for() const { return waits_for_; }
 
  private:
   Status ExamineHour(std::uint64_t hour);
@@ -44,6 +47,7 @@ class UncommittedSweep {
   std::set<ChunkKey> shared_;                       // with other events too
   Instant found_at_;                                // the last of them
   Epoch found_in_;                                  // the same, by the wall clock
+  std::string waits_for_;
 };
 
 }  // namespace carillon

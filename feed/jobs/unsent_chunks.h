@@ -14,5 +14,7 @@ namespace carillon {
 // absent.
 StatusOr<bool> HaveWritersSent(JobHost* host, const std::string& bucket, const std::string& dc,
                                Epoch second);
+// Names those writers, for Job::waits_for.
+std::string DescribeWriters(const std::string& dc, Epoch second);
 
 }  // namespace carillon

@@ -55,6 +55,10 @@ class CatalogHost {
     return std::set<ChunkKey>();
   }
   virtual std::vector<std::string> AbsentCollectors() { return {}; }
+  virtual StatusOr<std::set<std::string>> ReturnBatches(const std::string& /*group*/,
+                                                        const std::vector<std::string>& /*ids*/) {
+    return std::set<std::string>();
+  }
 
   // Sleeps for between `time` and twice that, so that conflicting callers retry at different times.
   // False: the node is stopping.

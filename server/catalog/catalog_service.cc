@@ -96,6 +96,25 @@ class CatalogService::Host final : public CatalogHost {
     return parts_.absent_collectors ? parts_.absent_collectors() : std::vector<std::string>();
   }
 
+  StatusOr<std::set<std::string>> ReturnBatches(const std::string& group,
+                                                const std::vector<std::string>& ids) override {
+    constexpr auto kPatience = std::chrono::seconds(4);
+    const auto promise = std::make_shared<std::promise<StatusOr<v1::TakeBatchesResponse>>>();
+    auto answer = promise->get_future();
+    v1::TakeBatchesRequest request;
+    request.set_group(group);
+    for (const std::string& id : ids) request.add_returned(id);
+    parts_.take_batches(std::move(request),
+                        [promise](const StatusOr<v1::TakeBatchesResponse>& response) {
+                          promise->set_value(response);
+                        });
+    if (answer.wait_for(kPatience) != std::future_status::ready) {
+      return Unavailable("the node that coordinates the group does not respond");
+    }
+    ASSIGN_OR_RETURN(const v1::TakeBatchesResponse response, answer.get());
+    return std::set<std::string>(response.lost().begin(), response.lost().end());
+  }
+
   bool Pause(Duration time) override {
     const Duration more(RandomSeed() % (static_cast<std::uint64_t>(time.count()) + 1));
     return service_->calls_.Pause(time + more);

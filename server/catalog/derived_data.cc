@@ -1,8 +1,9 @@
 #include "server/catalog/derived_data.h"
 
 #include <algorithm>
-#include <map>
 #include <ranges>
+#include <set>
+#include <utility>
 
 #include "feed/groups/group.h"
 #include "feed/hooks/hook_results.h"
@@ -22,17 +23,16 @@ StatusOr<std::vector<Definition>> FollowersOf(BucketStore* store, const Definiti
       std::views::filter([&](const Definition& one) { return one.bucket == bucket; }));
 }
 
-// By the views' labels. A view that is being removed has no bucket, or soon nothing in it.
-StatusOr<std::map<std::string, ViewErasure>> ErasuresOf(BucketStore* store,
-                                                        const DeletionRequest& request) {
+// A view that is being removed has no bucket, or soon nothing in it.
+StatusOr<std::vector<ViewErasure>> ErasuresOf(BucketStore* store, const DeletionRequest& request) {
   ASSIGN_OR_RETURN(const auto views, FollowersOf(store, kViewKind, request.bucket));
-  std::map<std::string, ViewErasure> erasures;
+  std::vector<ViewErasure> erasures;
   for (const Definition& one : views) {
     ASSIGN_OR_RETURN(const auto decoded, sql::DecodeView(one.line));
     const std::optional<BucketProperties> own = store->FindBucket(one.name);
     if (!own || IsClosed(*own)) continue;
     const MaintainedView view{.name = one.name, .sql = decoded.second.sql, .bucket = one.bucket};
-    erasures.try_emplace(one.label, store, view, request);
+    erasures.emplace_back(store, view, request);
   }
   return erasures;
 }
@@ -43,7 +43,7 @@ Status ForgetViewHours(BucketStore* store, const DeletionRequest& request,
                        const std::vector<Second>& seconds) {
   if (seconds.empty()) return OkStatus();
   ASSIGN_OR_RETURN(auto views, ErasuresOf(store, request));
-  for (ViewErasure& view : std::views::values(views)) RETURN_IF_ERROR(view.ForgetHours(seconds));
+  for (ViewErasure& view : views) RETURN_IF_ERROR(view.ForgetHours(seconds));
   return OkStatus();
 }
 
@@ -57,51 +57,49 @@ Status RemoveHookResults(BucketStore* store, const DeletionRequest& request,
   return OkStatus();
 }
 
-Status DropViewGroups(BucketStore* store, const DeletionRequest& request) {
+Status CheckViewsInReach(BucketStore* store, const DeletionRequest& request,
+                         const SearchChunks& search, const std::function<bool()>& is_stopping) {
+  ASSIGN_OR_RETURN(const auto views, ErasuresOf(store, request));
+  for (const ViewErasure& view : views) RETURN_IF_ERROR(view.CheckReach(search, is_stopping));
+  return OkStatus();
+}
+
+Status EraseFromViews(BucketStore* store, const DeletionRequest& request) {
   ASSIGN_OR_RETURN(auto views, ErasuresOf(store, request));
-  for (ViewErasure& view : std::views::values(views)) {
-    RETURN_IF_ERROR(view.DropGroups());
+  for (ViewErasure& view : views) {
+    ASSIGN_OR_RETURN(const std::set<ViewPiece> days, view.StoredDays());
+    for (const ViewPiece& day : days) {
+      RETURN_IF_ERROR(view.RemoveOutdated(day));
+      RETURN_IF_ERROR(view.DropSelected(day));
+    }
   }
   return OkStatus();
 }
 
-StatusOr<bool> HaveExportsFollowed(CatalogHost* host, const DeletionRequest& request,
-                                   Epoch deleted_at) {
-  ASSIGN_OR_RETURN(const auto groups, FollowersOf(host->store(), kGroupKind, request.bucket));
+StatusOr<std::vector<ExportStatus>> ExportsOf(CatalogHost* host, const std::string& bucket) {
+  ASSIGN_OR_RETURN(const auto groups, FollowersOf(host->store(), kGroupKind, bucket));
+  std::vector<ExportStatus> exports;
   std::vector<std::string> names;
   for (const Definition& one : groups) {
-    if (DecodeGroup(one.line).value_or(Group()).files) names.push_back(one.name);
+    Group group = DecodeGroup(one.line).value_or(Group());
+    if (!group.files) continue;
+    exports.push_back({.group = std::move(group)});
+    names.push_back(one.name);
   }
-  const auto is_running = [](const StatusOr<v1::GroupStatus>& status) {
-    return !status.ok() || status->members_size() > 0;
-  };
-  if (names.empty() || std::ranges::none_of(host->GroupStatuses(names), is_running)) return true;
-  // The groups learn of the changes from the feed, which their nodes read four times a second.
-  if (!host->Pause(std::chrono::seconds(1))) return false;
+  if (names.empty()) return exports;
   const std::vector<StatusOr<v1::GroupStatus>> statuses = host->GroupStatuses(names);
-  bool have_followed = true;
-  for (const auto& [name, status] : std::views::zip(names, statuses)) {
-    if (!status.ok()) return Unavailable("export {}: {}", name, Message(status.status()));
-    const Epoch oldest(status->oldest_open());
-    const bool has_work = status->open() > 0 && oldest < std::min(request.range.limit, deleted_at);
-    if (!is_running(status) || !has_work) continue;
-    if (status->postponed_size() > 0 || !status->trouble().empty()) {
-      return Unavailable("export {0} cannot rewrite its files: see carillon group status {0}",
-                         name);
-    }
-    have_followed = false;
+  // A deletion itself makes a member give up the batch that it is writing.
+  constexpr std::uint64_t kPassingSeconds = 10;
+  const auto keeps_failing = [now = host->store()->NowSeconds()](const v1::GroupMember& member) {
+    return !member.trouble().empty() && member.trouble_since() + kPassingSeconds <= now;
+  };
+  for (const auto& [one, status] : std::views::zip(exports, statuses)) {
+    if (!status.ok()) return Unavailable("export {}: {}", one.group.name, Message(status.status()));
+    one.is_running = status->members_size() > 0;
+    one.is_failing =
+        !status->trouble().empty() || std::ranges::any_of(status->members(), keeps_failing);
   }
-  return have_followed;
-}
-
-StatusOr<std::vector<std::string>> ViewsOutOfReach(BucketStore* store,
-                                                   const DeletionRequest& request) {
-  ASSIGN_OR_RETURN(const auto views, ErasuresOf(store, request));
-  std::vector<std::string> labels;
-  for (const auto& [label, view] : views) {
-    if (!view.selects_groups()) labels.push_back(label);
-  }
-  return labels;
+  return exports;
 }
 
 }  // namespace carillon

@@ -54,12 +54,17 @@ Status JobRunner::RemoveHookResults(const DeletionRequest& request, const EpochR
   return carillon::RemoveHookResults(store(), request, range);
 }
 
-Status JobRunner::DropViewGroups(const DeletionRequest& request) {
-  return carillon::DropViewGroups(store(), request);
+Status JobRunner::CheckViewsInReach(const DeletionRequest& request) {
+  return carillon::CheckViewsInReach(store(), request, search_,
+                                     [this] { return !tasks_.Pause(Duration::zero()); });
 }
 
-StatusOr<bool> JobRunner::HaveExportsFollowed(const DeletionRequest& request, Epoch deleted_at) {
-  return carillon::HaveExportsFollowed(host_, request, deleted_at);
+Status JobRunner::EraseFromViews(const DeletionRequest& request) {
+  return carillon::EraseFromViews(store(), request);
+}
+
+StatusOr<std::vector<ExportStatus>> JobRunner::ExportsOf(const std::string& bucket) {
+  return carillon::ExportsOf(host_, bucket);
 }
 
 // False: jobs cannot be stored.

@@ -55,11 +55,16 @@ class JobRunner final : private JobHost {
   }
   std::vector<std::string> AbsentCollectors() override { return host_->AbsentCollectors(); }
   StatusOr<bool> IsReplicated(const std::string& bucket, const std::string& dc) override;
+  Status CheckViewsInReach(const DeletionRequest& request) override;
   Status ForgetViewHours(const DeletionRequest& request,
                          const std::vector<Second>& seconds) override;
   Status RemoveHookResults(const DeletionRequest& request, const EpochRange& range) override;
-  Status DropViewGroups(const DeletionRequest& request) override;
-  StatusOr<bool> HaveExportsFollowed(const DeletionRequest& request, Epoch deleted_at) override;
+  Status EraseFromViews(const DeletionRequest& request) override;
+  StatusOr<std::vector<ExportStatus>> ExportsOf(const std::string& bucket) override;
+  StatusOr<std::set<std::string>> ReturnBatches(const std::string& group,
+                                                const std::vector<std::string>& ids) override {
+    return host_->ReturnBatches(group, ids);
+  }
 
   StatusOr<bool> PrepareBucket();
   void Start(const Job& job, bool is_new);

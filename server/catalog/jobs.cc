@@ -1,6 +1,7 @@
 #include "server/catalog/jobs.h"
 
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "feed/groups/group.h"
 #include "feed/jobs/deletion_check.h"
 #include "feed/jobs/deletion_leftovers.h"
+#include "feed/jobs/export_wait.h"
 #include "feed/jobs/hidden_events.h"
 #include "query/parser/log_definitions.h"
 #include "query/parser/stored_sql.h"
@@ -50,7 +52,8 @@ void FillJob(const Job& job, v1::Job* message) {
   message->set_chunks(job.deleted.chunks);
   message->set_events(job.deleted.events);
   message->set_stored_bytes(job.deleted.value_bytes);
-  message->set_error(std::string(Message(job.error)));
+  const bool waits = job.error.ok() && !job.waits_for.empty();
+  message->set_error(waits ? "waiting for " + job.waits_for : std::string(Message(job.error)));
   message->set_error_code(static_cast<std::uint32_t>(job.error.code()));
   message->set_is_stored(!job.versions.empty());
   message->set_met_loss(job.met_loss);
@@ -111,18 +114,17 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(CatalogHost* host,
         "; the deletion passes what is missing, and the cluster applies it to the events that a "
         "refill puts back");
   }
-  const Epoch whole = edges.whole;
-  const bool has_expired =
-      whole != Epoch() && request.range.first.value() < whole.value() + kHourSeconds;
-  ASSIGN_OR_RETURN(const std::vector<std::string> views, ViewsOutOfReach(store, request));
-  for (const std::string& view : views) {
-    if (has_expired)
-      warnings.push_back(view + " keeps its rows for hours whose events have expired");
+  // If the status of an export is unknown, each gets the warning.
+  std::set<std::string> awaited;
+  for (const ExportStatus& one :
+       ExportsOf(host, request.bucket).value_or(std::vector<ExportStatus>())) {
+    if (IsAwaited(store, one, request).value_or(false)) awaited.insert(one.group.name);
   }
   for (const DefinitionKind* const kind : {&kHookKind, &kGroupKind}) {
     ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(store, *kind));
     for (const auto& [name, one] : all.by_name) {
       if (one.bucket != request.bucket) continue;
+      if (kind == &kGroupKind && awaited.contains(name)) continue;
       const StatusOr<Group> group = DecodeGroup(one.line);
       warnings.push_back(
           one.label +

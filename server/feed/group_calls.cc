@@ -177,7 +177,7 @@ Status GroupSink::ApplyRequest(Waiting* waiting) {
     if (id.ok() && id->generation == group_.generation) leases_.GiveBack(*id, request.member());
     if (!group_.files || !id.ok() || id->revision != BatchId::kNextRevision) continue;
     ASSIGN_OR_RETURN(Held* const held, WindowOfBatch(id));
-    if (held != nullptr && held->window.Revise(id->number)) {
+    if (held != nullptr && held->window.Revise(group_, id->number)) {
       held->is_changed = true;
     } else {
       waiting->lost.push_back(text);
@@ -283,6 +283,7 @@ void GroupSink::FillBatch(const BatchId& id, v1::Reading reading, v1::Batch* bat
   batch->set_limit_epoch(id.window + group_.window);
   if (id.number == 0) {
     batch->set_digest(window.ResultsDigest());
+    batch->set_late(window.IsCheckDue());
     for (const GroupBatch& one : window.batches()) {
       v1::DoneBatch* const result = batch->add_results();
       result->set_id(ToString(window.IdOf(group_, one)));

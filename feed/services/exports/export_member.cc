@@ -10,6 +10,7 @@
 #include "client/chunk_decoder.h"
 #include "client/read/client_bucket_store.h"
 #include "feed/groups/group_message.h"
+#include "feed/groups/unshown_seconds.h"
 #include "feed/groups/window.h"
 
 namespace carillon {
@@ -138,13 +139,7 @@ StatusOr<Epoch> FirstWholeSecond(Client* client, const std::string& bucket, Epoc
 
 StatusOr<EpochSet> UnshownSeconds(Client* client, const std::string& bucket, Epoch now) {
   ASSIGN_OR_RETURN(const BucketEdges edges, FindEdges(client, bucket, now));
-  EpochSet unshown;
-  for (const BucketLoss& loss : edges.LossesIn(kEveryEpoch)) {
-    unshown.Add({.first = std::max(loss.seconds.first, edges.shown),
-                 .limit = std::min(loss.seconds.limit, Epoch(now.value() + 1))});
-  }
-  unshown.Add({.first = edges.stored, .limit = edges.shown});
-  return unshown;
+  return UnshownSecondsOf(edges, now);
 }
 
 // A node lists the jobs of a bucket only to its admins, and their ranges to every reader.
@@ -159,7 +154,8 @@ StatusOr<std::vector<ListedDeletion>> ListDeletions(Client* client, Catalog* cat
   if (listed.status().code() != StatusCode::kPermissionDenied) {
     RETURN_IF_ERROR(listed.status());
     for (const v1::Job& job : listed->jobs()) {
-      if (job.kind() == "delete") deletions.push_back(ListedDeletionOf(job));
+      const bool is_refused = job.state() == "failed" && job.chunks() == 0;
+      if (job.kind() == "delete" && !is_refused) deletions.push_back(ListedDeletionOf(job));
     }
   }
   for (const v1::Deletion& one : ranges.deletions()) {

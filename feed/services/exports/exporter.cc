@@ -292,6 +292,12 @@ StatusOr<EpochSet> Exporter::FindCovered(const WindowFiles& names,
 StatusOr<std::string> Exporter::MakeManifest(const TakenBatch& batch,
                                              const std::optional<EpochRange>& requested,
                                              const Clock& clock) {
+  if (batch.late) {  // GroupWindow::IsCheckDue: a running deletion waits for this
+    ASSIGN_OR_RETURN(const EpochSet unshown, settings_.unshown());
+    ASSIGN_OR_RETURN(const std::vector<ListedDeletion> deletions, settings_.deletions());
+    RETURN_IF_ERROR(RequestRevisions(batch.window.first.value(), deletions, unshown).status());
+    return batch.digest;
+  }
   WindowFiles names = NamesOf(batch.window.first.value());
   ASSIGN_OR_RETURN(names.covered, FindCovered(names, requested, clock));
   ASSIGN_OR_RETURN(names.is_partial,

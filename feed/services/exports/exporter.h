@@ -120,6 +120,11 @@ class Exporter {
                                  std::vector<ChunkKey>* lost);
 
   // These are in exporter_deletions.cc.
+  // Asks the group to have those files of the window rewritten that have events of `deletions` in
+  // the seconds `unshown`. False: there is none.
+  StatusOr<bool> RequestRevisions(std::uint64_t window,
+                                  const std::vector<ListedDeletion>& deletions,
+                                  const EpochSet& unshown);
   // Calls `each` with the batch's events, and counts them in `file`. When a file is rewritten, the
   // events that the cluster no longer has come from the stored file, except deleted ones. If
   // `carillon erase` has changed the stored file, events that it lacks are left out. UNAVAILABLE:

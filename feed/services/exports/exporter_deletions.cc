@@ -261,6 +261,27 @@ StatusOr<bool> Exporter::HasDeletedEvents(const std::string& path, const RowDele
   return is_read && has_deleted && (has_keys() || undecided.empty());
 }
 
+StatusOr<bool> Exporter::RequestRevisions(std::uint64_t window,
+                                          const std::vector<ListedDeletion>& deletions,
+                                          const EpochSet& unshown) {
+  const WindowFiles names = NamesOf(window);
+  ASSIGN_OR_RETURN(const std::vector<ExportedFile> stored, files_.StoredFiles(names));
+  bool has_requested = false;
+  for (const ExportedFile& file : stored) {
+    const RowDeleter deleter(deletions, file.read_at, has_keys());
+    if (deleter.empty()) continue;
+    const std::string path = names.PathOf(file.name);
+    ASSIGN_OR_RETURN(const bool has_deleted, HasDeletedEvents(path, deleter, unshown));
+    if (!has_deleted) continue;
+    const std::uint32_t number = NumberOfFile(file.name);
+    ASSIGN_OR_RETURN(const bool is_known, number == 0 ? StatusOr<bool>(false)
+                                                      : source_->RequestRevision(window, number));
+    if (!is_known) WarnOfKeptEvents(path, "the export's group does not know the file");
+    has_requested = has_requested || is_known;
+  }
+  return has_requested;
+}
+
 StatusOr<bool> Exporter::FollowDeletions(const EpochRange& range) {
   ASSIGN_OR_RETURN(const EpochSet unshown, settings_.unshown());
   if (!unshown.Overlaps(range)) return true;
@@ -283,22 +304,8 @@ StatusOr<bool> Exporter::FollowDeletions(const EpochRange& range) {
   }
   std::set<std::uint64_t> awaited;
   for (const std::uint64_t window : windows) {
-    const WindowFiles names = NamesOf(window);
-    ASSIGN_OR_RETURN(const std::vector<ExportedFile> stored, files_.StoredFiles(names));
-    for (const ExportedFile& file : stored) {
-      const RowDeleter deleter(deletions, file.read_at, has_keys());
-      if (deleter.empty()) continue;
-      const std::string path = names.PathOf(file.name);
-      ASSIGN_OR_RETURN(const bool has_deleted, HasDeletedEvents(path, deleter, unshown));
-      if (!has_deleted) continue;
-      ASSIGN_OR_RETURN(const bool is_known,
-                       source_->RequestRevision(window, NumberOfFile(file.name)));
-      if (is_known) {
-        awaited.insert(window);
-      } else {
-        WarnOfKeptEvents(path, "the export's group does not know the file");
-      }
-    }
+    ASSIGN_OR_RETURN(const bool is_awaited, RequestRevisions(window, deletions, unshown));
+    if (is_awaited) awaited.insert(window);
   }
   followed_jobs_ = std::move(jobs);
   awaited_windows_ = std::move(awaited);

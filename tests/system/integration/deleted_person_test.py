@@ -158,6 +158,31 @@ class DeletedPersonTest(support.NodeTest):
         self.assertEqual(self.rows("SELECT count(*), sum(n) FROM people"), [[len(others)] * 2])
         self.assertEqual(self.rows("SELECT sum(n) FROM pages"), [[1000]])
 
+    def test_a_deletion_that_would_leave_her_in_a_view_is_refused(self):
+        self.start_nodes(1)
+        others = self.load(1000)
+        self.create_view("mails", "email", "count(*) AS n")
+        self.create_view("pages", "page", "min(email) AS email, count(*) AS n")
+        self.create_view("streets", "lower(street)", "count(*) AS n")
+        self.node.output("bucket", "set", "events", "--ttl", "30m", "--yes")
+
+        def refusal(*options):
+            refused = self.node.cli("delete", *ALL, *options, "--yes")
+            self.assertNotEqual(refused.returncode, 0)
+            self.assertNotRegex(refused.stderr, HERS)
+            return refused.stderr.decode()
+
+        self.assertIn("nothing was deleted: expired hours of view mails", refusal())
+        for _ in range(2):
+            self.assertIn("Add OR email = '...'", refusal("--where", WHO))
+        both = ("--where", f"{WHO} OR email = '{ANN['email']}'")
+        remedy = re.search(r"carillon (delete --bucket streets .*?)\.", refusal(*both))
+        self.node.output(*remedy[1].split(), "--yes")
+        self.node.output("delete", *ALL, *both, "--yes")
+        self.assertFalse(any(map(self.has_her, ("mails", "pages", "streets"))))
+        self.assertEqual(self.rows("SELECT sum(n) FROM mails"), [[len(others)]])
+        self.assertEqual(self.rows("SELECT sum(n), max(email) FROM pages"), [[1000, None]])
+
     def test_a_logger_stores_the_other_events_of_its_uncommitted_chunk_again(self):
         self.start_nodes(1)
         key = f"{FIRST}:1:cell0:WEB::chunk"

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import signal
 import subprocess
 import time
 import unittest
@@ -37,9 +38,14 @@ class ExportDeletionsTest(backups.BackupTest):
             self.assertNotRegex(said, "may keep deleted|loses its events")
 
     def start_service(self) -> None:
-        self.spawn(support.CLI, "--endpoint", self.node.grpc, "export", f"{self.root}/running",
-                   "--from", FIRST, "--every", "1h", "--packing", "parquet",
-                   stdout=subprocess.DEVNULL)
+        self.service = self.spawn(
+            support.CLI, "--endpoint", self.node.grpc, "export", f"{self.root}/running", "--from",
+            FIRST, "--every", "1h", "--packing", "parquet", stdout=subprocess.DEVNULL)
+
+    def await_service(self) -> None:
+        """Waits until the node has heard from the service, so that `delete` gives it no warning."""
+        self.wait_until(lambda: self.node.cli("delete", "--from", 0, "--to", "now", *ANN).stderr
+                        .count(b"keeps the events in its files") == len(FORMATS), "it runs")
 
     def exported(self, name: str) -> list[int]:
         root = pathlib.Path(self.root, name)
@@ -80,7 +86,9 @@ class ExportDeletionsTest(backups.BackupTest):
         self.start_service()
         self.check([*range(1, 8)])
         self.lose_chunks(b"q5Zk", b"w8Yj")
-        self.node.cli("delete", "--from", 0, "--to", "now", *ANN, "--yes")
+        self.await_service()
+        self.node.output("delete", "--from", 0, "--to", "now", *ANN, "--yes")
+        self.assertEqual(self.exported("running"), [2, 3, 7])
         self.check([2, 3, 7], code=3)
 
     def test_hidden_events(self) -> None:
@@ -94,7 +102,38 @@ class ExportDeletionsTest(backups.BackupTest):
         # This frees the nodes' disks, and leaves the archive.
         self.delete(self.node, "--from", 0, "--to", FIRST + HOUR)
         self.delete(self.node, *ANN)
+        self.assertEqual(self.exported("running"), [2, 5])
         self.check([2, 5])
+
+    def test_a_refused_deletion_changes_no_file(self) -> None:
+        self.put(0, 1, {1: "ann", 2: "bob"})
+        self.start_service()
+        self.check([1, 2])
+        self.node.output("view", "create", "numbers", "SELECT date_trunc('hour', time) AS t, n, "
+                         "count(*) AS events FROM events GROUP BY t, n", "--since", FIRST)
+        with self.node.client() as client:
+            self.wait_until(lambda: client.seconds(bucket="numbers"), "the view has its hour")
+        self.node.output("bucket", "set", "events", "--ttl", "1h", "--yes")
+        refused = self.node.cli("delete", "--from", 0, "--to", "now", *ANN, "--yes")
+        self.assertIn(b"nothing was deleted", refused.stderr)
+        self.check([1, 2])
+
+    def test_the_command_names_the_export_for_which_it_waits(self) -> None:
+        self.put(0, 1, {1: "ann", 2: "bob"})
+        self.start_service()
+        self.check([1, 2])
+        self.await_service()
+        self.service.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.service.send_signal, signal.SIGCONT)
+        log = pathlib.Path(self.root, "delete.log")
+        with log.open("wb") as file:
+            deletion = self.spawn(support.CLI, "--endpoint", self.node.grpc, "delete", "--from", 0,
+                                  "--to", "now", *ANN, "--yes", stdout=file, stderr=file)
+        self.wait_until(lambda: "waiting for export" in log.read_text(), log.read_text)
+        self.assertIsNone(deletion.poll())
+        self.service.send_signal(signal.SIGCONT)
+        self.assertEqual(deletion.wait(), 0, log.read_text())
+        self.assertEqual(self.exported("running"), [2])
 
 
 if __name__ == "__main__":

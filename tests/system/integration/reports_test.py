@@ -83,8 +83,8 @@ class ReportsTest(support.NodeTest):
         self.load([first + 1])  # their hour is looked at
         self.load([first + HOUR])  # and then this one
         self.wait_until(lambda: self.ask("SELECT sum(n) FROM usage") == [[15]], "both hours count")
-        said = self.assert_done(self.node.cli("delete", "--from", 0, "--to", "now", "--yes"))
-        self.assertIn(b"view usage", said.stderr)
+        self.cli("delete", "--from", 0, "--to", "now", "--yes")
+        self.assertEqual(self.ask("SELECT count(*) FROM usage"), [[0]])
         said = self.node.cli("--bucket", "usage", "delete", "--from", 0, "--to", "now", "--where",
                              "customer = 1")
         self.assertIn(b"is a view", said.stderr)

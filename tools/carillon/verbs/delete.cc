@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "base/model/event_name.h"
@@ -213,19 +214,25 @@ StatusOr<std::optional<std::string>> ShowDeletion(Session* session, const Deleti
   return std::optional((may_be_more ? "at least " : "") + Counted(all.events, "event"));
 }
 
-StatusOr<RemovedSoFar> DeleteByJob(Jobs* jobs, const DeletionRequest& request,
-                                   const std::function<void(const RemovedSoFar&)>& report) {
-  const auto counts = [](const v1::Job& job) {
-    return RemovedSoFar{job.seconds(), job.chunks(), job.events(), job.stored_bytes()};
+StatusOr<RemovedSoFar> DeleteByJob(Jobs* jobs, const DeletionRequest& request, bool draws) {
+  std::set<std::string> printed;
+  const auto report = [&](const v1::Job& job) {
+    // Await returns the error of a job that has failed.
+    if (job.state() == "running" && !job.error().empty() && printed.insert(job.error()).second) {
+      if (draws) fmt::print(stderr, "\n");
+      PrintError(job.error());
+    }
+    if (draws) fmt::print(stderr, "\r{} deleted", FormatCount(job.events()));
   };
   const auto started = jobs->Call(MessageOfDeletion(request, false));
   if (IsAway(started.status())) {
     return Annotate(started.status(), "the deletion may have started, and is safe to repeat");
   }
   RETURN_IF_ERROR(started.status());
-  ASSIGN_OR_RETURN(const v1::Job done,
-                   jobs->Await(started->job(), [&](const v1::Job& job) { report(counts(job)); }));
-  return counts(done);
+  const StatusOr<v1::Job> done = jobs->Await(started->job(), report);
+  if (draws) fmt::print(stderr, "\r");
+  RETURN_IF_ERROR(done.status());
+  return RemovedSoFar{done->seconds(), done->chunks(), done->events(), done->stored_bytes()};
 }
 
 Outcome RunDelete(Session* session, const DeleteOptions& options) {
@@ -269,12 +276,7 @@ Outcome RunDelete(Session* session, const DeleteOptions& options) {
   }
   RemovedSoFar removed;
   if (starts) {
-    const bool draws = MayDrawProgress() && !session->json();
-    const auto report = [&](const RemovedSoFar& so_far) {
-      if (draws) fmt::print(stderr, "\r{} deleted", FormatCount(so_far.events));
-    };
-    ASSIGN_OR_RETURN(removed, DeleteByJob(jobs, request, report));
-    if (draws) fmt::print(stderr, "\r");
+    ASSIGN_OR_RETURN(removed, DeleteByJob(jobs, request, MayDrawProgress() && !session->json()));
   }
   if (session->json()) return session->out().Write(JsonOf(removed));
   if (removed.chunks == 0) return ExitCode::kDone;

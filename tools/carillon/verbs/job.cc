@@ -48,7 +48,7 @@ std::string JobJson(const v1::Job& job) {
 }
 
 std::string StateOfJob(const v1::Job& job) {
-  return job.state() == "running" && !job.error().empty() ? "delayed" : job.state();
+  return job.state() == "running" && job.error_code() != 0 ? "delayed" : job.state();
 }
 
 Outcome RunJobList(Session* session) {

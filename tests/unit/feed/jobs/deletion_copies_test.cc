@@ -129,6 +129,7 @@ TEST_F(DeletionCopiesTest, RemovesADictionaryOnlyWhenNoWriterHasAChunkThatNeedsI
   absent_.clear();
   EXPECT_FALSE(Finishes(&run));
   EXPECT_TRUE(run.job().error.ok());
+  EXPECT_THAT(DecodeJob(EncodeJob(run.job()))->waits_for, HasSubstr("the writers of dc 1"));
   EXPECT_TRUE(HasDictionary());
   store_.watermarks = {{"1", Epoch(store_.now_seconds)}};
   EXPECT_TRUE(Finishes(&run));

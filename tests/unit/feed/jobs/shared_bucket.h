@@ -74,6 +74,9 @@ class SharedBuckets : public BucketStore, private Clock {
         break;
       }
       Second second{name.first, name.second, lines, true, RevisionOf(lines)};
+      for (const ChunkInfo& line : lines) {
+        if (IsRemoval(line.key)) page.removed.push_back(RemovedBy(line.key));
+      }
       LeaveOutRemoved(&second.chunks);
       std::erase_if(second.chunks, [&](const ChunkInfo& chunk) {
         return (!filter.type.empty() && !IsInNameList(chunk.key.type, filter.type)) ||
