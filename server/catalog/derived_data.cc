@@ -7,6 +7,7 @@
 
 #include "feed/groups/group.h"
 #include "feed/hooks/hook_results.h"
+#include "ring/changes/bucket_change.h"
 #include "server/catalog/groups.h"
 #include "server/catalog/hooks.h"
 #include "server/catalog/views.h"
