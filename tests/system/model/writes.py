@@ -26,11 +26,11 @@ def seconds_of_shape(world, bucket, shape, oldest):
     """The seconds of new events, from `oldest` on."""
     chance, now = world.chance, int(world.now())
 
-    def in_hour(second):
-        """Enough chunks for a column file."""
+    def in_hour(second, count=48):
+        """Enough chunks for a column file, which needs 32 on one node, if `n_val` is 3."""
         hour = second // HOUR * HOUR
         return [chance.randint(max(oldest, hour), min(now, hour + HOUR - 1))
-                for _ in range(48)] * 2
+                for _ in range(count)] * 2
 
     known = [event.second for event in bucket.events.values() if event.second >= oldest]
     if shape == "now":
@@ -43,8 +43,8 @@ def seconds_of_shape(world, bucket, shape, oldest):
         return (chance.choices(known[-100:], k=3) + chance.choices(known, k=2)) * 3
     if shape == "oldest hour":  # that stays complete for some minutes
         return in_hour(min(now, oldest + HOUR + 900))
-    if shape == "yesterday":
-        return in_hour(max(oldest, now - DAY))
+    if shape == "yesterday":  # also enough if each of four nodes stores half of the chunks
+        return in_hour(max(oldest, now - DAY), count=72)
     if shape == "weeks ago":
         return in_hour(max(oldest, now - chance.randint(11 * DAY, 25 * DAY)))
     if shape == "before whole":
