@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
+#include "base/model/event_origin.h"
 #include "base/process/log.h"
 
 namespace carillon {
@@ -486,6 +488,43 @@ StatusOr<Epoch> GroupSink::Compare(const EpochRange& range) {
   return all.end;
 }
 
+// Without its remainder, a removed chunk looks as if all its events were deleted. The file would
+// then lose the others, of which it may be the only copy.
+StatusOr<std::vector<ChunkInfo>> GroupSink::FindLostRemainders(const GroupWindow& window,
+                                                               const Listed& listed) {
+  std::vector<ChunkInfo> lost;
+  if (listed.removed.empty()) return lost;
+  const BucketEdges edges = store_->Edges(group_.bucket);
+  if (listed.lost.empty() && edges.losses.empty()) return lost;
+  std::set<std::string_view> had;
+  for (const GroupBatch& batch : window.batches()) {
+    had.insert(batch.chunks.begin(), batch.chunks.end());
+  }
+  std::vector<ChunkKey> gone = listed.removed;
+  std::erase_if(gone, [&](const ChunkKey& key) { return !had.contains(ToString(key)); });
+  lost = listed.lost;
+  const auto is_excused = [&](const ChunkKey& key) {
+    return edges.ExcusesMissingChunkAt(key.epoch);
+  };
+  if (std::ranges::any_of(gone, is_excused)) {  // the feed's lists lack a closed loss
+    const EpochRange seconds =
+        EpochsFrom(gone.front().epoch.value(), gone.back().epoch.value() + 1);
+    RETURN_IF_ERROR(ForEachPage(store_, group_.bucket, seconds, {.lost = LostChunks::kListed},
+                                [&lost](const SecondsAnswer& page) {
+                                  lost.append_range(page.lost);
+                                  return OkStatus();
+                                }));
+  }
+  std::erase_if(lost, [&](const ChunkInfo& chunk) {
+    return std::ranges::none_of(
+        std::ranges::equal_range(gone, chunk.key.epoch, {}, &ChunkKey::epoch),
+        [&](const ChunkKey& key) { return IsRemainderOf(chunk.key, key); });
+  });
+  std::ranges::sort(lost, {}, &ChunkInfo::key);
+  lost.erase(std::ranges::unique(lost, {}, &ChunkInfo::key).begin(), lost.end());
+  return lost;
+}
+
 Status GroupSink::CompareWindow(Held* held, Epoch limit, const Listed& listed) {
   // What comes to a window of files later is late, whoever asks for it.
   const std::uint64_t of_files = held->window.batches().empty() ? 0 : Group::kNever;
@@ -497,10 +536,13 @@ Status GroupSink::CompareWindow(Held* held, Epoch limit, const Listed& listed) {
   // A consumer gets the key of a lost chunk once, in its turn, so that it can name what it lacks.
   std::vector<ChunkInfo> with_lost;
   const auto by_time = [](const ChunkInfo& one) { return one.key.epoch; };
-  const auto first_lost = std::ranges::lower_bound(listed.lost, on_time, {}, by_time);
-  if (first_lost != listed.lost.end()) {
-    std::ranges::merge(listed.chunks.begin(), listed.chunks.end(), first_lost, listed.lost.end(),
-                       std::back_inserter(with_lost), {}, by_time, by_time);
+  std::vector<ChunkInfo> lost(std::ranges::lower_bound(listed.lost, on_time, {}, by_time),
+                              listed.lost.end());
+  if (group_.files && !held->window.batches().empty()) {
+    ASSIGN_OR_RETURN(lost, FindLostRemainders(held->window, listed));
+  }
+  if (!lost.empty()) {
+    std::ranges::merge(listed.chunks, lost, std::back_inserter(with_lost), {}, by_time, by_time);
   }
   const std::vector<ChunkInfo>& chunks = with_lost.empty() ? listed.chunks : with_lost;
   held->AddEntries(chunks);
