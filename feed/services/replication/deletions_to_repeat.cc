@@ -103,9 +103,9 @@ Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* st
   }
   *link->mutable_deletions_to_repeat() = std::move(open);
   *link->mutable_upstream_deletions() = std::move(passed_on);
+  const std::uint64_t applied = std::max(link->deletions_examined_to(), clusters.applied_until);
   link->set_deletions_examined_to(
-      clusters.upstream ? std::min(status->current_at(), clusters.upstream->deletions_examined_to())
-                        : status->current_at());
+      clusters.upstream ? std::min(applied, clusters.upstream->deletions_examined_to()) : applied);
   return OkStatus();
 }
 

@@ -19,6 +19,8 @@ using Deletions = google::protobuf::RepeatedPtrField<v1::Deletion>;
 struct DeletionsOfClusters {
   Deletions source;
   Deletions target;
+  // The replication has applied the source's changes from before this time. 0: not known.
+  std::uint64_t applied_until = 0;
   // Set if the source itself gets the dc's events from a third cluster: the status of that
   // replication.
   std::optional<v1::Replication> upstream;
@@ -42,7 +44,7 @@ struct DeletionsOfClusters {
 // A status without `max_lag_seconds` is that of a one-time copy, which cannot tell what earlier
 // copies have deleted. So it lists every deletion of seconds that have since expired in the source,
 // until a deletion in the target covers the first of those seconds.
-// Requires: `clusters` was read after `status->current_at()`. Errors: those of its functions.
+// Requires: `clusters` was read after its `applied_until`. Errors: those of its functions.
 Status UpdateDeletionsToRepeat(const DeletionsOfClusters& clusters, v1::Copy* status);
 
 // Returns one line that tells the admin of a replication's target cluster how to repeat there the

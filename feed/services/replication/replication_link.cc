@@ -170,7 +170,7 @@ StatusOr<Epoch> ReplicationLink::FindLimitOfUnreached(EpochRange range) {
   return limit;
 }
 
-Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
+Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status, std::uint64_t applied_until) {
   const std::uint64_t now = environment_->NowSeconds();
   ASSIGN_OR_RETURN(const NamedBucket source, SourceSide().GetBucket());
   ASSIGN_OR_RETURN(const NamedBucket target, TargetSide().GetBucket());
@@ -178,6 +178,7 @@ Status ReplicationLink::FindDeletionsToRepeat(v1::Copy* status) {
   const Epoch source_shown = EdgesOf({.ttl_seconds = source.properties.ttl_seconds}, now).shown;
   const Epoch target_shown = EdgesOf({.ttl_seconds = target.properties.ttl_seconds}, now).shown;
   DeletionsOfClusters clusters;
+  clusters.applied_until = applied_until;
   EpochRange& only = clusters.only_in_target;
   only = {.first = target_shown,
           .limit = std::max(source_shown, Epoch(status->replication().since()))};

@@ -71,7 +71,8 @@ class ReplicationLink {
   // cover seconds that have expired only in the source, that either cluster hides, or that precede
   // the replication's first second. Cost: little. But if the source shows seconds that are not
   // whole, a new deletion costs a list of its part of them in each cluster.
-  Status FindDeletionsToRepeat(v1::Copy* status);
+  // `applied_until`: as in DeletionsOfClusters.
+  Status FindDeletionsToRepeat(v1::Copy* status, std::uint64_t applied_until);
   // Retires the target's dictionaries that the source has retired or removed. They may contain
   // values of deleted events, and only a retired one is ever removed. Cost: a list in each cluster.
   Status RetireDictionaries();

@@ -101,7 +101,7 @@ class ReplicationRun {
   Status Run();
 
  private:
-  Status Check(const Status& failure);
+  Status Check(const ReplicationWorker::State& state);
   Status RunUpkeep();
   Status RefuseRemovedSource();
   void NoteTrouble(const Status& trouble);
@@ -175,8 +175,8 @@ Status ReplicationRun::RefuseRemovedSource() {
   return refusal;
 }
 
-Status ReplicationRun::Check(const Status& failure) {
-  if (!has_checked_ || failure.code() == StatusCode::kNotFound) {
+Status ReplicationRun::Check(const ReplicationWorker::State& state) {
+  if (!has_checked_ || state.failure.code() == StatusCode::kNotFound) {
     RETURN_IF_ERROR(link_->CheckClusters());
     ASSIGN_OR_RETURN(const bool is_removed, link_->IsSourceBucketRemoved(report_));
     if (is_removed) return RefuseRemovedSource();
@@ -184,7 +184,7 @@ Status ReplicationRun::Check(const Status& failure) {
   RETURN_IF_ERROR(link_->UpdateFromSource(&report_));
   RETURN_IF_ERROR(NoteSourceLosses());
   const Deletions known = report_.replication().deletions_to_repeat();
-  RETURN_IF_ERROR(link_->FindDeletionsToRepeat(&report_));
+  RETURN_IF_ERROR(link_->FindDeletionsToRepeat(&report_, state.progress.applied_until));
   for (const v1::Deletion& deletion : report_.replication().deletions_to_repeat()) {
     if (std::ranges::count(known, deletion.job(), &v1::Deletion::job) != 0) continue;
     console_.Warn(DescribeDeletionToRepeat(report_, deletion));
@@ -314,7 +314,7 @@ Status ReplicationRun::Run() {
     const bool is_healthy = checked.ok() && state.failure.ok();
     const Duration pause = is_healthy ? ReportPause() : kLongestRetry;
     if (!checked_at || Now() >= *checked_at + pause) {
-      checked = Check(state.failure);
+      checked = Check(state);
       checked_at = Now();
       const StatusCode code = checked.code();
       if (code == StatusCode::kAborted || code == StatusCode::kFailedPrecondition) return checked;
@@ -418,7 +418,7 @@ StatusOr<ReplicationService::PassResult> ReplicationService::CopyOnce(Replicatio
     if (!missing.empty()) console_.Warn(missing);
   }
   RETURN_IF_ERROR(link->RetireDictionaries());
-  RETURN_IF_ERROR(link->FindDeletionsToRepeat(&status));
+  RETURN_IF_ERROR(link->FindDeletionsToRepeat(&status, /*applied_until=*/0));
   const Deletions& to_repeat = status.replication().deletions_to_repeat();
   for (const v1::Deletion& one : to_repeat) console_.Warn(DescribeDeletionToRepeat(status, one));
   CopyTotals totals = copier.totals();

@@ -12,6 +12,8 @@ namespace {
 // Comparisons that find nothing get one part in so many of the time, and may use so much at once.
 constexpr int kTimePerComparison = 20;
 constexpr Duration kComparisonBurst = std::chrono::seconds(5);
+// A comparison can also be long because a machine stood still.
+constexpr Duration kLongestComparisonPause = std::chrono::minutes(1);
 
 // A slice grows and shrinks so that it takes between these times.
 constexpr Duration kShortSlice = std::chrono::milliseconds(250);
@@ -103,6 +105,7 @@ Status Replicator::ReadTargetMark() {
     sealed_ = mark;
     new_ = backlog_ = {};
     hours_ = HourSchedule(kReplicationRests);
+    applied_ = {};
     has_tokens_ = has_tokens_after_mark_ = false;
   }
   target_mark_ = mark;
@@ -110,7 +113,9 @@ Status Replicator::ReadTargetMark() {
 }
 
 Status Replicator::ReadTokens() {
+  const std::uint64_t asked_at = NowSeconds();
   RETURN_IF_ERROR(copier_.Refresh(&hours_));
+  applied_.HandleTokens(hours_.UnfinishedHours(), asked_at);
   has_tokens_ = true;
   tokens_at_ = clock_->Now() + kTokensEvery;
   resting_ = {};
@@ -124,6 +129,8 @@ Status Replicator::ReadTokens() {
 }
 
 Status Replicator::ReadChanges() {
+  if (late_.empty() && !new_.plan && !backlog_.plan) applied_.HandleNamedSecondsCopied();
+  const std::uint64_t asked_at = NowSeconds();
   StatusOr<BucketChanges> changes = source_->ListChanges(cursor_);
   changes_at_ = Instant::max();
   if (changes.status().code() == StatusCode::kUnimplemented) return OkStatus();
@@ -131,6 +138,7 @@ Status Replicator::ReadChanges() {
   // After a gap, the next tokens show what has changed.
   cursor_ = std::move(changes->cursor);
   late_.Add(changes->changed);
+  applied_.HandleChanges(*changes, asked_at);
   return OkStatus();
 }
 
@@ -167,7 +175,9 @@ void Replicator::ChooseBacklog() {
   }
   if (clock_->Now() < hours_at_) return;
   const std::vector<HourSchedule::Task> due = hours_.DueTasks(clock_->Now(), NowSeconds());
-  if (!due.empty()) backlog_ = {.rest = EpochsOfHour(due.front().hour), .task = due.front()};
+  if (due.empty()) return;
+  backlog_ = {.rest = EpochsOfHour(due.front().hour), .task = due.front()};
+  applied_.HandleComparing(due.front().hour);
 }
 
 StatusOr<bool> Replicator::CopyBacklog() {
@@ -184,8 +194,11 @@ StatusOr<bool> Replicator::CopyBacklog() {
   if (!backlog_.has_copied) {
     hours_at_ = std::max(hours_at_, began - kComparisonBurst * kTimePerComparison) +
                 (now - began) * kTimePerComparison;
+    hours_at_ = std::min(hours_at_, now + kLongestComparisonPause);
   }
-  if (backlog_.is_idle()) hours_.HandleCompared(*backlog_.task, backlog_.is_whole, now);
+  if (!backlog_.is_idle()) return true;
+  hours_.HandleCompared(*backlog_.task, backlog_.is_whole, now);
+  if (backlog_.is_whole) applied_.HandleCompared();
   return true;
 }
 
@@ -228,6 +241,7 @@ Status Replicator::Advance(Lane* lane) {
   if (!plan.is_whole) {
     lane->is_whole = false;
     resting_.Add(plan.range);
+    applied_.HandleMissed();
   } else if (lane->mark && plan.range.first <= *lane->mark) {
     verified_.Add(
         {.first = plan.range.first, .limit = std::min(plan.range.limit, UpTo(*lane->mark).limit)});
@@ -317,6 +331,7 @@ ReplicationProgress Replicator::progress() const {
                                .writer = writer_,
                                .pending_hours = hours_.DueTasks(clock_->Now(), NowSeconds()).size(),
                                .left_out = {}};
+  progress.applied_until = applied_.until();
   for (const Lane* lane : {&new_, &backlog_}) {
     if (!lane->plan) continue;
     for (const Commit& commit : lane->plan->commits) progress.pending_bytes += ValueBytesOf(commit);

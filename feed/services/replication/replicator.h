@@ -9,6 +9,7 @@
 #include "base/model/epoch_set.h"
 #include "feed/services/copy/bandwidth.h"
 #include "feed/services/copy/copier.h"
+#include "feed/services/replication/applied_changes.h"
 
 namespace carillon {
 
@@ -30,6 +31,8 @@ struct ReplicationProgress {
   Status left_out;                  // why a chunk is still missing; OK: none is
   // The target's open losses, once it has again all that the source has of them.
   std::vector<BucketLoss> refilled_losses = {};
+  // As AppliedChanges::until. Unlike `current_at`, it waits for changes that are not known yet.
+  std::uint64_t applied_until = 0;
 };
 
 // Keeps one dc of a bucket in a target equal to that of a source. It alternates between two tasks:
@@ -110,6 +113,7 @@ class Replicator {
   const ReplicationOptions options_;
   Copier copier_;
   HourSchedule hours_;
+  AppliedChanges applied_;
   Bandwidth bandwidth_;
   std::uint64_t slice_bytes_;
 

@@ -28,8 +28,8 @@ class DeletionsToRepeatTest : public testing::Test {
     deletion->mutable_filter_hashes()->Add(filters.begin(), filters.end());
     return deletion;
   }
-  std::string Open(std::uint64_t current_at) {
-    status_.set_current_at(current_at);
+  std::string Open(std::uint64_t applied_until) {
+    clusters_.applied_until = applied_until;
     EXPECT_EQ(UpdateDeletionsToRepeat(clusters_, &status_), OkStatus());
     std::string ranges;
     for (const v1::Deletion& one : status_.replication().deletions_to_repeat()) {
@@ -48,6 +48,21 @@ TEST_F(DeletionsToRepeatTest, OneThatWasFollowedBeforeItsSecondsExpiredIsNotName
   EXPECT_EQ(Open(1010), "");
   clusters_.only_in_target = EpochsFrom(150, 250);
   EXPECT_EQ(Open(1060), "");
+}
+
+TEST_F(DeletionsToRepeatTest, OneThatWasNotAppliedBeforeItsSecondsExpiredIsNamed) {
+  Add(&clusters_.source, 210, 220, 1000);
+  status_.set_current_at(1400);  // the new seconds are copied
+  EXPECT_EQ(Open(999), "");
+  clusters_.only_in_target = EpochsFrom(150, 250);
+  EXPECT_EQ(Open(1460), "[210,220)");
+}
+
+TEST_F(DeletionsToRepeatTest, ANewProcessDoesNotExamineThemAgain) {
+  Add(&clusters_.source, 210, 220, 1000);
+  EXPECT_EQ(Open(1010), "");
+  clusters_.only_in_target = EpochsFrom(150, 250);
+  for (int check = 0; check < 2; ++check) EXPECT_EQ(Open(0), "");
 }
 
 TEST_F(DeletionsToRepeatTest, OneThatReachesTheSourceLateIsNamedAndPassedOn) {

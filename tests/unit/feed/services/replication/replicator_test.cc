@@ -23,7 +23,8 @@ class ReplicatorTest : public testing::Test {
   }
   std::uint64_t Now() const { return WallSeconds(clock_.WallNow()); }
 
-  // The source seals each second at its end. No complete second of the target may lack a chunk.
+  // The source seals each second at its end. No complete second of the target may lack a chunk,
+  // and no removal may count as applied before it is.
   void RunFor(int seconds) {
     const Duration until = clock_.passed + std::chrono::seconds(seconds);
     while (clock_.passed < until) {
@@ -34,15 +35,26 @@ class ReplicatorTest : public testing::Test {
         if (key.epoch > Mark() || late_.contains(key)) continue;
         ASSERT_TRUE(target_.lines.contains(key)) << ToString(key);
       }
+      for (const auto& [key, removed_at] : removed_) {
+        if (replicator_->progress().applied_until <= removed_at) continue;
+        ASSERT_TRUE(target_.lines.contains(RemovalOf(key))) << ToString(key);
+      }
       clock_.passed += pause;
     }
   }
   Epoch Mark() { return target_.watermarks["1"]; }
+  void Remove(const ChunkKey& key) {
+    source_.Remove(key);
+    late_.insert(RemovalOf(key));
+    removed_[key] = Now();
+  }
+  std::uint64_t AppliedLag() const { return Now() - replicator_->progress().applied_until; }
 
   CopyTestClock clock_;
   MemorySide source_;
   MemorySide target_;
   std::set<ChunkKey> late_;
+  std::map<ChunkKey, std::uint64_t> removed_;  // with the time
   bool is_cut_ = false;
   bool source_seals_ = true;
   std::optional<Replicator> replicator_;
@@ -86,6 +98,62 @@ TEST_F(ReplicatorTest, AfterAnOutageNewSecondsGoFirstWithinTheBandwidth) {
   EXPECT_EQ(target_.Visible(), source_.Visible());
   EXPECT_EQ(source_.bytes_read, 301 * value.size());
   EXPECT_GE(Mark().value(), Now() - 2);
+}
+
+TEST_F(ReplicatorTest, ARemovalCountsAsAppliedOnlyOnceItIs) {
+  std::vector<ChunkKey> old;
+  for (std::uint64_t hour = 1; hour <= 5; ++hour)
+    old.push_back(source_.Add(kBegin - hour * 3600, 1));
+  source_.changes = BucketChanges();
+  Start();
+  RunFor(40);
+  Remove(old[0]);
+  RunFor(4);
+  EXPECT_LE(AppliedLag(), 3);
+
+  Remove(old[1]);
+  clock_.passed += std::chrono::minutes(7);
+  source_.changes->has_gap = true;
+  RunFor(2);
+  Remove(old[2]);  // after the tokens
+  RunFor(2);
+  source_.changes->has_gap = false;
+  RunFor(60);
+  EXPECT_LE(AppliedLag(), 3);
+
+  Remove(old[3]);
+  Start();
+  RunFor(60);
+  EXPECT_LE(AppliedLag(), 3);
+
+  source_.changes->silent_members = 1;
+  Remove(old[4]);
+  for (int i = 0; i < 200; ++i) {
+    source_.Add(Now(), 1);  // this hour is never finished
+    RunFor(1);
+  }
+  EXPECT_LE(AppliedLag(), 150);
+}
+
+TEST_F(ReplicatorTest, AComparisonThatStandsStillDelaysTheNextOneOnlyBriefly) {
+  const ChunkKey older = source_.Add(kBegin - 2 * kDaySeconds, 1);
+  const ChunkKey newer = source_.Add(kBegin - kDaySeconds, 1);
+  Start();
+  RunFor(40);
+  target_.Remove(newer);  // so its hour is compared, and nothing is copied
+  Remove(newer);
+  Remove(older);
+  bool has_stood = false;
+  source_.listed.clear();
+  target_.before_call = [&] {
+    const bool compares = !source_.listed.empty() && source_.listed.back().limit < Epoch(kBegin);
+    if (compares && !std::exchange(has_stood, true)) clock_.passed += std::chrono::hours(1);
+    return OkStatus();
+  };
+  RunFor(30);
+  ASSERT_TRUE(has_stood);
+  RunFor(90);
+  EXPECT_EQ(target_.Visible(), source_.Visible());
 }
 
 TEST_F(ReplicatorTest, ItStopsSealingIfTheSourceHasLostItsWatermark) {
