@@ -79,6 +79,7 @@ class Bucket:
         self.has_damage = False  # column files and caches may still have the damaged events
         self.has_view = False
         self.has_loss = False  # the cluster has recorded one, or may have, and it is not closed
+        self.has_closed_loss = False
 
     def name_of(self, kind):
         """Of its follower or copy of that kind."""
@@ -146,6 +147,18 @@ class Bucket:
             latest[event.second] = max(latest[event.second], event.gone_by)
         for event in neighbours:
             event.gone_by = latest[event.second]
+
+    def view_may_refuse(self, deletion, time):
+        """Whether the deletion meets an hour that the view cannot compute again, and is more than
+        the removal of whole groups there. The view groups by the user."""
+        shortest_ttl = min([self.ttl, *(ttl for ttl, _ in self.earlier_ttls)])
+        filters = deletion.filters
+        selects_groups = list(filters) == ["where"] and filters["where"].startswith("u = ")
+        return self.has_view and any(
+            (hour + shortest_ttl < time + REFUSED_MARGIN or self.has_loss or self.has_closed_loss)
+            and deletion.first < hour + HOUR and hour < deletion.limit
+            and not (selects_groups and deletion.first <= hour and hour + HOUR <= deletion.limit)
+            for hour in {event.hour for event in self.events.values()})
 
     def shows(self, event, time):
         """Whether the event, or its deletion, is certainly neither expired nor hidden."""

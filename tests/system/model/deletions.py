@@ -1,15 +1,19 @@
 """The steps that delete events."""
 
+import re
 import time
 
 from model import reads, writes
 from model.bucket import FOREVER, USERS, Bucket, Deletion
 from model.world import accepted, ttl_text
 
+# In the error of a job that cannot reach the rows of a view.
+VIEW_REMEDY = re.compile(r"carillon (delete --bucket \S+ --from \d+ --to \d+)")
+
 
 def await_jobs(world):
-    """Returns the names of all jobs when none runs. A repeated request starts a second job, which
-    would also delete later events."""
+    """Returns all jobs by their names when none runs. A repeated request starts a second job,
+    which would also delete later events."""
     jobs = []
 
     def find_running():
@@ -21,9 +25,10 @@ def await_jobs(world):
         return [job for job in jobs if job["state"] == "running"]
 
     world.await_none(find_running)
-    if failed := [job for job in jobs if job["state"] != "done"]:
+    if failed := [job for job in jobs
+                  if job["state"] != "done" and not VIEW_REMEDY.search(job.get("error", ""))]:
         raise AssertionError(f"a job has failed: {failed}")
-    return [job["name"] for job in jobs]
+    return {job["name"]: job for job in jobs}
 
 
 def delete_by_http(world, bucket, request):
@@ -40,17 +45,36 @@ def flags_of(request):
     return [word for name, value in request.items() for word in (f"--{name}", value)]
 
 
+def delete_by_command(world, bucket, request):
+    """Returns all that it has printed, also if a view has failed the job."""
+    return "".join(world.insist(lambda: world.try_command(
+        "delete", "--bucket", bucket.name, *flags_of(request), "--yes", tolerated=VIEW_REMEDY)))
+
+
+def clear_view(world, bucket, deletion, errors, remedies):
+    """Removes the days of the view that the `errors` name. `remedies`: those that have run."""
+    named = {VIEW_REMEDY.search(error)[1] for error in errors}
+    if named & remedies or not bucket.view_may_refuse(deletion, world.now()):
+        raise AssertionError(f"a job has failed, after the remedies {remedies}: {errors}")
+    for remedy in named:
+        world.command(*remedy.split(), "--yes")
+        world.counts["remedies for a view"] += 1
+    remedies.update(named)
+
+
 def delete(world, bucket, deletion):
+    """A deletion fails if it cannot reach a view's rows. The admin then follows its advice."""
     writes.drain_collector(world)
     began = world.now()
     request = {"from": deletion.first, "to": deletion.limit, **deletion.filters}
-    if world.chance.random() < 0.7:
-        deletion.warnings = delete_by_http(world, bucket, request)
-    else:
-        deletion.warnings = "".join(
-            world.command("delete", "--bucket", bucket.name, *flags_of(request), "--yes"))
-    for job in await_jobs(world):
-        world.deletions.setdefault(job, deletion)
+    send, remedies = delete_by_http if world.chance.random() < 0.7 else delete_by_command, set()
+    while True:
+        deletion.warnings += send(world, bucket, request) + "\n"
+        jobs = [job for name, job in await_jobs(world).items() if name not in world.deletions]
+        world.deletions.update((job["name"], deletion) for job in jobs)
+        if not (errors := [job["error"] for job in jobs if job["state"] != "done"]):
+            break
+        clear_view(world, bucket, deletion, errors, remedies)
     deletion.ended = world.now()
     bucket.delete(deletion, began)
 

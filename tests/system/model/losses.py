@@ -97,6 +97,7 @@ def close(world, kept=()):
     world.await_none(find_errors)
     world.await_same_state()
     for bucket in (one for name, one in world.buckets.items() if name not in kept):
+        bucket.has_closed_loss |= bucket.has_loss
         bucket.has_loss = False
         for event in bucket.lost_events():
             event.is_given_up = True

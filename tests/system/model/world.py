@@ -119,13 +119,16 @@ class World:
         if (took := time.monotonic() - began) > SLOW_SECONDS:
             self.log(f"  {took:.0f} s for {what}")
 
-    def try_command(self, *words, codes=(0,), endpoint=None):
-        """Runs `carillon` once, and returns its standard output and its standard error."""
+    def try_command(self, *words, codes=(0,), endpoint=None, tolerated=None):
+        """Runs `carillon` once, and returns its standard output and its standard error.
+
+        `tolerated`: a pattern of the errors with which it may also exit with 1."""
         with self._logs_if_slow(" ".join(map(str, words[:4]))):
             done = programs.run_cli(*words, endpoint=endpoint or self.cluster.endpoints(),
                                     cwd=self.root, seconds=PATIENCE_SECONDS,
                                     program=os.path.join(self.programs, "carillon"))
-        if done.returncode in codes:
+        is_tolerated = done.returncode == 1 and tolerated and tolerated.search(done.stderr.decode())
+        if done.returncode in codes or is_tolerated:
             return done.stdout.decode(), done.stderr.decode()
         error = Refusal if done.returncode in (1, 3) else AssertionError
         raise error(f"carillon {' '.join(done.args[1:])} exits with {done.returncode}: "
