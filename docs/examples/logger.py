@@ -14,12 +14,18 @@ import signal
 import sys
 import threading
 import time
+import urllib.parse
 
 # Each logger needs its own name, and the same one after a restart.
 NAME = os.environ.get("WRITER") or re.sub(r"[^\w.-]", "_", os.uname().nodename + os.getcwd(),
                                           flags=re.ASCII)[-64:]
 PART_BYTES, BACKLOG_BYTES = 4 << 20, 64 << 20
 backlog: queue.Queue[tuple[str, str, bytes]] = queue.Queue()
+
+
+def fail(why: object) -> None:
+    print(f"logger: lines are lost: {why}", file=sys.stderr)
+    os._exit(1)
 
 
 def send(nodes: list[str]) -> None:
@@ -29,25 +35,27 @@ def send(nodes: list[str]) -> None:
         link = http.client.HTTPConnection(node, timeout=10)
         try:
             while True:
-                link.request(method, f"/v1/writers/{NAME}{path}", body)
+                link.request(method, f"/v1/writers/{urllib.parse.quote(NAME)}{path}", body)
                 status, text = (response := link.getresponse()).status, response.read().decode()
                 if status in (408, 429) or status >= 500:
                     raise OSError(text)
-                if status != 200 or (answer := json.loads(text)).get("warnings"):
-                    print(f"logger: {node}: {text.strip()}", file=sys.stderr)
-                for bad in answer.get("errors", []) if status == 200 else []:
+                if status not in (200, 413):
+                    fail(text.strip())
+                if method == "DELETE":
+                    return
+                if "warnings" in (answer := json.loads(text)) or status == 413:
+                    print(f"logger: {text.strip()}", file=sys.stderr)
+                for bad in answer.get("errors", []):
                     line = body.split(b"\n")[bad["line"] - 1]
                     print(f"logger: skipped {line[:200]!r}: {bad['error']}", file=sys.stderr)
-                if method == "DELETE" or status not in (200, 413):
-                    os._exit(status != 200)
                 method, path, body = backlog.get()
         except (OSError, http.client.HTTPException) as error:
-            print(f"logger: {node}: {str(error).strip()}", file=sys.stderr)
+            print(f"logger: {node}: {error!r}", file=sys.stderr)
             time.sleep(1)
 
 
 def put(path: str, lines: bytearray, size: int) -> None:
-    backlog.put(("PUT", path, bytes(lines[:size])))
+    backlog.put(("PUT", path, b"\n" + lines[:size]))  # so that no line passes for a gzip header
     del lines[:size]
     while sum(len(body) for _, _, body in list(backlog.queue)) > BACKLOG_BYTES:
         time.sleep(0.1)  # the application has to wait
@@ -56,12 +64,15 @@ def put(path: str, lines: bytearray, size: int) -> None:
 def stop(*_: object) -> None:
     """Reads the application's last lines for 2 s, and gives the cluster 20 s more."""
     threading.Timer(2, os.dup2, (os.open(os.devnull, os.O_RDONLY), 0)).start()
-    signal.alarm(22)
+    signal.alarm(signal.alarm(0) or 22)
 
 
 signal.signal(signal.SIGTERM, stop)
 signal.signal(signal.SIGINT, stop)
-threading.Thread(target=send, args=[sys.argv[1:] or ["127.0.0.1:7481"]]).start()
+signal.signal(signal.SIGALRM, lambda *_: fail("no node has answered"))
+threading.excepthook = lambda thread: fail(thread.exc_value)
+sender = threading.Thread(target=send, args=[sys.argv[1:] or ["127.0.0.1:7481"]])
+sender.start()
 second, part, held, is_open = int(time.time()), 0, bytearray(), True
 put(f"/{second - 1}", held, 0)  # from now on, readers wait for this logger
 while is_open or held or part:
@@ -76,3 +87,4 @@ while is_open or held or part:
         put(f"/{second}?part={part}", held, held.rfind(b"\n") + 1)
         second, part = int(time.time()), 0
 backlog.put(("DELETE", "", b""))
+sender.join()

@@ -119,7 +119,7 @@ class LoggerJob final : public IngestJob {
     if (outcome.is_late) {
       warnings.push_back(fmt::format(
           "the events of {} are stored as late: the writer had sealed that second, or it was "
-          "complete",
+          "complete. Let one process use each name, and seal with its last request",
           Subject()));
     }
     return Succeed(std::move(counts_));

@@ -15,7 +15,7 @@ constexpr std::uint64_t kPassOnSeconds = 16;
 // A restart makes one clash. Two processes make one each second.
 constexpr std::uint32_t kClashesOfSharedName = 3;
 constexpr std::uint64_t kClashSeconds = 10;
-constexpr std::uint64_t kSharedSeconds = 60;
+constexpr std::uint64_t kSharedSeconds = 15;
 
 void UpdateOrigin(const WriterOrigin& news, WriterOrigin* origin) {
   if (!news.address.empty()) origin->address = news.address;

@@ -93,6 +93,14 @@ class LoggerTest(support.NodeTest):
         self.client.request("PUT", f"/v1/chunks/{later}:1:c:app::chunk0", b"", commit=1, seal=7)
         self.assertEqual(self.watermark(), later)
 
+    def test_a_wrong_address_or_name_ends_it_with_a_reason(self):
+        for address, name, reason in (("127.0.0.1:port", "a", b"port"),
+                                      (self.node.http, "a b", b"writer")):
+            done = subprocess.run([sys.executable, ledger.LOGGER, address], input=LINES,
+                                  env={"WRITER": name}, capture_output=True, check=False)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(reason, done.stderr)
+
     def test_bad_lines_are_printed_and_the_others_are_stored(self):
         large = json.dumps({"a": self.random.randbytes(600_000).hex()}).encode()
         bad = [b"oops", b"[1]", b'{"a":NaN}', b'{"a":"\xff"}', large]
