@@ -66,6 +66,7 @@ PURE = ("ring/", "net/login/", "query/", "feed/hooks/", "feed/alerts/", "feed/gr
         "tools/postgres/rows/cells", "server/node/", "server/members/writer_",
         "base/time/clock_correction",
         "base/ingest/", "server/ingest/body_events", "base/chunk/chunk_writes",
+        "feed/services/replication/applied_changes",
         "server/ingest/node_calls", "server/ingest/writer_second",
         "server/ingest/event_cutter", "server/ingest/post_terms", "server/ingest/blob",
         "feed/services/copy/", "feed/services/replication/replicator",
