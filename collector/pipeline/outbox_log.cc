@@ -173,6 +173,9 @@ StatusOr<std::vector<SpoolPlace>> OutboxLog::Write(std::vector<SpoolAppend> reco
   }
   ASSIGN_OR_RETURN(std::vector<SpoolPlace> places, log_->Append(records));
   done_.clear();
+  if (!records.empty() && records.back().kind != SpoolKind::kDone) {
+    last_with_events_ = places.back().number;
+  }
   const auto& segments = log_->segments();
   while (usage_.size() < segments.size()) {
     usage_.push_back({.first_number = segments[usage_.size()].first_number});
@@ -372,6 +375,13 @@ Status OutboxLog::Rewrite(std::span<const OutboxId> ids, std::optional<std::uint
 Status OutboxLog::Flush() {
   if (!done_.empty()) RETURN_IF_ERROR(Write({}).status());
   return log_->Mark();
+}
+
+// The new segment gets a record at once: a start takes an outbox without any for an emptied one.
+Status OutboxLog::EndOnlySegment() {
+  if (usage_.size() != 1 || usage_.front().first_number > last_with_events_) return OkStatus();
+  RETURN_IF_ERROR(log_->Seal());
+  return Write({{SpoolKind::kDone, Rope(EncodeDone({}))}}).status();
 }
 
 Status OutboxLog::Trim(std::uint64_t first_request, bool all, std::uint64_t free_bytes) {

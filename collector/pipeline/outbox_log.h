@@ -111,6 +111,9 @@ class OutboxLog {
   // Writes what waits to be written, and marks the end of the log as being on the disk.
   Status Flush();
   bool needs_flush() const { return !done_.empty(); }
+  // Begins another segment if the only one covers events, so that Trim can remove these. A backlog
+  // keeps its first segment, so it does not become many small files.
+  Status EndOnlySegment();
   // Removes what may go, now that the intake has no request below `first_request`; writes old
   // waiting chunks again when it is time. Seals the active segment when `all`.
   // `free_bytes`: of the spool, if finished chunks must not fill it.
@@ -194,6 +197,7 @@ class OutboxLog {
   std::vector<OutboxId> lost_;       // for the next Load to report
   std::atomic<std::size_t> waiting_{0};
   std::atomic<std::uint64_t> last_chunk_{0};
+  std::uint64_t last_with_events_ = 0;  // of the records that this process has written
   std::uint64_t waiting_bytes_ = 0;
   std::uint64_t damaged_ = 0;
   bool needs_trim_ = false;

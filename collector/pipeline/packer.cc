@@ -17,6 +17,8 @@ constexpr std::size_t kRoundEvents = 25'000;
 // Of recovered requests that wait for verdicts, when another group is read.
 constexpr std::size_t kRecoveringBytes = std::size_t{16} << 20;
 constexpr Duration kUpkeepEvery = std::chrono::seconds(1);
+// Segments end so often although they are not full, so that delivered events leave the disk.
+constexpr Duration kEndSegmentsEvery = std::chrono::seconds(30);
 // A chunk that was full before its second ended is committed with the rest of the second.
 constexpr Duration kCommitWithRest = std::chrono::milliseconds(100);
 
@@ -432,12 +434,16 @@ void Packer::Upkeep() {
   parts_.watch->Tick(now);
   encoder_.LogFailures();
   upkeep_at_ = now + kUpkeepEvery;
-  const Status flushed = parts_.outbox->Flush();
+  Status flushed = parts_.outbox->Flush();
+  if (now >= segments_ended_at_ + kEndSegmentsEvery) {
+    segments_ended_at_ = now;
+    if (flushed.ok()) flushed = parts_.outbox->EndOnlySegment();
+  }
   // Also when nothing can be written: removing segments is what makes room.
   Status status = parts_.outbox->Trim(parts_.intake->first_number(), all && flushed.ok(),
                                       options_.free_bytes());
   if (parts_.outbox->needs_trim()) upkeep_at_ = now;
-  // Packed chunks bypass the intake, so they never fill its segment.
+  // The intake's segment may never fill: few events come, or packed chunks bypass it.
   if (const auto request = parts_.outbox->HoldingRequest()) parts_.intake->Release(*request);
   if (status.ok()) status = flushed;
   if (!status.ok() && parts_.outbox->broken()) Fail(status);

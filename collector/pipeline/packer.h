@@ -172,6 +172,7 @@ class Packer {
   IntakeRequest request_;       // decoded: kept for its memory
   std::size_t read_bytes_ = 0;  // of the intake, since the last round
   Instant upkeep_at_{};
+  Instant segments_ended_at_ = options_.clock->Now();
   bool loads_more_ = true;  // parked chunks may have room
   LogPace load_warnings_{1, std::chrono::minutes(1)};
   std::vector<OutboxId> committed_;  // and not in the archive yet

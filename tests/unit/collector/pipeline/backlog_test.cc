@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/model/epoch_refusal.h"
+#include "storage/segment_format.h"
 #include "tests/unit/collector/pipeline/pipeline_fixture.h"
 
 namespace carillon {
@@ -114,6 +115,23 @@ TEST_F(BacklogTest, SealsGoOnWhenTheirBucketIsRemoved) {
     return OkStatus();
   });
   EXPECT_TRUE(PassUntil([&] { return *beats > 0; }));
+}
+
+TEST_F(BacklogTest, DeliveredEventsLeaveTheDiskOfAnIdleCollector) {
+  ASSERT_TRUE(Open().ok());
+  const auto has_first_segment = [&](const std::string& log) {
+    return files.Exists(fmt::format("/spool/{}/segments/{}", log, SegmentFileName(SegmentId(1))));
+  };
+  KeepSeconds(1, kNow, "a");
+  ASSERT_TRUE(AwaitWaiting(0));
+  EXPECT_TRUE(
+      PassUntil([&] { return !has_first_segment("intake") && !has_first_segment("outbox"); }));
+  pipeline.reset();
+  ASSERT_TRUE(Open().ok());
+  KeepSeconds(1, kNow + 1, "a");
+  ASSERT_TRUE(pipeline->Drain(std::chrono::seconds(60)).ok());
+  EXPECT_EQ(store.committed_events(), 2U);
+  EXPECT_EQ(pipeline->stats().damaged, 0U);
 }
 
 // The store takes nothing of a bucket whose name begins with "stuck". A tenant has one bucket.
