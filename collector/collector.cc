@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <cstdio>
-#include <filesystem>
 #include <memory>
 
 #include "base/check.h"
@@ -24,6 +23,7 @@
 #include "collector/dialects/forward_session.h"
 #include "collector/dialects/relp_session.h"
 #include "collector/dialects/syslog_session.h"
+#include "collector/edge/agent_writes.h"
 #include "collector/edge/edge_server.h"
 #include "collector/edge/mirror.h"
 #include "collector/edge/stream_server.h"
@@ -32,6 +32,7 @@
 #include "collector/own_problems.h"
 #include "collector/pipeline/pipeline.h"
 #include "collector/pipeline_numbers.h"
+#include "collector/pipeline_setup.h"
 #include "collector/quota_keeper.h"
 #include "collector/replica.h"
 #include "collector/ring_setup.h"
@@ -51,6 +52,8 @@ namespace {
 
 // How long a start waits for the ring's tenants when none were kept.
 constexpr Duration kFirstTenants = std::chrono::seconds(2);
+// How long a stop waits for the commits of the chunks that agents have just sent.
+constexpr Duration kLastAgentWrites = std::chrono::seconds(2);
 constexpr char kForward[] = "forward";
 constexpr char kSyslog[] = "syslog";
 constexpr char kRelp[] = "relp";
@@ -63,34 +66,6 @@ sigset_t BlockSignals() {
   for (const int one : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, one);
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   return signals;
-}
-
-std::string SpoolOf(const CollectorConfig& config) {
-  return std::filesystem::absolute(config.spool).lexically_normal();
-}
-
-PipelineOptions PipelineOptionsOf(const CollectorConfig& config, Agent* agent,
-                                  const std::optional<CopierOptions>& copies) {
-  PipelineOptions options;
-  options.directory = SpoolOf(config);
-  options.dc = config.dc;
-  options.cell = config.cell;
-  options.max_spool_bytes = config.spool_mib * kMiB;
-  options.max_backlog_age = std::chrono::hours(config.max_backlog_hours);
-  options.lateness = std::chrono::milliseconds(config.lateness_ms);
-  options.stale_percent = static_cast<std::uint32_t>(config.stale_percent);
-  options.max_in_flight = config.max_in_flight;
-  options.seals = config.peers.send.to.empty() && !IsAlone(config);  // to the ring
-  if (agent->has_positions()) {
-    options.found = [agent](const IntakeRequest& request) { agent->Believe(request); };
-    options.before_trim = [agent] { agent->SavePositions(); };
-  }
-  if (config.claim_deadline_ms > 0) {
-    options.claims.deadline = std::chrono::milliseconds(config.claim_deadline_ms);
-    options.claims.waits_if_slow = false;
-  }
-  options.copies = copies;
-  return options;
 }
 
 std::vector<std::string_view> DialectNames() {
@@ -128,6 +103,7 @@ class Collector {
   ~Collector() {
     watchdog_.Stop();
     if (agent_ != nullptr) agent_->Stop();
+    if (agent_writes_) agent_writes_->Stop(Duration(0));
   }
 
   Status Start() {
@@ -165,7 +141,8 @@ class Collector {
     PollUserAgents();
     agent_->Start(reception_.get(), pipeline_.get(), &metrics_);
     ASSIGN_OR_RETURN(TrustedProxies proxies, TrustedProxies::Parse(config_.trusted_proxies));
-    reception_->SetChunkIntake(pipeline_.get());
+    agent_writes_.emplace(pipeline_.get(), store_.get(), &clock_, config_.dc);
+    reception_->SetChunkIntake(&*agent_writes_);
     if (!config_.mirror.empty()) {
       ASSIGN_OR_RETURN(mirror_, Mirror::Start({.url = config_.mirror}));
       AddMirrorNumbers(*mirror_, &metrics_);
@@ -176,6 +153,7 @@ class Collector {
         .tls = tls_,
         .reception = reception_.get(),
         .agents = &relay_,
+        .agent_writes = &*agent_writes_,
         .serve_metrics = config_.admin.empty() && IsLoopback(config_.http),
         .mirror = mirror_.get(),
         .mirror_per_million = static_cast<std::uint32_t>(config_.mirror_percent * 10'000),
@@ -189,15 +167,7 @@ class Collector {
                                                  .backlog = static_cast<int>(config_.backlog)},
                                                 host_.get()));
     RETURN_IF_ERROR(StartStreams());
-    if (config_.admin.empty()) return OkStatus();
-    admin_host_ =
-        std::make_unique<EdgeHost>(EdgeHostOptions{.metrics = &metrics_,
-                                                   .not_ready = [this] { return NotReady(); },
-                                                   .status = StatusSource(),
-                                                   .host_names = HostNamesOf(config_)});
-    ASSIGN_OR_RETURN(
-        admin_, EdgeServer::Start({.address = config_.admin, .threads = 1}, admin_host_.get()));
-    return OkStatus();
+    return StartAdmin();
   }
 
   void SayReady() const {
@@ -251,6 +221,7 @@ class Collector {
       } else if (*read) {
         LogInfo("tenants read again: {}", tenants_->Current()->table->size());
       }
+      agent_writes_->Tick();
       PollUserAgents();
       LogClockError();
       SampleBacklog();
@@ -268,6 +239,7 @@ class Collector {
     stopping_ = true;
     follower_->SetStatus(page_->Render(SystemClock().Now()));
     agent_->Stop();
+    agent_writes_->Stop(kLastAgentWrites);
     server_->Stop(grace);
     for (const Stream& stream : streams_) stream.server->Stop(grace);
     KeepQuotas();
@@ -356,6 +328,18 @@ class Collector {
         tls_ == nullptr ? StreamServerOptions::Datagrams::kSyslog
                         : StreamServerOptions::Datagrams::kNone));
     return StartStream(kRelp, config_.relp, [] { return std::make_unique<RelpSession>(); });
+  }
+
+  Status StartAdmin() {
+    if (config_.admin.empty()) return OkStatus();
+    admin_host_ =
+        std::make_unique<EdgeHost>(EdgeHostOptions{.metrics = &metrics_,
+                                                   .not_ready = [this] { return NotReady(); },
+                                                   .status = StatusSource(),
+                                                   .host_names = HostNamesOf(config_)});
+    ASSIGN_OR_RETURN(
+        admin_, EdgeServer::Start({.address = config_.admin, .threads = 1}, admin_host_.get()));
+    return OkStatus();
   }
 
   // A tenant that wants them may have come, from the file or from the ring.
@@ -551,6 +535,7 @@ class Collector {
   std::unique_ptr<StatusPage> page_;
   std::unique_ptr<Pipeline> pipeline_;
   std::unique_ptr<PipelineNumbers> numbers_;
+  std::optional<AgentWrites> agent_writes_;
   std::unique_ptr<Reception> reception_;
   std::unique_ptr<Mirror> mirror_;
   std::unique_ptr<EdgeHost> host_;

@@ -8,13 +8,19 @@
 #include "base/checksum.h"
 #include "base/model/arrived_error.h"
 #include "base/model/epoch_refusal.h"
+#include "base/process/log.h"
+#include "base/text/controls.h"
 #include "collector/dialects/native_chunk.h"
+#include "collector/edge/agent_writes.h"
 
 namespace carillon {
 namespace {
 
 constexpr char kChunksPath[] = "/v1/chunks/";
 constexpr std::size_t kShownBytes = 200;
+constexpr int kKeptNotCommitted = 408;  // an HTTP status
+constexpr std::size_t kMaxKeepers = 65'536;
+constexpr Duration kSealTimeout = std::chrono::seconds(5);
 
 // Takes `before` and the number behind it.
 bool TakeNumber(std::string_view before, std::string_view* text, std::uint64_t* number) {
@@ -81,8 +87,10 @@ CollectorClient::CollectorClient(const SendConfig& config, std::string key,
     : urls_(config.to),
       key_(std::move(key)),
       turn_(config.to.size()),
+      seal_turn_(config.to.size()),
       news_(config.to.size()),
-      pool_({.ca_file = config.ca_file, .max_under_way = max_in_flight}) {}
+      pool_({.ca_file = config.ca_file, .max_under_way = max_in_flight}),
+      seal_pool_({.ca_file = config.ca_file, .timeout = kSealTimeout}) {}
 
 CollectorClient::Contact CollectorClient::contact() const {
   const std::lock_guard lock(mutex_);
@@ -96,21 +104,53 @@ void CollectorClient::PutChunk(const std::string& /*bucket*/, const ChunkKey& ke
   std::size_t peer = 0;
   {
     const std::lock_guard lock(mutex_);
-    peer = turn_.Next(SystemClock().Now());
+    const auto keeper = keepers_.extract(key);
+    peer = keeper.empty() ? turn_.Next(SystemClock().Now()) : keeper.mapped();
   }
   PoolRequest request{.method = "PUT",
                       .url = urls_[peer] + kChunksPath + ToString(key),
                       .headers = {"Content-Type: application/octet-stream",
                                   "Authorization: " + std::string(kBearer) + key_,
+                                  fmt::format("{}: 1", kSealsHeader),
                                   fmt::format("{}: {:08x}", kChunkCrcHeader, Crc32c(value.view()))},
                       .body = std::move(value)};
   pool_.Send(std::move(request),
-             [this, peer, done = std::move(done)](const StatusOr<HttpAnswer>& answer) {
-               done(HandleAnswer(peer, answer));
+             [this, peer, key, done = std::move(done)](const StatusOr<HttpAnswer>& answer) {
+               done(HandleAnswer(peer, key, answer));
              });
 }
 
-Status CollectorClient::HandleAnswer(std::size_t peer, const StatusOr<HttpAnswer>& answer) {
+void CollectorClient::CommitSecond(const Commit& commit, std::function<void(Status)> done) {
+  if (!commit.seal) return done(OkStatus());
+  std::unique_lock lock(mutex_);
+  const std::size_t peer = seal_turn_.Next(SystemClock().Now());
+  lock.unlock();
+  PoolRequest request{.method = "POST",
+                      .url = urls_[peer] + kAgentSealPath,
+                      .headers = {"Content-Type: application/json",
+                                  "Authorization: " + std::string(kBearer) + key_},
+                      .body = SharedBytes(AgentSealJson(commit))};
+  seal_pool_.Send(std::move(request), [this, peer,
+                                       done = std::move(done)](const StatusOr<HttpAnswer>& answer) {
+    const bool is_sealed =
+        answer.ok() && answer->status == 200 && answer->body.starts_with(kSealedBody);
+    {
+      const std::lock_guard handling(mutex_);
+      is_sealed ? seal_turn_.HandleAnswer(peer)
+                : seal_turn_.HandleFailure(peer, SystemClock().Now());
+    }
+    const bool is_refused =
+        !is_sealed && answer.ok() && answer->status < 500 && answer->status != kKeptNotCommitted;
+    if (is_refused && seal_refusals_.Take(SystemClock().Now())) {
+      LogWarning("{} refuses seals, so readers do not wait for this agent: HTTP status {}: {}",
+                 urls_[peer], answer->status, EscapeControls(answer->body.substr(0, kShownBytes)));
+    }
+    done(is_sealed ? OkStatus() : Unavailable("{} has not passed the seal on", urls_[peer]));
+  });
+}
+
+Status CollectorClient::HandleAnswer(std::size_t peer, const ChunkKey& key,
+                                     const StatusOr<HttpAnswer>& answer) {
   const Instant now = SystemClock().Now();
   const Status status = answer.ok() ? StatusOfAnswer(*answer) : answer.status();
   // One that takes nothing now (it stops, its spool is full) is passed over like one that is away.
@@ -122,6 +162,9 @@ Status CollectorClient::HandleAnswer(std::size_t peer, const StatusOr<HttpAnswer
     const std::lock_guard lock(mutex_);
     contact_.failing = failed;
     if (answer.ok()) contact_.answered = now;
+    if (answer.ok() && answer->status == kKeptNotCommitted && keepers_.size() < kMaxKeepers) {
+      keepers_[key] = peer;
+    }
     failed ? turn_.HandleFailure(peer, now) : turn_.HandleAnswer(peer);
     line = news_.Handle(peer, takes_nothing, now);
   }

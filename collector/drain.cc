@@ -92,6 +92,7 @@ Status DrainCopy(const CollectorConfig& config) {
   options.max_backlog_age = std::chrono::hours(config.max_backlog_hours);
   // The lost collector holds its seconds open only until the cluster gives it up.
   options.seals = true;
+  options.name_prefix = "drain";
   options.lateness = std::chrono::milliseconds(config.lateness_ms);
   ASSIGN_OR_RETURN(auto pipeline, Pipeline::Open(options));
   RETURN_IF_ERROR(DrainUntilStopped(pipeline.get(), &limits, signals));

@@ -15,6 +15,7 @@
 namespace carillon {
 
 class AgentRelay;
+class AgentWrites;
 class CopyService;
 class Mirror;
 
@@ -33,6 +34,7 @@ struct EdgeHostOptions {
   const Reception* reception = nullptr;  // nullptr: takes no events (an admin port)
   CopyService* copies = nullptr;         // nullptr: keeps no copies of other collectors' spools
   AgentRelay* agents = nullptr;          // nullptr: takes no reports of agents
+  AgentWrites* agent_writes = nullptr;   // nullptr: takes no seals of agents
   bool serve_metrics = true;             // GET /metrics
   Mirror* mirror = nullptr;              // nullptr: nothing is copied
   std::uint32_t mirror_per_million = 0;  // of the requests of tenants that do not say

@@ -68,7 +68,7 @@ void Exchange::Clear() {
   dialect = nullptr;
   ClearEvents();
   outcome = EdgeOutcome{};
-  copy_reply.reset();
+  own_answer.reset();
   origin_refused = false;
   mirror_per_million = 0;
   admission.reset();

@@ -42,7 +42,7 @@ class Exchange final : public HttpExchange, public EdgeRequest {
   const Dialect* dialect = nullptr;
   SentEvents events;
   EdgeOutcome outcome;
-  std::optional<std::string> copy_reply;  // instead of a dialect's answer
+  std::optional<EdgeAnswer> own_answer;  // instead of a dialect's answer
   bool origin_refused = false;
   std::uint32_t mirror_per_million = 0;  // of requests like this
   std::optional<Admission> admission;    // once it is admitted

@@ -8,10 +8,12 @@
 #include "base/hash.h"
 #include "base/loopback.h"
 #include "collector/copies/copy_service.h"
+#include "collector/dialects/answers.h"
 #include "collector/dialects/grpc_call.h"
 #include "collector/dialects/native_chunk.h"
 #include "collector/dialects/otlp.h"
 #include "collector/edge/agent_relay.h"
+#include "collector/edge/agent_writes.h"
 #include "collector/edge/answer_text.h"
 #include "collector/edge/http_caller.h"
 #include "collector/edge/mirror.h"
@@ -127,6 +129,10 @@ void HttpHandler::Receive(HttpExchange* received) {
       exchange->method == "POST") {
     return ServeAgentStatus(exchange);
   }
+  if (host_->options().agent_writes != nullptr && exchange->path == kAgentSealPath &&
+      exchange->method == "POST") {
+    return ServeAgentSeal(exchange);
+  }
   ServeDialect(exchange);
 }
 
@@ -173,31 +179,53 @@ void HttpHandler::ServeCopies(Exchange* exchange) {
   if (exchange->method != "POST") return Write(exchange, ProblemAnswer(404, "want POST"));
   Hold(exchange);
   copies->Handle(Bytes(exchange->body), [this, exchange](Bytes reply) {
-    exchange->copy_reply = std::move(reply);
+    exchange->own_answer =
+        EdgeAnswer{.content_type = "application/octet-stream", .body = std::move(reply)};
     Complete(exchange);
   });
 }
 
-// A report uses no quota, so an agent that is over its quota still reports.
-void HttpHandler::ServeAgentStatus(Exchange* exchange) {
+// False: the request is answered. It uses no quota, so an agent that is over its quota still
+// reports and seals.
+bool HttpHandler::IdentifyAgent(Exchange* exchange, Admission* admission) {
   const std::string key = NativeChunk().KeyOf(*exchange);
   const std::string address = ClientAddressOf(*host_, exchange);
-  Admission admission;
   const EdgeOutcome known =
       host_->options().reception->Identify({.key = key,
                                             .origin = exchange->Header("Origin"),
                                             .address = address,
-                                            .received_us = exchange->received_us},
-                                           &admission);
-  if (!known.status.ok()) return Write(exchange, ProblemAnswer(401, Message(known.status)));
-  const Tenant& tenant = admission.snapshot->table->tenant(admission.tenant);
-  if (!tenant.packed_chunks) {
-    return Write(exchange, ProblemAnswer(403, "an agent needs a tenant with packed_chunks"));
+                                            .received_us = exchange->received_us,
+                                            .is_foreign_page = IsOfAForeignPage(*host_, *exchange)},
+                                           admission);
+  if (!known.status.ok()) {
+    Write(exchange, ProblemAnswer(401, Message(known.status)));
+    return false;
   }
+  if (admission->snapshot->table->tenant(admission->tenant).packed_chunks) return true;
+  Write(exchange, ProblemAnswer(403, "an agent needs a tenant with packed_chunks"));
+  return false;
+}
+
+void HttpHandler::ServeAgentStatus(Exchange* exchange) {
+  Admission admission;
+  if (!IdentifyAgent(exchange, &admission)) return;
+  const Tenant& tenant = admission.snapshot->table->tenant(admission.tenant);
   StatusOr<std::string> body = host_->options().agents->Hear(tenant.name, exchange->body);
   if (!body.ok()) return Write(exchange, ProblemAnswer(400, Message(body.status())));
-  host_->options().reception->ExpectChunks(admission);
   Write(exchange, {.content_type = "application/json", .body = *std::move(body)});
+}
+
+void HttpHandler::ServeAgentSeal(Exchange* exchange) {
+  Admission admission;
+  if (!IdentifyAgent(exchange, &admission)) return;
+  Hold(exchange);
+  host_->options().agent_writes->PassSeal(
+      admission.snapshot->table->tenant(admission.tenant), admission.key, exchange->body,
+      [this, exchange](const Status& status) {
+        exchange->own_answer =
+            AnswerOr({.status = status}, JsonAnswer(200, std::string(kSealedBody)));
+        Complete(exchange);
+      });
 }
 
 // False: it could not be unpacked, and is answered.
@@ -355,7 +383,8 @@ void HttpHandler::KeepChunk(Exchange* exchange, const EventSource& source,
   host_->options().reception->KeepChunk(admission, source,
                                         {.key = ChunkKeyOf(*exchange),
                                          .crc = exchange->Header(kChunkCrcHeader),
-                                         .value = exchange->body},
+                                         .value = exchange->body,
+                                         .seals = !exchange->Header(kSealsHeader).empty()},
                                         [this, exchange](EdgeOutcome outcome) {
                                           exchange->outcome = std::move(outcome);
                                           Complete(exchange);
@@ -377,10 +406,7 @@ void HttpHandler::OfferToMirror(const Exchange& exchange) {
 void HttpHandler::Answer(HttpExchange* completed) {
   auto* exchange = static_cast<Exchange*>(completed);
   const EdgeOutcome& outcome = exchange->outcome;
-  if (exchange->copy_reply) {
-    return Write(exchange, {.content_type = "application/octet-stream",
-                            .body = *std::move(exchange->copy_reply)});
-  }
+  if (exchange->own_answer) return Write(exchange, *std::exchange(exchange->own_answer, {}));
   if (LetWait(exchange)) return;
   OfferToMirror(*exchange);
   exchange->origin_refused = outcome.status.code() == StatusCode::kPermissionDenied;

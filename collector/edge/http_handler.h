@@ -31,7 +31,9 @@ class HttpHandler final : public HttpService {
   std::unique_ptr<HttpExchange> NewExchange() override { return std::make_unique<Exchange>(); }
   void Answer(HttpExchange* exchange) override;
   bool ServePage(Exchange* exchange);
+  bool IdentifyAgent(Exchange* exchange, Admission* admission);
   void ServeAgentStatus(Exchange* exchange);
+  void ServeAgentSeal(Exchange* exchange);
   void ServeCopies(Exchange* exchange);
   bool Unpack(Exchange* exchange);
   bool TakeMemory(Exchange* exchange, std::size_t bytes);

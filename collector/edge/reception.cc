@@ -249,10 +249,6 @@ AckWish Reception::AckOf(const Tenant& tenant, const EventSource& source) const 
   return ack;
 }
 
-void Reception::ExpectChunks(const Admission& admission) const {
-  if (chunks_ != nullptr) chunks_->ExpectChunks(admission.bucket());
-}
-
 void Reception::CountLost(const Admission& admission, std::size_t events) const {
   Add(&admission.snapshot->states[admission.tenant]->counters()->events_rejected, events);
 }
@@ -284,12 +280,14 @@ void Reception::KeepChunk(const Admission& admission, const EventSource& source,
        .bucket = tenant.bucket,
        .info = *info,
        .value = SharedBytes(Bytes(sent.value)),
-       .ack = AckOf(tenant, source)},
+       .ack = AckOf(tenant, source),
+       .is_sealed_by_sender = sent.seals},
       [retry_after = intake_->RetryAfter(), holder = admission.snapshot->states[admission.tenant],
        use, done = std::move(done)](const Status& status) {
         if (status.ok()) Add(&holder->counters()->events_accepted, use.events);
-        if (status.code() == StatusCode::kResourceExhausted) holder->GiveBack(use);
-        if (status.ok() || status.code() == StatusCode::kInvalidArgument) {
+        const bool is_pending = status.code() == StatusCode::kDeadlineExceeded;
+        if (is_pending || status.code() == StatusCode::kResourceExhausted) holder->GiveBack(use);
+        if (status.ok() || is_pending || status.code() == StatusCode::kInvalidArgument) {
           return done({.status = status});
         }
         done({.status = NotAcknowledged(status), .retry_after = retry_after});

@@ -123,11 +123,10 @@ class Reception {
   void CountLost(const Admission& admission, std::size_t events) const;
 
   // The same for a chunk that its client has packed: OK; PERMISSION_DENIED: the tenant may not;
-  // RESOURCE_EXHAUSTED (quota), UNAVAILABLE, INVALID_ARGUMENT (see CheckSentChunk).
+  // RESOURCE_EXHAUSTED (quota), UNAVAILABLE, INVALID_ARGUMENT (see CheckSentChunk),
+  // DEADLINE_EXCEEDED (see AgentWrites).
   void KeepChunk(const Admission& admission, const EventSource& source, const SentChunk& sent,
                  std::function<void(EdgeOutcome)> done) const;
-  // An agent of this tenant has reported, so its chunks may follow.
-  void ExpectChunks(const Admission& admission) const;
 
  private:
   AckWish AckOf(const Tenant& tenant, const EventSource& source) const;

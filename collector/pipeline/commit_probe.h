@@ -9,8 +9,8 @@
 namespace carillon {
 
 // Finds out whether giving up the check for duplicates would get events stored any sooner. While
-// claims fail, the collector sends an empty commit each second, a *probe*. If probes fail too, the
-// events lose nothing by waiting for their claims. Pure. One caller at a time.
+// claims fail, the collector repeats its announcement each second, a *probe*. If probes fail too,
+// the events lose nothing by waiting for their claims. Pure. One caller at a time.
 class CommitProbe {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(1);

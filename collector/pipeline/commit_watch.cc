@@ -106,7 +106,8 @@ void CommitWatch::HandleCommitted(OutboxId chunk) {
 }
 
 void CommitWatch::HandleBuried(OutboxId chunk) {
-  EndChunk(chunk, Unavailable("the cluster refused the events: they are kept as a dead letter"));
+  EndChunk(chunk, MakeStatus(StatusCode::kAborted,
+                             "the cluster refused the events: they are kept as a dead letter"));
 }
 
 void CommitWatch::EndChunk(OutboxId chunk, const Status& status) {

@@ -66,7 +66,7 @@ class CommitWatch {
   // The events of `chunk` are committed when all of `parts` are.
   void HandleReplaced(OutboxId chunk, const std::vector<WaitingChunk>& parts);
   void HandleCommitted(OutboxId chunk);
-  // It is a dead letter: `done` of its requests hears UNAVAILABLE.
+  // It is a dead letter: `done` of its requests hears ABORTED.
   void HandleBuried(OutboxId chunk);
 
   // Answers those whose time is over. Call at least every second.

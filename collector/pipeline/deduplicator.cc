@@ -5,6 +5,7 @@
 
 #include "base/process/log.h"
 #include "base/text/units.h"
+#include "collector/pipeline/sealer.h"
 
 namespace carillon {
 namespace {
@@ -167,18 +168,14 @@ void Deduplicator::Send(const ClaimCall& call) {
       });
 }
 
-// A commit needs a chunk or a seal. This seal promises nothing, and no reader waits for its writer.
 void Deduplicator::Send(const ProbeCall& probe) {
-  options_.store->CommitSecond(
-      {.bucket = probe.bucket,
-       .epoch = Epoch(WallSeconds(options_.clock->WallNow())),
-       .dc = options_.dc,
-       .seal = Seal{.writer = Seal::kLeaves | (Seal::kMarks - 2), .epoch = Seal::kNothing}},
-      [tenant = probe.tenant, mailbox = thread_.mailbox()](const Status& status) {
-        mailbox->Post([tenant, status](Deduplicator* self, Instant now, ClaimEffects* effects) {
-          self->stage_.HandleProbe(tenant, status, now, effects);
-        });
-      });
+  auto done = [tenant = probe.tenant, mailbox = thread_.mailbox()](const Status& status) {
+    mailbox->Post([tenant, status](Deduplicator* self, Instant now, ClaimEffects* effects) {
+      self->stage_.HandleProbe(tenant, status, now, effects);
+    });
+  };
+  if (options_.sealer == nullptr) return done(OkStatus());
+  options_.sealer->Probe(probe.bucket, std::move(done));
 }
 
 }  // namespace carillon

@@ -21,6 +21,8 @@
 
 namespace carillon {
 
+class Sealer;
+
 // Of counts by tenant: names; those that come later are together under kOtherTenants.
 inline constexpr std::size_t kMaxTenantStats = 1000;
 inline constexpr char kOtherTenants[] = "(others)";
@@ -29,7 +31,7 @@ struct DeduplicatorOptions {
   ChunkStore* store = nullptr;
   const Clock* clock = nullptr;
   ClaimLimits limits;
-  std::string dc;
+  Sealer* sealer = nullptr;              // sends the probes; null: they succeed
   std::function<bool()> spool_has_room;  // see ClaimStage::SetSpoolHasRoom
 };
 

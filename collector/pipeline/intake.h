@@ -52,6 +52,7 @@ struct PackedChunk {
   ChunkInfo info;  // of the value; its dc is the collector's
   SharedBytes value;
   AckWish ack;
+  bool is_sealed_by_sender = false;  // an agent that is a writer has sent it (AgentWrites)
 };
 
 // Where packed chunks go.
@@ -65,8 +66,6 @@ class ChunkIntake {
   // INVALID_ARGUMENT: another dc, or larger than a chunk may be.
   // What the views point to is copied before this returns. Cost: a share of an fdatasync.
   virtual void KeepChunk(const PackedChunk& chunk, std::function<void(Status)> done) = 0;
-  // An agent has reported that sends chunks to this bucket.
-  virtual void ExpectChunks(std::string_view bucket) = 0;
 };
 
 // Where accepted requests go: what stands between an answer and a committed second.
@@ -79,6 +78,7 @@ class Intake {
   //   RESOURCE_EXHAUSTED  the spool is full: nothing was kept
   //   UNAVAILABLE         it stops, its disk failed, or what AckWish asks for was not reached in
   //                       time: nothing is promised, and the events may be stored
+  //   ABORTED             with AckLevel::kStored: the store has refused it; it is a dead letter
   //   INVALID_ARGUMENT    an event that no chunk can hold (a name, a time, a newline, its size), or
   //                       too much in one request: nothing was kept, and never will be
   // What the request's views point to is copied before Keep returns. `done` may run before that.

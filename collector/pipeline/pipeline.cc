@@ -58,9 +58,6 @@ class SpoolPipeline final : public Pipeline {
 
   void Keep(const IntakeRequest& request, std::function<void(Status)> done) override;
   void KeepChunk(const PackedChunk& chunk, std::function<void(Status)> done) override;
-  void ExpectChunks(std::string_view bucket) override {
-    if (sealer_) sealer_->ExpectAgent(bucket);
-  }
   Duration RetryAfter() const override { return full_ ? kRetryWhenFull : kRetryWhenBusy; }
   void AwaitRoom(std::string_view tenant) override;
   Status Drain(Duration grace) override;
@@ -120,10 +117,7 @@ SpoolPipeline::~SpoolPipeline() {
   if (deduplicator_) deduplicator_->Stop();
   if (packer_) packer_->Stop();
   if (sender_) sender_->Stop();
-  if (sealer_) {
-    // Best effort: without the file, the cluster gives these writers up after a while.
-    (void)SaveEndedWriters(options_.files, options_.directory, sealer_->Stop());
-  }
+  if (sealer_) sealer_->Stop();
   if (packer_ && !outbox_->broken()) {
     const Status saved = SaveOutboxEnd(options_.files, options_.directory, outbox_->last_number());
     if (!saved.ok())
@@ -195,11 +189,7 @@ Status SpoolPipeline::OpenLogs(IntakeRecovery* intake, OutboxRecovery* outbox) {
   intake_file_->SkipTo(outbox->next_request);
   ASSIGN_OR_RETURN(dead_letters_, DeadLetters::Open(LogOptions(SpoolPart::kDead, 64, 64 * kMiB),
                                                     options_.max_spool_bytes / kDeadLetterShare));
-  ASSIGN_OR_RETURN(ChunkNumbers numbers, ChunkNumbers::Open(options_.files, options_.directory,
-                                                            options_.writer, RandomSeed()));
-  numbers_ = std::make_unique<ChunkNumbers>(std::move(numbers));
   (void)numbers_->SaveWriter();  // best effort: the first chunk saves it too
-  spool_id_ = numbers_->writer();
   damaged_ = intake_file_->damaged() + outbox_->damaged() + dead_letters_->damaged();
   RETURN_IF_ERROR(CheckOutboxEnd());
   intake->reader = intake_file_->Reader();
@@ -223,12 +213,16 @@ Status SpoolPipeline::CheckOutboxEnd() {
 }
 
 Status SpoolPipeline::MakeSealer() {
-  ASSIGN_OR_RETURN(auto former, TakeEndedWriters(options_.files, options_.directory));
-  sealer_ = std::make_unique<Sealer>(SealerOptions{.store = options_.store,
-                                                   .clock = options_.clock,
-                                                   .dc = options_.dc,
-                                                   .lateness = options_.lateness,
-                                                   .former_writers = std::move(former)});
+  ASSIGN_OR_RETURN(SealsFile saved, ReadSealsFile(options_.files, options_.directory));
+  SealerOptions options{.store = options_.store,
+                        .clock = options_.clock,
+                        .dc = options_.dc,
+                        .lateness = options_.lateness,
+                        .name = fmt::format("{}.{:08x}", options_.name_prefix, spool_id_),
+                        .has_one_bucket = options_.has_one_bucket,
+                        .files = options_.files,
+                        .directory = options_.directory};
+  sealer_ = std::make_unique<Sealer>(std::move(options), std::move(saved));
   return OkStatus();
 }
 
@@ -249,7 +243,7 @@ void SpoolPipeline::MakeParts(IntakeRecovery recovery) {
       DeduplicatorOptions{.store = options_.store,
                           .clock = options_.clock,
                           .limits = claims,
-                          .dc = options_.dc,
+                          .sealer = sealer_.get(),
                           .spool_has_room = has_room},
       [this](std::vector<KeptRequest> kept) { packer_->Add(std::move(kept)); });
   intake_->SetBeforeTrim(options_.before_trim);
@@ -294,6 +288,10 @@ Status SpoolPipeline::Recover() {
   if (options_.copies) {
     copier_ = std::make_unique<SpoolCopier>(*options_.copies, options_.clock);
   }
+  ASSIGN_OR_RETURN(ChunkNumbers numbers, ChunkNumbers::Open(options_.files, options_.directory,
+                                                            options_.writer, RandomSeed()));
+  numbers_ = std::make_unique<ChunkNumbers>(std::move(numbers));
+  spool_id_ = numbers_->writer();
   if (options_.seals) RETURN_IF_ERROR(MakeSealer());
   IntakeRecovery intake;
   OutboxRecovery outbox;

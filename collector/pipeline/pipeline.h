@@ -57,9 +57,11 @@ struct PipelineOptions {
   // Small chunks of one type are encoded with a dictionary, once one is in this store. nullopt:
   // none is. Whoever reads the chunks looks for it in the ring.
   std::optional<DictionaryStore> dictionaries;
-  // Tell the store which seconds are committed, so that they are complete (sealer.h). Only for the
-  // ring.
+  // Tell the store which seconds are committed, so that they are complete (sealer.h). The writer's
+  // name is `name_prefix`, a dot, and the spool's id.
   bool seals = false;
+  std::string name_prefix = "collector";
+  bool has_one_bucket = false;  // the store puts the events of all buckets into one
   // A copy of the spool is kept in step at one of these peers, for AckLevel::kReplicated.
   std::optional<CopierOptions> copies;
   // Gets each chunk once the store has it; it leaves the outbox then. Outlives the pipeline; may be
@@ -163,7 +165,7 @@ struct PipelineStats {
 //
 // A second of a bucket is sealed when what came before its lateness had passed is committed. A late
 // event may come at any time: its second is then committed once more. A pipeline that stops with
-// punctual events in its spool does not sign off: the next one on that spool does so for it.
+// punctual events in its spool does not leave: the next one on that spool is the same writer.
 //
 // With dictionaries: training and the ring's part in it have a thread of their own. While the ring
 // is away, chunks are encoded without, or with what is known to be in it.

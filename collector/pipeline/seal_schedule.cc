@@ -6,26 +6,43 @@
 namespace carillon {
 namespace {
 
-SealToSend SignOff(const std::string& bucket, std::uint64_t number, Epoch sealed) {
-  return {bucket, {.writer = number | Seal::kOfAllBuckets | Seal::kLeaves, .epoch = sealed}};
+SealToSend LeaveOfAll(const std::string& bucket, const std::string& name, Epoch sealed) {
+  return {bucket, SealOf(name, sealed, Seal::kOfAllBuckets | Seal::kLeaves)};
 }
 
 }  // namespace
 
 bool SealSchedule::Use(std::string_view bucket, Instant now) {
-  auto found = buckets_.find(bucket);
+  auto found = has_one_bucket_ ? buckets_.begin() : buckets_.find(bucket);
   if (found == buckets_.end()) {
     found = buckets_.emplace(bucket, Bucket{.is_inherited = !has_ticked_}).first;
     ++new_buckets_;
+    needs_tick_ = true;
   }
-  found->second.used_at = now;
-  return found->second.is_new;
+  Bucket& used = found->second;
+  used.used_at = now;
+  used.is_used = !has_one_bucket_;  // such a store takes each beat as an announcement
+  if (used.is_used && used.state == State::kAnnounced && now - used.announced_at >= kPause) {
+    used.state = State::kDue;
+    needs_tick_ = true;
+  }
+  return used.is_new;
 }
 
-void SealSchedule::Renumber(std::uint64_t number) {
-  former_ = Unfinished();
-  number_ = number;
-  is_live_ = false;
+std::vector<std::string> SealSchedule::Buckets() const {
+  std::vector<std::string> names;
+  names.reserve(buckets_.size());
+  for (const auto& [name, bucket] : buckets_) names.push_back(name);
+  return names;
+}
+
+Epoch SealSchedule::SealIn(const std::string& bucket, const BucketSeals& sealed) const {
+  return has_one_bucket_ ? sealed.OfAll() : sealed.Of(bucket);
+}
+
+void SealSchedule::Rename(std::string name) {
+  former_.push_back(std::exchange(name_, std::move(name)));
+  if (former_.size() > kMaxFormerWriters) former_.erase(former_.begin());
   announcing_ = 0;
   raising_ = 0;
   raises_.clear();
@@ -40,21 +57,20 @@ void SealSchedule::Renumber(std::uint64_t number) {
 std::vector<SealToSend> SealSchedule::Tick(const BucketSeals& sealed, bool is_beat, Instant now) {
   std::vector<SealToSend> seals;
   has_ticked_ = true;
+  needs_tick_ = false;
   if (is_beat) PrepareRetries(now);
-  Announce(sealed, &seals);
-  if (is_beat) QueueRaises(sealed);
+  Announce(sealed, now, &seals);
+  if (is_beat && !has_one_bucket_) QueueRaises(sealed);
   Raise(sealed, &seals);
   const std::string* const carrier = is_beat ? FindCarrier() : nullptr;
   if (carrier == nullptr) return seals;
   // Also when there is nothing new: it says that the collector lives.
-  seals.push_back({*carrier, {.writer = number_ | Seal::kOfAllBuckets, .epoch = sealed.OfAll()}});
-  const bool has_taken_over = std::ranges::all_of(buckets_, [](const auto& one) {
-    const Bucket& bucket = one.second;
-    return !bucket.is_inherited || bucket.state == State::kAnnounced || bucket.is_refused;
-  });
+  seals.push_back({*carrier, SealOf(name_, sealed.OfAll(), Seal::kOfAllBuckets)});
+  const bool has_taken_over = std::ranges::all_of(
+      buckets_, [](const auto& one) { return !one.second.is_inherited || one.second.is_refused; });
   if (!has_taken_over) return seals;
-  for (const std::uint64_t number : former_) {
-    seals.push_back(SignOff(*carrier, number, Seal::kNothing));
+  for (const std::string& name : former_) {
+    seals.push_back(LeaveOfAll(*carrier, name, Seal::kNothing));
   }
   return seals;
 }
@@ -67,19 +83,22 @@ void SealSchedule::PrepareRetries(Instant now) {
   });
   const bool may_be_given_up = now - heard_at_ > kAnnounceAgainAfter;
   for (auto& [name, bucket] : buckets_) {
-    if (bucket.state == State::kFailed || (bucket.state == State::kAnnounced && may_be_given_up)) {
+    const bool may_be_unknown = may_be_given_up || bucket.is_used;
+    if (bucket.state == State::kFailed || (bucket.state == State::kAnnounced && may_be_unknown)) {
       bucket.state = State::kDue;
     }
   }
 }
 
-void SealSchedule::Announce(const BucketSeals& sealed, std::vector<SealToSend>* seals) {
+void SealSchedule::Announce(const BucketSeals& sealed, Instant now,
+                            std::vector<SealToSend>* seals) {
   for (auto& [name, bucket] : buckets_) {
     if (bucket.state != State::kDue || announcing_ == kMaxAnnouncements) continue;
     bucket.state = State::kSent;
     ++announcing_;
-    is_live_ = true;
-    seals->push_back({name, {.writer = number_, .epoch = sealed.Of(name)}});
+    bucket.is_used = false;
+    bucket.announced_at = now;
+    seals->push_back({name, SealOf(name_, SealIn(name, sealed))});
   }
 }
 
@@ -97,8 +116,7 @@ void SealSchedule::Raise(const BucketSeals& sealed, std::vector<SealToSend>* sea
   for (; !raises_.empty() && raising_ < kMaxRaises; raises_.pop_front()) {
     const std::string& name = raises_.front();
     ++raising_;
-    seals->push_back(
-        {.bucket = name, .seal = {.writer = number_, .epoch = sealed.Of(name)}, .is_raise = true});
+    seals->push_back({.bucket = name, .seal = SealOf(name_, sealed.Of(name)), .is_raise = true});
   }
 }
 
@@ -113,14 +131,15 @@ const std::string* SealSchedule::FindCarrier() const {
 }
 
 void SealSchedule::Handle(const SealToSend& sent, const Status& status, Instant now) {
-  const bool is_own = sent.seal.number() == number_;
-  if (sent.seal.leaves() && !sent.seal.of_all_buckets()) return;
-  if (status.ok() && sent.seal.leaves()) {
-    std::erase(former_, sent.seal.number());
-    if (is_own) is_live_ = false;
+  const auto is_sender = [&](const std::string& name) {
+    return SealOf(name, {}).number() == sent.seal.number();
+  };
+  if (sent.seal.leaves()) {
+    if (status.ok()) std::erase_if(former_, is_sender);
+    return;
   }
   const auto found = buckets_.find(sent.bucket);
-  if (!is_own || found == buckets_.end()) return;
+  if (!is_sender(name_) || found == buckets_.end()) return;
   if (status.ok()) heard_at_ = now;
   Bucket& bucket = found->second;
   if (sent.is_raise) {
@@ -144,6 +163,7 @@ void SealSchedule::HandleAnnouncement(const Status& status, Bucket* bucket) {
   if (std::exchange(bucket->is_new, false)) --new_buckets_;
   bucket->is_refused =
       status.code() == StatusCode::kNotFound || status.code() == StatusCode::kPermissionDenied;
+  bucket->is_inherited = bucket->is_inherited && !status.ok();
   bucket->state = status.ok() ? State::kAnnounced : State::kFailed;
   bucket->carries_beats = status.ok() || (bucket->carries_beats && !bucket->is_refused);
 }
@@ -153,8 +173,8 @@ std::vector<SealToSend> SealSchedule::Leave(const BucketSeals& sealed,
   std::vector<SealToSend> seals;
   if (!uncommitted.empty()) {
     for (const auto& [name, bucket] : buckets_) {
-      if (bucket.is_refused || uncommitted.contains(name)) continue;
-      seals.push_back({name, {.writer = number_ | Seal::kLeaves, .epoch = sealed.Of(name)}});
+      if (has_one_bucket_ || bucket.is_refused || uncommitted.contains(name)) continue;
+      seals.push_back({name, SealOf(name_, sealed.Of(name), Seal::kLeaves)});
     }
     return seals;
   }
@@ -164,17 +184,11 @@ std::vector<SealToSend> SealSchedule::Leave(const BucketSeals& sealed,
     if (carrier == nullptr && !bucket.is_refused) carrier = &name;
   }
   if (carrier == nullptr) return seals;
-  for (const std::uint64_t number : Unfinished()) {
-    seals.push_back(SignOff(*carrier, number, number == number_ ? sealed.OfAll() : Seal::kNothing));
+  for (const std::string& name : former_) {
+    seals.push_back(LeaveOfAll(*carrier, name, Seal::kNothing));
   }
+  seals.push_back(LeaveOfAll(*carrier, name_, sealed.OfAll()));
   return seals;
-}
-
-std::vector<std::uint64_t> SealSchedule::Unfinished() const {
-  std::vector<std::uint64_t> numbers = former_;
-  if (is_live_) numbers.push_back(number_);
-  if (numbers.size() > kMaxFormerWriters) numbers.erase(numbers.begin());
-  return numbers;
 }
 
 }  // namespace carillon

@@ -1,6 +1,7 @@
 #include "collector/pipeline/sealer.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <set>
@@ -13,17 +14,26 @@ namespace {
 
 constexpr Duration kBeatEvery = std::chrono::seconds(1);
 
-// Below 2^53, so that every reader of JSON keeps it exact.
-std::uint64_t RandomSealNumber() {
-  return RandomSeed() % (std::uint64_t{1} << 52) + 1;
+// The SealsFile is written again when its clock is wrong by so much.
+constexpr std::int64_t kMaxClockErrorUs = 500'000;
+
+std::string NameAfter(const std::string& name, std::uint64_t set_backs) {
+  return WriterNameOf(set_backs == 0 ? name : fmt::format("{}.{}", name, set_backs));
 }
 
 }  // namespace
 
-Sealer::Sealer(SealerOptions options)
+Sealer::Sealer(SealerOptions options, SealsFile saved)
     : options_(std::move(options)),
-      lateness_(options_.lateness),
-      schedule_(RandomSealNumber(), options_.former_writers) {}
+      process_(static_cast<std::uint32_t>(RandomSeed()) | 1U),
+      saved_(std::move(saved)),
+      set_backs_(saved_.set_backs),
+      schedule_(NameAfter(options_.name, set_backs_), saved_.former, options_.has_one_bucket) {
+  if (saved_.wall_us != 0) {
+    inherited_ = PunctualEvents::LastClosed(SavedClockUs(), options_.lateness);
+  }
+  for (const std::string& bucket : saved_.buckets) Announce(bucket);
+}
 
 Sealer::~Sealer() {
   thread_.Stop();
@@ -36,33 +46,57 @@ void Sealer::Start(const OutboxLog* outbox) {
   thread_.Start([this] { Loop(); });
 }
 
-std::vector<std::uint64_t> Sealer::Stop() {
+void Sealer::Stop() {
   const bool was_running = thread_.is_running();
   thread_.Stop();
   ReleaseAnswers(/*all=*/true);
-  if (was_running) {
-    Advance();
-    SayGoodbye();
-  }
-  const std::lock_guard lock(mutex_);
-  return schedule_.Unfinished();
+  if (!was_running) return;
+  Advance();
+  SayGoodbye();
+  Save();
 }
 
 std::uint64_t Sealer::writer() const {
   const std::lock_guard lock(mutex_);
-  return schedule_.number();
+  return SealOf(schedule_.name(), {}).number();
 }
 
 std::int64_t Sealer::NowUs() const {
   return options_.clock->WallNow().time_since_epoch() / std::chrono::microseconds(1);
 }
 
+std::int64_t Sealer::SteadyUs() const {
+  return options_.clock->Now().time_since_epoch() / std::chrono::microseconds(1);
+}
+
+// What the clock of the SealsFile shows now. After a reboot, it is behind.
+std::int64_t Sealer::SavedClockUs() const {
+  return saved_.wall_us + std::max<std::int64_t>(SteadyUs() - saved_.steady_us, 0);
+}
+
+// Writes the SealsFile if it is outdated. Until then, the intake and the outbox name a new bucket.
+void Sealer::Save() {
+  std::unique_lock lock(mutex_);
+  SealsFile file{.set_backs = set_backs_,
+                 .former = schedule_.former(),
+                 .buckets = schedule_.Buckets(),
+                 .wall_us = saved_.wall_us,
+                 .steady_us = saved_.steady_us};
+  lock.unlock();
+  const bool is_clock_wrong = std::abs(NowUs() - SavedClockUs()) > kMaxClockErrorUs;
+  if (file == saved_ && (file.buckets.empty() || !is_clock_wrong)) return;
+  file.wall_us = NowUs();
+  file.steady_us = SteadyUs();
+  // After an error, the next beat tries again.
+  if (WriteSealsFile(options_.files, options_.directory, file).ok()) saved_ = std::move(file);
+}
+
 bool Sealer::UseBucket(std::string_view bucket) {
   const bool had_new = schedule_.HasNewBuckets();
-  if (!schedule_.Use(bucket, options_.clock->Now())) return false;
-  if (!had_new) answers_due_ = SystemClock().Now() + kAnnounceTime;
-  if (!std::exchange(is_woken_, true)) thread_.Post(std::nullopt);
-  return true;
+  const bool is_new = schedule_.Use(bucket, options_.clock->Now());
+  if (is_new && !had_new) answers_due_ = SystemClock().Now() + kAnnounceTime;
+  if (schedule_.needs_tick() && !std::exchange(is_woken_, true)) thread_.Post(std::nullopt);
+  return is_new;
 }
 
 bool Sealer::UseBuckets(const IntakeRequest& request) {
@@ -76,7 +110,7 @@ bool Sealer::UseBuckets(const IntakeRequest& request) {
 }
 
 Epoch Sealer::ClosedAtArrival(const IntakeRequest& request) const {
-  return PunctualEvents::LastClosed(std::min(request.received_us, NowUs()), lateness_);
+  return PunctualEvents::LastClosed(std::min(request.received_us, NowUs()), options_.lateness);
 }
 
 void Sealer::Announce(std::string_view bucket) {
@@ -84,10 +118,11 @@ void Sealer::Announce(std::string_view bucket) {
   UseBucket(bucket);
 }
 
-void Sealer::ExpectAgent(std::string_view bucket) {
-  const std::lock_guard lock(mutex_);
-  lateness_ = options_.lateness + kAgentLateness;
-  UseBucket(bucket);
+void Sealer::Probe(const std::string& bucket, std::function<void(Status)> done) {
+  std::unique_lock lock(mutex_);
+  Seal seal = SealOf(schedule_.name(), Seal::kNothing);
+  lock.unlock();
+  Send(bucket, std::move(seal), std::move(done));
 }
 
 Sealer::Arrival Sealer::Begin(const IntakeRequest& request) {
@@ -99,11 +134,11 @@ Sealer::Arrival Sealer::Begin(const IntakeRequest& request) {
 }
 
 Sealer::Arrival Sealer::Begin(const PackedChunk& chunk) {
-  ExpectAgent(chunk.bucket);
   const std::lock_guard lock(mutex_);
+  UseBucket(chunk.bucket);
   Arrival arrival;
   const Epoch epoch = chunk.info.key.epoch;
-  if (epoch > PunctualEvents::LastClosed(NowUs(), lateness_)) {
+  if (epoch > PunctualEvents::LastClosed(NowUs(), options_.lateness)) {
     arrival.runs = {{.bucket = std::make_shared<const std::string>(chunk.bucket), .epoch = epoch}};
   }
   punctual_.Add(arrival.runs);
@@ -177,11 +212,13 @@ void Sealer::Advance() {
   const std::int64_t now_us = NowUs();
   std::unique_lock lock(mutex_);
   // The clock was set back, so that new events would be late. A writer's seal never goes back.
-  if (sealed_.newest().value() >= static_cast<std::uint64_t>(now_us / 1'000'000)) {
-    schedule_.Renumber(RandomSealNumber());
+  const Epoch promised = std::max(sealed_.newest(), inherited_);
+  if (promised.value() >= static_cast<std::uint64_t>(now_us / 1'000'000)) {
+    schedule_.Rename(NameAfter(options_.name, ++set_backs_));
     sealed_ = BucketSeals();
+    inherited_ = {};
   }
-  Epoch closed = PunctualEvents::LastClosed(now_us, lateness_);
+  Epoch closed = PunctualEvents::LastClosed(now_us, options_.lateness);
   if (unreplayed_) closed = StopBefore(*unreplayed_, closed);
   const std::map<std::string, Epoch> unwritten = punctual_.Oldest();
   lock.unlock();
@@ -208,19 +245,29 @@ void Sealer::Loop() {
       seals = schedule_.Tick(sealed_, is_beat, now);
     }
     for (const SealToSend& seal : seals) Send(seal, thread_.mailbox());
-    wait = std::min(ReleaseAnswers(/*all=*/false), beat_at - now);
+    if (is_beat) Save();
+    wait = std::min(ReleaseAnswers(/*all=*/false), beat_at - options_.clock->Now());
   }
 }
 
 void Sealer::Send(const SealToSend& seal, const std::shared_ptr<Mailbox<Message>>& answers) {
-  options_.store->CommitSecond({.bucket = seal.bucket,
-                                .epoch = Epoch(WallSeconds(options_.clock->WallNow())),
-                                .dc = options_.dc,
-                                .chunks = {},
-                                .seal = seal.seal},
-                               [seal, answers](const Status& status) {
-                                 answers->Post(Answer{seal, status});
-                               });
+  Send(seal.bucket, seal.seal, [seal, answers](const Status& status) {
+    answers->Post(Answer{seal, status});
+  });
+}
+
+void Sealer::Send(const std::string& bucket, Seal seal, std::function<void(Status)> done) {
+  seal.process = process_;
+  options_.store->CommitSecond(
+      {.bucket = bucket,
+       .epoch = Epoch(WallSeconds(options_.clock->WallNow())),
+       .dc = options_.dc,
+       .chunks = {},
+       .seal = std::move(seal)},
+      [call = calls_, done = std::move(done)](const Status& status) mutable {
+        done(status);
+        call.reset();
+      });
 }
 
 // A chunk from a clock that was far ahead may wait for days, and no reader waits for its second.
@@ -239,6 +286,9 @@ std::vector<SealToSend> Sealer::Leave() {
 }
 
 void Sealer::SayGoodbye() {
+  // A seal that arrived after the leave would make the cluster wait for this writer again.
+  calls_.reset();
+  calls_ended_.wait_for(kGoodbyeTime / 2);
   const std::vector<SealToSend> seals = Leave();
   const auto mailbox = std::make_shared<Mailbox<Message>>();
   for (const SealToSend& seal : seals) Send(seal, mailbox);

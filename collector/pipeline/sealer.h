@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -17,6 +18,7 @@
 #include "collector/pipeline/outbox_log.h"
 #include "collector/pipeline/punctual_events.h"
 #include "collector/pipeline/seal_schedule.h"
+#include "collector/pipeline/seals_file.h"
 
 namespace carillon {
 
@@ -25,7 +27,10 @@ struct SealerOptions {
   const Clock* clock = nullptr;
   std::string dc;
   Duration lateness{0};
-  std::vector<std::uint64_t> former_writers = {};  // what Stop returned in the previous process
+  std::string name;             // the same for each process of the spool; any text
+  bool has_one_bucket = false;  // as of SealSchedule
+  FileSystem* files = nullptr;
+  std::string directory;  // of the spool
 };
 
 // Tells the cluster which seconds this collector has committed, so that they become complete.
@@ -35,6 +40,9 @@ struct SealerOptions {
 // outbox, and the outbox has it until its commit. SealSchedule decides when and where seals are
 // sent.
 //
+// The writer outlives the process: the next one has the same name, and finds its buckets in the
+// SealsFile. After the clock was set back, the writer is NAME.1, then NAME.2, and so on.
+//
 // Threads: any, at once; one of its own. What the options point to, and the outbox, outlive it.
 class Sealer {
  public:
@@ -42,8 +50,6 @@ class Sealer {
   static constexpr Duration kGoodbyeTime = std::chrono::seconds(2);
   // How long an answer waits for the announcement in a new bucket.
   static constexpr Duration kAnnounceTime = std::chrono::milliseconds(500);
-  // An agent sends a chunk when its own lateness has passed. This is the time for its way.
-  static constexpr Duration kAgentLateness = std::chrono::seconds(2);
 
   // The punctual events of a request that has arrived.
   struct Arrival {
@@ -51,21 +57,22 @@ class Sealer {
     bool has_new_bucket = false;
   };
 
-  explicit Sealer(SealerOptions options);
-  ~Sealer();  // ends the thread, and does not sign off
+  // `saved`: from ReadSealsFile.
+  Sealer(SealerOptions options, SealsFile saved);
+  ~Sealer();  // ends the thread, and does not leave
 
   // Before Start: a request that an earlier process has left in the intake. Its seconds stay open
   // until HandleReplayed has seen all such requests, and FinishReplay is called.
   void HandleFound(const IntakeRequest& request);
   void Start(const OutboxLog* outbox);
-  // Signs off in the buckets whose punctual events are all committed. Call it after the sender has
-  // stopped. Returns the writers for which the cluster may still wait.
-  std::vector<std::uint64_t> Stop();
+  // Leaves the buckets whose punctual events are all committed. Call it after the sender has
+  // stopped, and after the last Probe.
+  void Stop();
 
   // Announces the collector in a bucket for which it has events.
   void Announce(std::string_view bucket);
-  // The same for a bucket to which an agent sends. From now on, seconds wait kAgentLateness longer.
-  void ExpectAgent(std::string_view bucket);
+  // Sends an announcement that seals nothing, to find out whether the bucket takes commits.
+  void Probe(const std::string& bucket, std::function<void(Status)> done);
 
   // Pass the result to HandleKept or End.
   Arrival Begin(const IntakeRequest& request);
@@ -92,15 +99,19 @@ class Sealer {
     SealToSend sent;
     Status status;
   };
-  using Message = std::optional<Answer>;  // nullopt: there is a new bucket
+  using Message = std::optional<Answer>;  // nullopt: an announcement is due
 
   void Loop();
   void Advance();
   Duration ReleaseAnswers(bool all);
   void Send(const SealToSend& seal, const std::shared_ptr<Mailbox<Message>>& answers);
+  void Send(const std::string& bucket, Seal seal, std::function<void(Status)> done);
+  void Save();
   std::vector<SealToSend> Leave();
   void SayGoodbye();
   std::int64_t NowUs() const;
+  std::int64_t SteadyUs() const;
+  std::int64_t SavedClockUs() const;
   // These need mutex_ held.
   bool UseBucket(std::string_view bucket);
   bool UseBuckets(const IntakeRequest& request);
@@ -108,16 +119,23 @@ class Sealer {
 
   const SealerOptions options_;
   const OutboxLog* outbox_ = nullptr;
-  BucketSeals sealed_;  // the thread's own
+  const std::uint32_t process_;  // Seal::process
+  // The thread's own.
+  BucketSeals sealed_;
+  SealsFile saved_;  // as it is on the disk
+  std::uint64_t set_backs_;
+  Epoch inherited_;  // no earlier process has sealed a later second under the present name
+  // Each call holds a copy of `calls_`. The last copy that goes makes `calls_ended_` ready.
+  std::shared_ptr<std::promise<void>> calls_ = std::make_shared<std::promise<void>>();
+  std::future<void> calls_ended_ = calls_->get_future();
 
   mutable std::mutex mutex_;  // guards what follows
-  Duration lateness_;
   PunctualEvents punctual_;
   std::optional<Epoch> unreplayed_;  // the oldest punctual second that HandleFound has seen
   SealSchedule schedule_;
   std::vector<std::function<void()>> answers_;
   std::optional<Instant> answers_due_;  // by the machine's clock; nullopt: no bucket is new
-  bool is_woken_ = false;               // the thread will look for new buckets
+  bool is_woken_ = false;               // the thread will look for due announcements
   bool stopped_ = false;
 
   MailboxThread<Message> thread_;  // last: it uses all of the above

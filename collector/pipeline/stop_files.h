@@ -2,13 +2,12 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "base/status.h"
 #include "storage/file_system.h"
 
-// The files that a collector leaves in its spool when it stops (docs/FORMATS.md, "Spool"). The next
-// start reads and removes them, because they are outdated once the collector runs.
+// The file that a collector leaves in its spool when it stops (docs/FORMATS.md, "Spool"). The next
+// start reads and removes it, because it is outdated once the collector runs.
 namespace carillon {
 
 // Writes the file OUTBOX. `last_number` is the number of the last record of the outbox, the spool's
@@ -16,14 +15,5 @@ namespace carillon {
 Status SaveOutboxEnd(FileSystem* files, const std::string& directory, std::uint64_t last_number);
 // 0: the file is missing or damaged.
 StatusOr<std::uint64_t> TakeOutboxEnd(FileSystem* files, const std::string& directory);
-
-// Writes the file SEALS, unless `writers` is empty. These writers (Seal::number) have ended, but
-// the cluster still waits for them. A running collector has no such file, so a clone of its machine
-// cannot sign it off.
-Status SaveEndedWriters(FileSystem* files, const std::string& directory,
-                        const std::vector<std::uint64_t>& writers);
-// Empty: the file is missing or damaged.
-StatusOr<std::vector<std::uint64_t>> TakeEndedWriters(FileSystem* files,
-                                                      const std::string& directory);
 
 }  // namespace carillon

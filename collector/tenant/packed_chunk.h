@@ -14,6 +14,7 @@ struct SentChunk {
   std::string_view key;    // "1428415043:1:cell0:WEB:app:chunk0"
   std::string_view crc;    // 8 hexadecimal digits, CRC32C of the value; empty: not said
   std::string_view value;  // NDJSON in one zstd frame
+  bool seals = false;      // the client is a writer, and seals the chunk's second itself
 };
 
 // Whether a chunk may be kept as it is: its key, its second, and what is in it, since no rule looks

@@ -157,6 +157,26 @@ class Agent(Collector):
         return True
 
 
+class SendingAgent(Collector):
+    """Has `[send]`, to a collector of its own that outlives the agent's processes."""
+
+    edge = None
+
+    def launch(self):
+        if self.edge is None:
+            with open(self.path("-edge.toml"), "w", encoding="utf-8") as file:
+                file.write("[tenants.app]\npacked_chunks = true\n")
+            self.edge = collector.Collector(self.path("-edge"), self.endpoints, "--open", "app",
+                                            "--dc", self.dc, "--config", self.path("-edge.toml"))
+            self.test.addCleanup(self.edge.kill)
+        with open(self.path(".key"), "w", encoding="utf-8") as file:
+            file.write("wk_any")
+        with open(self.path(".toml"), "w", encoding="utf-8") as file:
+            file.write(f"[send]\nto = ['http://{self.edge.http}']\n"
+                       f"key_file = '{self.path('.key')}'\n")
+        return super().launch("--config", self.path(".toml"))
+
+
 class Piped(Writer):
     """Gives each line of its standard input the time at which it reads the line."""
 

@@ -127,22 +127,99 @@ class CollectorSealsTest(WithCollector):
         self.wait_until(lambda: edge.metric("chunks_waiting") == 0, edge.log, 120)
         self.wait_until(lambda: post(noisy, 1).status == 200, edge.log)
 
-    def test_seconds_wait_for_the_chunks_of_an_agent(self):
+    def writers(self):
+        """The names of the collectors and agents among the writers."""
+        lines = self.node.output("seconds", "--writers").decode().splitlines()
+        return {line.split()[0] for line in lines if line.startswith(("collector.", "agent."))}
+
+    def test_a_killed_collector_continues_its_writer(self):
+        other = collector.Collector(os.path.join(self.root, "other"), self.node.grpc, "--open", "a")
+        self.addCleanup(other.kill)
+        edge = self.start_collector()
+        for one in (other, edge):
+            self.accept(one, {"n": 1}, 1)
+        self.read_until_complete(int(time.time()))
+        names = self.writers()
+        self.assertEqual(len(names), 2)
+        edge.kill()
+        self.start_collector()
+        self.read_until_complete(int(time.time()))
+        self.assertEqual(self.writers(), names)
+
+    def test_a_collector_announces_itself_in_a_bucket_that_is_created_again(self):
+        self.node.output("bucket", "create", "again")
+        (key, lines), (other_key, other_lines) = self.make_key("acme"), self.make_key("other")
+        edge = self.start_collector(open_=None, tenants=(
+            f"[tenants.acme]\n{lines}[tenants.other]\nbucket = 'again'\n{other_lines}"))
+        self.assertEqual(edge.post({"n": 1}, X_Write_Key=key).status, 200)
+
+        def is_writer():
+            self.assertEqual(edge.post({"n": 2}, X_Write_Key=other_key).status, 200)
+            return b"collector." in self.node.output("--bucket", "again", "seconds", "--writers")
+
+        self.wait_until(is_writer, edge.log)
+        edge.process.send_signal(signal.SIGSTOP)  # so that it never finds the bucket missing
+        self.node.output("bucket", "remove", "again", "--yes")
+        self.wait_until(lambda: self.node.cli("bucket", "create", "again").returncode == 0,
+                        "the name is free")
+        edge.process.send_signal(signal.SIGCONT)
+        self.wait_until(is_writer, edge.log)
+
+    def start_with_agent(self, endpoint=None):
+        """Returns a collector, and a function that starts an agent that sends to addresses."""
         key, lines = self.make_key("acme")
-        edge = self.start_collector(*self.configured("lateness_ms = 3000"), open_=None,
-                                    tenants=f"[tenants.acme]\npacked_chunks = true\n{lines}")
         pathlib.Path(self.root, "key").write_text(key)
-        config = pathlib.Path(self.root, "agent.toml")
-        config.write_text(f"[send]\nto = ['http://{edge.http}']\nkey_file = '{self.root}/key'\n")
-        agent = collector.Collector(os.path.join(self.root, "agent"), "127.0.0.1:1", "--open",
-                                    "agent", "--config", config)
-        self.addCleanup(agent.kill)
-        for number in range(3):
-            self.accept(agent, {"n": number}, 1)
-            time.sleep(0.5)
+        tenants = self.configured(f"[tenants.acme]\npacked_chunks = true\n{lines}")
+
+        def start(name, *arguments):
+            started = collector.Collector(os.path.join(self.root, name), *arguments)
+            self.addCleanup(started.kill)
+            return started
+
+        def start_agent(*addresses):
+            config = pathlib.Path(self.root, "agent.toml")
+            urls = [f"http://{address}" for address in addresses]
+            config.write_text(f"[send]\nto = {urls}\nkey_file = '{self.root}/key'\n")
+            return start("agent", "127.0.0.1:1", "--open", "agent", "--config", config)
+
+        return start("edge", endpoint or self.node.grpc, *tenants), start_agent
+
+    def test_a_second_waits_for_an_agent_through_an_outage_and_a_kill(self):
+        edge, start_agent = self.start_with_agent()
+        agent = start_agent(edge.http)
+        self.accept(agent, {"n": 1}, 1)
+        self.read_until_complete(int(time.time()))
+        self.wait_until(lambda: len(self.writers()) == 2, self.writers)
+        agent.kill()
+        agent = start_agent("127.0.0.1:1")
+        self.accept(agent, {"n": 2}, 1)
         last = int(time.time())
-        self.assertEqual(sum(self.read_until_complete(last).values()), 3)
-        self.assertGreater(time.time(), last + 1 + 3 + 2, "the lateness, and the agent's time")
+        self.wait_until(lambda: time.time() > last + 6, "the collector has sealed that second")
+        self.assertLess(self.seconds()[0], last)
+        agent.kill()
+        agent = start_agent(edge.http)
+        self.assertEqual(sum(self.read_until_complete(last).values()), 2)
+        self.assertEqual(agent.stop(), 0)
+        self.read_until_complete(int(time.time()))
+
+    def test_a_second_waits_for_an_agents_chunk_that_another_collector_holds(self):
+        cut_off, start_agent = self.start_with_agent("127.0.0.1:1")
+        edge = collector.Collector(self.spool(), self.node.grpc, "--config",
+                                   pathlib.Path(self.root, "collector.toml"))
+        self.addCleanup(edge.kill)
+        agent = start_agent(edge.http)
+        self.accept(agent, {"n": 1}, 1)
+        self.read_until_complete(int(time.time()))
+        self.wait_until(lambda: len(self.writers()) == 2, self.writers)
+        agent.kill()
+        agent = start_agent(cut_off.http, edge.http)
+        self.accept(agent, {"n": 2}, 1)
+        last = int(time.time())
+        cut_off.await_metric("chunks_waiting", 1)
+        agent.await_metric("send_failures_total", 1)
+        self.assertLess(self.seconds()[0], last)
+        cut_off.kill()
+        self.assertEqual(sum(self.read_until_complete(last).values()), 2)
 
 
 if __name__ == "__main__":

@@ -92,7 +92,7 @@ TEST_F(CommitWatchTest, ADeadLetterIsNotStored) {
   watch_.HandleCovered(OutboxId(2), {{1, 1}});
   watch_.HandleBuried(OutboxId(1));
   watch_.HandleCommitted(OutboxId(2));
-  EXPECT_THAT(answers_, ElementsAre(std::pair(1u, kUnavailable)));
+  EXPECT_THAT(answers_, ElementsAre(std::pair(1u, StatusCode::kAborted)));
 }
 
 TEST_F(CommitWatchTest, AChunkThatCameAsOneIsAnsweredWhenItIsCommitted) {

@@ -130,7 +130,7 @@ TEST_F(LargeChunkTest, LeavesOnlyAnEventThatFitsNoChunkAsADeadLetter) {
   ASSERT_TRUE(OpenWithLimit().ok());
   std::future<Status> answer = SendChunk(AckLevel::kStored);
   ASSERT_TRUE(DrainAll().ok());
-  EXPECT_THAT(answer.get(), HasCode(StatusCode::kUnavailable));
+  EXPECT_THAT(answer.get(), HasCode(StatusCode::kAborted));
   each_once_.erase(large);
   EXPECT_EQ(store.Events(), each_once_);
   EXPECT_EQ(pipeline->stats().dead_letter_events, 1U);

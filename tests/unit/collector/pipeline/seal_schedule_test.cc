@@ -27,7 +27,7 @@ class SealScheduleTest : public testing::Test {
 
   Instant now_{std::chrono::seconds(1000)};
   std::map<std::string, Status> failures_;
-  SealSchedule schedule_{2, {1}};
+  SealSchedule schedule_{"2", {"1"}};
 };
 
 TEST_F(SealScheduleTest, TheFormerWriterLeavesAfterAllAnnouncements) {
@@ -42,7 +42,7 @@ TEST_F(SealScheduleTest, TheFormerWriterLeavesAfterAllAnnouncements) {
   EXPECT_EQ(Beat(), (Lines{"beat 2 in a", "leave 1 in a"}));
   EXPECT_EQ(Beat(), Lines{"beat 2 in a"});
   EXPECT_EQ(Answer(schedule_.Leave(BucketSeals(Epoch(100)))), Lines{"leave 2 in a"});
-  EXPECT_TRUE(schedule_.Unfinished().empty());
+  EXPECT_TRUE(schedule_.former().empty());
 }
 
 TEST_F(SealScheduleTest, AMissingBucketHoldsNothingAndIsForgotten) {
@@ -77,6 +77,21 @@ TEST_F(SealScheduleTest, ItAnnouncesItselfAgainAfterALongOutage) {
   EXPECT_EQ(Beat(), Lines{"beat 2 in a"});
 }
 
+// The bucket may have been removed and created again.
+TEST_F(SealScheduleTest, ABucketThatGetsEventsIsAnnouncedAgain) {
+  schedule_.Use("a", now_);
+  Beat();
+  schedule_.Use("a", now_);
+  EXPECT_FALSE(schedule_.needs_tick());
+  EXPECT_EQ(Beat(), (Lines{"announce 2 in a", "beat 2 in a", "leave 1 in a"}));
+  EXPECT_EQ(Beat(), Lines{"beat 2 in a"});
+  EXPECT_EQ(Beat(), Lines{"beat 2 in a"});
+  EXPECT_FALSE(schedule_.Use("a", now_));
+  EXPECT_TRUE(schedule_.needs_tick());
+  EXPECT_EQ(Answer(schedule_.Tick(BucketSeals(Epoch(100)), /*is_beat=*/false, now_)),
+            Lines{"announce 2 in a"});
+}
+
 TEST_F(SealScheduleTest, AnnouncementsUnderWayAreLimited) {
   for (int i = 0; i < 100; ++i) schedule_.Use(std::to_string(i), now_);
   const auto first = schedule_.Tick(BucketSeals(Epoch(100)), /*is_beat=*/false, now_);
@@ -92,12 +107,12 @@ TEST_F(SealScheduleTest, UnheardWritersAreRememberedUpToALimit) {
   schedule_.Use("a", now_);
   failures_["a"] = Unavailable("down");
   for (std::uint64_t number = 3; number < 40; ++number) {
-    schedule_.Renumber(number);
+    schedule_.Rename(std::to_string(number));
     Beat();
   }
   Answer(schedule_.Leave(BucketSeals(Epoch(100))));
-  EXPECT_EQ(schedule_.Unfinished().size(), SealSchedule::kMaxFormerWriters);
-  EXPECT_EQ(schedule_.Unfinished().back(), 39U);
+  EXPECT_EQ(schedule_.former().size(), SealSchedule::kMaxFormerWriters);
+  EXPECT_EQ(schedule_.former().back(), "38");
 }
 
 }  // namespace

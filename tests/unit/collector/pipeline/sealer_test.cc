@@ -3,6 +3,7 @@
 #include <chrono>
 #include <thread>
 
+#include "base/coding.h"
 #include "collector/pipeline/parked_chunks.h"
 #include "storage/segment_format.h"
 #include "tests/unit/collector/pipeline/pipeline_fixture.h"
@@ -21,11 +22,33 @@ class SealerTest : public PipelineTest {
   }
   ~SealerTest() override { pipeline.reset(); }
 
-  void OpenSealing() {
+  void OpenSealing(bool has_one_bucket = false) {
     PipelineOptions with = options();
+    with.has_one_bucket = has_one_bucket;
+    has_one_bucket_ = has_one_bucket;
     with.seals = true;
     with.max_spool_bytes = 16 * kMinSpoolBytes;
     ASSERT_TRUE(OpenWith(with).ok());
+  }
+  // Nothing that the pipeline does from now on reaches the disk or the store.
+  void Kill() {
+    is_down_ = true;
+    files.StopAfter(files.operations());
+    pipeline.reset();
+    Random random(1);
+    files.Crash(CrashManner::kKeepNothing, &random);
+    is_down_ = false;
+  }
+  // Lets the spool forget the events, and with them their buckets.
+  void AwaitEmptySpool() {
+    while (LiveWriters() == 0) std::this_thread::yield();
+    while (beats_ < 2) {  // the first beat has written SEALS when the second is sent
+      const Instant until = SystemClock().Now() + std::chrono::seconds(2);
+      const int before = beats_;
+      clock.Advance(1);
+      while (beats_ == before && SystemClock().Now() < until) std::this_thread::yield();
+    }
+    ASSERT_TRUE(pipeline->Drain(std::chrono::seconds(60)).ok());
   }
   // An event that arrives now, and is `age` seconds old.
   Status Post(std::uint64_t age = 0, const std::string& id = "",
@@ -80,6 +103,7 @@ class SealerTest : public PipelineTest {
     return static_cast<std::size_t>(
         std::ranges::count(WritersOf(bucket), false, &Writer::has_left));
   }
+  std::size_t Writers() const { return WritersOf("events").size(); }
 
   std::atomic<std::uint64_t> stuck_from_{kMaxEpoch};  // puts of these seconds fail
   std::atomic<bool> is_down_{false};                  // commits fail
@@ -89,6 +113,7 @@ class SealerTest : public PipelineTest {
   struct Writer {
     Epoch sealed;
     bool has_left = false;
+    int stamp = 0;  // of a seal and a leave, the later one counts
   };
 
   std::vector<Writer> WritersOf(const std::string& bucket) const {
@@ -98,7 +123,8 @@ class SealerTest : public PipelineTest {
       if (key.first != bucket) continue;
       const auto found = writers_.find({"", key.second});
       const Writer of_all = found == writers_.end() ? Writer() : found->second;
-      writers.push_back({std::max(own.sealed, of_all.sealed), own.has_left || of_all.has_left});
+      writers.push_back({std::max(own.sealed, of_all.sealed),
+                         (own.stamp > of_all.stamp ? own : of_all).has_left});
     }
     return writers;
   }
@@ -106,8 +132,9 @@ class SealerTest : public PipelineTest {
     if (commit.seal && !is_down_) {
       const std::lock_guard lock(mutex_);
       const Seal& seal = *commit.seal;
-      Writer& writer = writers_[{seal.of_all_buckets() ? "" : commit.bucket, seal.number()}];
-      writer = {std::max(writer.sealed, seal.epoch), writer.has_left || seal.leaves()};
+      const std::string bucket = seal.of_all_buckets() ? "" : commit.bucket;
+      Writer& writer = writers_[{has_one_bucket_ ? "events" : bucket, seal.number()}];
+      writer = {std::max(writer.sealed, seal.epoch), seal.leaves(), ++stamp_};
     }
     if (commit.seal && commit.seal->of_all_buckets()) {
       if (LiveWriters() == 0) had_no_writer_ = true;
@@ -117,6 +144,8 @@ class SealerTest : public PipelineTest {
   }
 
   int events_ = 0;
+  int stamp_ = 0;
+  std::atomic<bool> has_one_bucket_{false};
   std::atomic<int> beats_{0};
   mutable std::mutex mutex_;
   // By bucket and number. The empty name stands for all buckets.
@@ -181,7 +210,6 @@ TEST_F(SealerTest, ACleanStopWithAnEmptySpoolHoldsNobody) {
   ASSERT_TRUE(pipeline->Drain(std::chrono::seconds(60)).ok());
   pipeline.reset();
   EXPECT_EQ(LiveWriters(), 0U);
-  EXPECT_FALSE(files.Exists("/spool/SEALS"));
 }
 
 // The event waits in the intake at the first stop, and in the outbox at the second.
@@ -247,19 +275,64 @@ TEST_F(SealerTest, LateEventsDoNotKeepTheSealBehind) {
   EXPECT_TRUE(BeatUntil([&] { return Post(300).ok() && Watermark() >= kNow + 600; }));
 }
 
-TEST_F(SealerTest, ASecondWaitsForTheChunksOfAgents) {
+TEST_F(SealerTest, AfterAKillTheSameWriterGoesOnWithoutAnEvent) {
   OpenSealing();
-  pipeline->ExpectChunks("events");
-  while (LiveWriters() == 0) std::this_thread::yield();
-  ASSERT_TRUE(SealsUpTo(kNow));
-  EXPECT_GE(clock.wall_seconds(), kNow + 5);
+  ASSERT_TRUE(Post().ok());
+  AwaitEmptySpool();
+  const std::uint64_t writer = pipeline->stats().writer;
+  Kill();
+  clock.Advance(10);
+  OpenSealing();
+  EXPECT_EQ(pipeline->stats().writer, writer);
+  while (Watermark() < clock.wall_seconds() - 3) std::this_thread::yield();  // the clock stands
+  EXPECT_EQ(Writers(), 1U);
+}
+
+TEST_F(SealerTest, AClockThatIsSetBackBetweenTwoProcessesTakesTheSealBack) {
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  ASSERT_TRUE(SealsUpTo(kNow + 20));
+  Kill();
+  stuck_from_ = kNow + 10;
+  clock.SetWall(kNow + 10);
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  EXPECT_TRUE(BeatUntil([&] { return LiveWriters() == 1 && Watermark() == kNow + 9; }));
+  EXPECT_FALSE(had_no_writer_);
+}
+
+TEST_F(SealerTest, TheNumberedWritersOfAnOldSpoolLeave) {
+  const Commit announcement{
+      .bucket = "events", .epoch = Epoch(kNow), .dc = "1", .seal = SealOf("7", Epoch(kNow - 50))};
+  store.CommitSecond(announcement, [](const Status&) {});
+  Bytes old("CRLNSEA1");
+  PutFixed(&old, std::uint64_t{7});
+  PutFixed(&old, Crc32c(old));
+  ASSERT_TRUE(files.MakeDirectory("/spool").ok());
+  ASSERT_TRUE(ReplaceFile(&files, "/spool", "SEALS", old).ok());
+  OpenSealing();
+  ASSERT_TRUE(Post().ok());
+  EXPECT_TRUE(SealsUpTo(kNow));
+  EXPECT_EQ(LiveWriters(), 1U);
+}
+
+TEST_F(SealerTest, AnAgentSendsOnlyTheLeastSealOfItsBuckets) {
+  OpenSealing(/*has_one_bucket=*/true);
+  ASSERT_TRUE(Post().ok());
+  ASSERT_TRUE(Post(0, "", "stuck").ok());
+  ASSERT_TRUE(SealsUpTo(kNow - 1));
+  clock.Advance(10);
+  Beat();
+  pipeline.reset();
+  EXPECT_EQ(Watermark(), kNow - 1);
+  EXPECT_EQ(LiveWriters(), 1U);
 }
 
 // More buckets than raises may be under way.
 TEST_F(SealerTest, AStuckBucketHoldsOnlyItsOwnSeal) {
   OpenSealing();
   ASSERT_TRUE(Post(0, "", "stuck").ok());
-  for (int i = 0; i < 100; ++i) pipeline->ExpectChunks(fmt::format("quiet{}", i));
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(Post(0, "", fmt::format("quiet{}", i)).ok());
   ASSERT_TRUE(Post().ok());
   EXPECT_TRUE(SealsUpTo(kNow + 5));
   EXPECT_TRUE(store.Events().contains(Event(2)));
