@@ -83,6 +83,12 @@ ChunkWrites::ChunkWrites(Order order)
   for (ChunkToWrite& chunk : std::exchange(order_.chunks, {})) {
     items_.push_back({.chunk = std::move(chunk)});
   }
+  for (StoredChunk& chunk : std::exchange(order_.stored, {})) {
+    items_.push_back({.chunk = {.info = std::move(chunk.info), .value = {}},
+                      .step = Step::kCommit,
+                      .lines_crc = chunk.lines_crc,
+                      .has_value = false});
+  }
   order_.last.bucket = order_.bucket;
 }
 
@@ -90,7 +96,14 @@ std::vector<ChunkWrites::Call> ChunkWrites::NextRound() {
   round_.clear();
   std::vector<Call> calls = NextOfChunks();
   is_committing_ = calls.empty();
-  return is_committing_ ? NextCommits() : std::move(calls);
+  if (!is_committing_) return calls;
+  if (order_.commits) return NextCommits();
+  for (Item& item : items_) {
+    if (std::exchange(item.step, Step::kDone) == Step::kCommit) {
+      outcome_.stored.push_back(item.chunk.info);
+    }
+  }
+  return {};
 }
 
 std::vector<ChunkWrites::Call> ChunkWrites::NextOfChunks() {
@@ -193,7 +206,8 @@ StatusOr<Duration> ChunkWrites::Handle(const std::vector<Result>& results, bool 
 Status ChunkWrites::Judge(const Status& error, Step step, const Items& items, bool had_begun,
                           bool may_wait) const {
   const bool is_final = !items.empty() && items.front()->is_lost;
-  if (is_final || IsCallersFault(error)) return error;
+  if (is_final || !std::ranges::all_of(items, &Item::has_value)) return error;
+  if (IsCallersFault(error)) return error;
   const bool is_exhausted = error.code() == StatusCode::kResourceExhausted;
   if (step != Step::kPut && !is_exhausted) {
     if (may_wait && !items.empty()) return OkStatus();
@@ -214,6 +228,16 @@ Status ChunkWrites::Judge(const Status& error, Step step, const Items& items, bo
 }
 
 Status ChunkWrites::HandleOfChunk(const Result& result, Item* item) {
+  if (!item->has_value) {
+    HandleOtherBytes(result, item);
+    return OkStatus();
+  }
+  if (order_.keys == Keys::kOwn && KeyConflictOf(result.status) != KeyConflict::kNone) {
+    if (KeyConflictOf(result.status) == KeyConflict::kOtherBytes) return Move(item);
+    outcome_.deleted_events += item->chunk.info.events;
+    item->step = Step::kDone;
+    return OkStatus();
+  }
   if (KeyConflictOf(result.status) == KeyConflict::kRemoved ||
       (item->step == Step::kGet && HasReason(result.status, ErrorReason::kChunkRemoved))) {
     item->is_removed = true;
@@ -221,6 +245,11 @@ Status ChunkWrites::HandleOfChunk(const Result& result, Item* item) {
     return OkStatus();
   }
   if (item->step == Step::kPut) return HandlePut(result, item);
+  // Other bytes that this user cannot read, or that are gone, cannot stand for the events.
+  const StatusCode code = result.status.code();
+  const bool is_unreadable = code == StatusCode::kPermissionDenied ||
+                             (code == StatusCode::kNotFound && item->step == Step::kGet);
+  if (is_unreadable && order_.keys == Keys::kRestoring && !order_.commits) return Move(item);
   RETURN_IF_ERROR(result.status);
   if (item->step == Step::kList) return HandleList(result.page, item);
   if (item->step == Step::kGet) return HandleValue(result.value, item);
@@ -248,7 +277,7 @@ Status ChunkWrites::HandleList(const SecondsAnswer& page, Item* item) {
     const auto entry = std::ranges::find(second.chunks, item->key(), &ChunkInfo::key);
     if (entry != second.chunks.end()) item->listed = *entry;
   }
-  item->step = item->listed ? Step::kGet : Step::kTryCommit;
+  item->step = item->listed || !order_.commits ? Step::kGet : Step::kTryCommit;
   return OkStatus();
 }
 
@@ -353,6 +382,16 @@ Status ChunkWrites::HandleValue(const SharedBytes& value, Item* item) {
   return OkStatus();
 }
 
+// Unless the stored bytes hold the item's events, its commit is refused again.
+void ChunkWrites::HandleOtherBytes(const Result& result, Item* item) const {
+  item->step = Step::kCommit;
+  if (!result.status.ok()) return;
+  ChunkInfo& info = item->chunk.info;
+  const StatusOr<Bytes> lines = Open(*item, result.value.view());
+  if (!lines.ok() || lines->size() != info.raw_bytes || Crc32c(*lines) != item->lines_crc) return;
+  info = MakeChunkToWrite(info.key, result.value, info.events, info.raw_bytes).info;
+}
+
 Status ChunkWrites::Lose(Item* item) const {
   if (order_.keys != Keys::kFixed) return Move(item);
   item->is_lost = true;
@@ -390,15 +429,16 @@ Status ChunkWrites::HandleCommit(const Result& result, const Items& items) {
     item->has_sent_commit = true;
     if (names_removed && (items.size() == 1 || ToString(item->key()) == removed)) {
       item->is_removed = goes_on = true;
-      item->step = Step::kList;
+      item->step = item->has_value ? Step::kList : Step::kDone;
+      if (!item->has_value) outcome_.deleted_events += item->chunk.info.events;
     } else if (!names_removed && item->step == Step::kTryCommit) {
       goes_on = true;
       item->step = Step::kGet;
     } else if (HasReason(status, ErrorReason::kChunkDiffers) &&
-               !std::exchange(item->has_differed, true)) {
+               (item->has_value || item->lines_crc) && !std::exchange(item->has_differed, true)) {
       // A fallback has taken the put while a replica was slow.
       goes_on = true;
-      item->step = Step::kList;
+      item->step = item->has_value ? Step::kList : Step::kGet;
     }
   }
   return goes_on ? OkStatus() : status;

@@ -52,12 +52,25 @@ class ChunkWrites {
     kMovable,
     // They get the next number in either case.
     kRestoring,
+    // As kMovable, but only this process has put these events, and always in these bytes. So the
+    // refusal of a put decides, and a user who may only write needs no list and no get.
+    kOwn,
+  };
+
+  // A chunk that was put earlier, and whose bytes the caller no longer has.
+  struct StoredChunk {
+    ChunkInfo info;
+    // Of its events. If it is set, the commit takes other stored bytes that hold these events.
+    std::optional<std::uint32_t> lines_crc = {};
   };
 
   struct Order {
     std::string bucket = {};
     std::vector<ChunkToWrite> chunks = {};  // ordered by key, and of one dc
+    // These are only committed. A removed one counts as delivered, and any other refusal is final.
+    std::vector<StoredChunk> stored = {};
     Keys keys = Keys::kMovable;
+    bool commits = true;  // false: the request ends before its commits, with Outcome::stored
     // The last commit gets this one's seal and removals. Requires: it has no other chunks, and if
     // it has a seal or a removal, all `chunks` are of its second.
     Commit last = {};
@@ -104,6 +117,7 @@ class ChunkWrites {
     std::uint64_t refused_events = 0;  // by Result::refilled_without
     bool has_new_chunks = false;       // no earlier request has committed them
     bool is_late = false;
+    std::vector<ChunkInfo> stored = {};  // without Order::commits: the chunks to commit
   };
 
   explicit ChunkWrites(Order order);
@@ -138,7 +152,9 @@ class ChunkWrites {
     std::optional<bool> was_key_used = {};  // before this request's first put
     std::optional<ChunkInfo> listed = {};   // the key's entry
     SharedBytes rival = {};
+    std::optional<std::uint32_t> lines_crc = {};
     int moves = 0;
+    bool has_value = true;  // false: it is of Order::stored
     bool is_removed = false;
     bool has_sent_commit = false;
     bool has_adopted = false;   // it has taken stored bytes that were not listed
@@ -158,6 +174,7 @@ class ChunkWrites {
   Status HandleList(const SecondsAnswer& page, Item* item);
   Status HandleRemoved(const SecondsAnswer& page, Item* item);
   Status HandleValue(const SharedBytes& value, Item* item);
+  void HandleOtherBytes(const Result& result, Item* item) const;
   Status HandleCommit(const Result& result, const Items& items);
   StatusOr<Bytes> Open(const Item& item, ByteSpan value) const;
   StatusOr<bool> TakeOtherCut(ByteSpan stored, Bytes own, Item* item);
