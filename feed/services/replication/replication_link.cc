@@ -22,6 +22,10 @@ namespace carillon {
 namespace {
 
 // "events.ams", if that is short and cannot be read in two ways.
+std::string WriterOfDc(const std::string& dc) {
+  return WriterNameOf("replication." + dc);
+}
+
 std::string ReplicationName(const std::string& bucket, const std::string& dc) {
   std::string name = bucket + "." + dc;
   if (name.size() <= kMaxNameBytes && std::ranges::count(name, '.') == 1) return name;
@@ -30,6 +34,12 @@ std::string ReplicationName(const std::string& bucket, const std::string& dc) {
 }
 
 }  // namespace
+
+std::string WriterOfReplication(const v1::Copy& copy) {
+  const std::string name = WriterOfDc(copy.dc());
+  const std::uint64_t number = copy.replication().writer();
+  return SealOf(name, {}).number() == number ? name : std::to_string(number);
+}
 
 ReplicationLink::ReplicationLink(Environment* environment, LinkOptions options, Client* source,
                                  Catalog* source_catalog, Client* target, Catalog* target_catalog)
@@ -100,8 +110,7 @@ StatusOr<v1::Copy> ReplicationLink::MakeStatus() {
   status.set_kind("replication");
   status.set_bucket(bucket);
   status.set_dc(options_.dc);
-  status.mutable_replication()->set_writer(environment_->RandomNumber() >>
-                                           12);  // exact in any JSON parser
+  status.mutable_replication()->set_writer(SealOf(WriterOfDc(options_.dc), {}).number());
   status.mutable_replication()->set_source_removed_at(removed_at);
   return status;
 }

@@ -14,6 +14,9 @@
 
 namespace carillon {
 
+// The name under which a replication seals. One that 0.9.0 set up keeps its number as its name.
+std::string WriterOfReplication(const v1::Copy& copy);
+
 // The user's settings for a replication.
 struct LinkOptions {
   std::string bucket;

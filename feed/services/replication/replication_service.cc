@@ -284,11 +284,9 @@ void ReplicationRun::Report(const ReplicationWorker::State& state) {
   report_.set_first_conflict(state.first_conflict);
   if (progress.complete_to != Epoch()) {
     report_.mutable_replication()->set_complete_to(progress.complete_to.value());
-    report_.mutable_replication()->set_writer(progress.writer);
   }
   const bool has_news = report_.trouble().empty() != reported_.trouble().empty() ||
                         report_.conflicts() != reported_.conflicts() ||
-                        report_.replication().writer() != reported_.replication().writer() ||
                         report_.current_at() > reported_.current_at() + options_.max_lag_seconds;
   const Instant now = Now();
   if (now < (has_news ? earliest_report_at_ : report_at_)) return;
@@ -304,7 +302,7 @@ Status ReplicationRun::Run() {
   ReplicationWorker worker(link_, {.dc = options_.dc,
                                    .since = Epoch(link.since()),
                                    .source_removed_at = link.source_removed_at(),
-                                   .writer = link.writer(),
+                                   .writer = WriterOfReplication(report_),
                                    .bytes_per_second = options_.bytes_per_second});
   Status checked;
   std::optional<Instant> checked_at;

@@ -59,8 +59,7 @@ Replicator::Replicator(CopySide* source, CopySide* target, const Clock* clock,
                .repeats_from = Epoch()}),
       hours_(kReplicationRests),
       bandwidth_(options_.bytes_per_second),
-      slice_bytes_(kFirstSliceBytes),
-      writer_(options_.writer) {}
+      slice_bytes_(kFirstSliceBytes) {}
 
 // One thing at a time. New seconds and all other work alternate, so that neither starves.
 StatusOr<Duration> Replicator::Step() {
@@ -95,7 +94,6 @@ Status Replicator::ReadTargetMark() {
                    target_->ListSeconds(EpochsFrom(now, now + 1), {.dc = options_.dc},
                                         CopySide::Detail::kDigests));
   const Epoch mark = page.watermarks[options_.dc];
-  is_target_idle_ = Contains(page.idle_dcs, options_.dc);
   if (!target_mark_ || mark < *target_mark_) {
     verified_ = {};
     if (mark != Epoch()) verified_.Add(UpTo(mark));
@@ -300,35 +298,23 @@ Status Replicator::Seal() {
   if (target_mark_ && !is_new() && !turns() && clock_->Now() < seal_at_) return OkStatus();
   RETURN_IF_ERROR(ReadTargetMark());
   const bool holds = must_hold();
-  bool is_first_of_writer = false;
   if (is_new() || turns() || (holds && sealed_ != Epoch())) {
-    // A number that has left holds nothing, and an earlier process may have left with this one.
-    if (is_target_idle_ && has_sealed_with_writer_) TakeNextWriter();
     const Epoch complete(VerifiedLimit().value() - 1);
-    const carillon::Seal seal{.writer = writer_ | (holds ? 0 : Seal::kLeaves), .epoch = complete};
+    // Without a process: each seal is true by itself, so a second service may share the name.
+    const carillon::Seal seal = SealOf(options_.writer, complete, holds ? 0 : Seal::kLeaves);
     const Commit commit{
         .bucket = target_->bucket(), .epoch = Epoch(NowSeconds()), .dc = options_.dc, .seal = seal};
     RETURN_IF_ERROR(target_->CommitAll({commit}).front());
     sealed_ = complete;
     is_holding_ = holds;
-    is_first_of_writer = !std::exchange(has_sealed_with_writer_, true);
-    if (!holds) TakeNextWriter();
   }
-  // The next call finds out whether a new number holds.
-  seal_at_ = holds && is_first_of_writer ? Instant::min() : clock_->Now() + kRepeatSealEvery;
+  seal_at_ = clock_->Now() + kRepeatSealEvery;
   return OkStatus();
-}
-
-// In sequence, so that a second service, or the next process, arrives at the same number.
-void Replicator::TakeNextWriter() {
-  writer_ = (writer_ + 1) % Seal::kMarks;
-  has_sealed_with_writer_ = false;
 }
 
 ReplicationProgress Replicator::progress() const {
   ReplicationProgress progress{.current_at = current_at_,
                                .complete_to = sealed_,
-                               .writer = writer_,
                                .pending_hours = hours_.DueTasks(clock_->Now(), NowSeconds()).size(),
                                .left_out = {}};
   progress.applied_until = applied_.until();

@@ -17,15 +17,14 @@ struct ReplicationOptions {
   std::string dc;
   Epoch since = {};
   std::optional<std::uint64_t> source_removed_at = {};  // as of CopyOptions
-  std::uint64_t writer = 0;                             // of its first seals, below Seal::kMarks
+  std::string writer = "replication";                   // the name of its seals
   std::uint64_t bytes_per_second = 0;                   // of values; 0: no limit
 };
 
 struct ReplicationProgress {
   // The wall-clock second as of which the target has all data of the source; 0: none yet.
   std::uint64_t current_at = 0;
-  Epoch complete_to = {};    // the last sealed second
-  std::uint64_t writer = 0;  // the number of its next seal
+  Epoch complete_to = {};  // the last sealed second
   std::uint64_t pending_hours = 0;
   std::uint64_t pending_bytes = 0;  // of the values that it knows to be missing
   Status left_out;                  // why a chunk is still missing; OK: none is
@@ -66,7 +65,7 @@ class Replicator {
   // Seals in the target the seconds that are now completely copied. While the source has live
   // writers, it also repeats its last seal from time to time, so that the replicator stays a live
   // writer in the target and holds back the dc's watermark. When the source has none and all is
-  // copied, it leaves, and returns under the next number.
+  // copied, it leaves until the source has one again.
   // Call it after each Step, also after a failed one. It sends no request to the source.
   Status Seal();
 
@@ -104,7 +103,6 @@ class Replicator {
   // be equal in the target. The replicator cannot seal them there until it has compared them.
   EpochSet Unverified() const;
   bool IsCurrent() const;
-  void TakeNextWriter();
   std::uint64_t NowSeconds() const { return WallSeconds(clock_->WallNow()); }
 
   CopySide* const source_;
@@ -117,10 +115,7 @@ class Replicator {
   Bandwidth bandwidth_;
   std::uint64_t slice_bytes_;
 
-  std::uint64_t writer_;
-  bool has_sealed_with_writer_ = false;
-  bool is_holding_ = true;  // by its last seal; an earlier process may have left `writer_` live
-  bool is_target_idle_ = false;
+  bool is_holding_ = true;  // by its last seal; an earlier process may have left its writer live
 
   std::optional<Epoch> source_mark_;
   bool is_source_idle_ = false;

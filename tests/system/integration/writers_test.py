@@ -197,10 +197,11 @@ class WritersTest(replication.ReplicationTest):
         self.serve([source], [target], "1")
         for writer in (1, 2):
             self.send(source, writer, second := self.now() - 1)
-            self.wait_until(lambda: [one["replication"] for one in self.listed(target)["writers"]]
-                            == [source.grpc], lambda: self.listed(target))
+            self.wait_until(lambda: [(one["writer"], one["replication"])
+                                     for one in self.listed(target)["writers"]]
+                            == [("replication.1", source.grpc)], lambda: self.listed(target))
             self.send(source, writer, second, leaves=1)
-            self.wait_until(lambda: not self.states(target), lambda: self.listed(target))
+            self.wait_until(lambda: not self.listed(target)["writers"], lambda: self.listed(target))
             self.assertEqual(self.listed(target)["watermarks"], {"1": second})
 
 

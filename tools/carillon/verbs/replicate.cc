@@ -251,15 +251,9 @@ Outcome RunReplicateRemove(Session* session, const std::string& name) {
   for (const v1::Deletion& one : copy.replication().deletions_to_repeat()) {
     PrintWarning(DescribeDeletionToRepeat(copy, one));
   }
-  // Its writer leaves, so that nothing in this cluster waits for the dc; otherwise it expires in 2
-  // minutes. A killed service may have taken the next numbers since its last report.
-  constexpr std::uint64_t kWriterNumbers = 4;
-  for (std::uint64_t i = 0; i < kWriterNumbers; ++i) {
-    const Seal goodbye{.writer = ((copy.replication().writer() + i) % Seal::kMarks) | Seal::kLeaves,
-                       .epoch = Seal::kNothing};
-    (void)client->CommitSecond(
-        {.bucket = copy.bucket(), .epoch = Now(), .dc = copy.dc(), .seal = goodbye});
-  }
+  // Best effort: otherwise readers wait for the dc until its writer is given up.
+  (void)client->CommitSecond(
+      CommitOfLeave(copy.bucket(), copy.dc(), WriterOfReplication(copy), Now()));
   if (session->json()) return session->out().Write(ReplicationJson(copy));
   return session->out().Write(fmt::format("removed replication {}; its events stay\n", name));
 }

@@ -42,8 +42,7 @@ class MemorySide final : public CopySide {
   std::map<std::string, Epoch> watermarks;
   int seals = 0;
   std::vector<std::string> idle_dcs;  // with seals: as they say
-  std::set<std::uint64_t> live_writers;
-  std::set<std::uint64_t> left_writers;
+  std::set<std::string> live_writers;
   std::uint64_t removal_time = 0;
   std::function<Status()> before_call = OkStatus;
   std::function<Status(const Commit&)> check_commit = [](const Commit&) { return OkStatus(); };
@@ -205,8 +204,8 @@ class MemorySide final : public CopySide {
       if (!commit.seal) continue;
       ++seals;
       watermarks[commit.dc] = std::max(watermarks[commit.dc], commit.seal->epoch);
-      (commit.seal->leaves() ? left_writers : live_writers).insert(commit.seal->number());
-      std::erase_if(live_writers, [&](std::uint64_t one) { return left_writers.contains(one); });
+      live_writers.insert(commit.seal->name);
+      if (commit.seal->leaves()) live_writers.erase(commit.seal->name);
       idle_dcs.assign(live_writers.empty() ? 1 : 0, commit.dc);
     }
     return results;

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "feed/services/replication/replication_link.h"
 #include "tests/unit/feed/services/copy/memory_side.h"
 
 namespace carillon {
@@ -185,19 +186,28 @@ TEST_F(ReplicatorTest, ItHoldsTheTargetOnlyWhileTheSourceHasWriters) {
     EXPECT_EQ(target_.seals, seals);
     source_.idle_dcs.clear();  // a writer has announced itself, and sealed nothing new
     RunFor(1);
-    EXPECT_THAT(target_.live_writers, testing::ElementsAre(replicator_->progress().writer));
+    EXPECT_THAT(target_.live_writers, testing::ElementsAre("replication"));
     source_seals_ = true;
     RunFor(3);
   }
 }
 
-TEST_F(ReplicatorTest, ItSkipsTheNumbersWithWhichAnEarlierProcessHasLeft) {
-  target_.left_writers = {0, 1, 2};
+TEST_F(ReplicatorTest, ItReturnsUnderTheNameWithWhichAnEarlierProcessHasLeft) {
+  target_.idle_dcs = {"1"};
   target_.watermarks["1"] = source_.watermarks["1"] = Epoch(kBegin - 5);
   source_seals_ = false;
   Start();
   RunFor(2);
-  EXPECT_THAT(target_.live_writers, testing::ElementsAre(3));
+  EXPECT_THAT(target_.live_writers, testing::ElementsAre("replication"));
+}
+
+TEST(WriterOfReplicationTest, ItIsTheWriterWhoseNumberTheStatusHas) {
+  v1::Copy copy;
+  copy.set_dc("ams");
+  copy.mutable_replication()->set_writer(SealOf("replication.ams", {}).number());
+  EXPECT_EQ(WriterOfReplication(copy), "replication.ams");
+  copy.mutable_replication()->set_writer(12345);  // as 0.9.0 has stored it
+  EXPECT_EQ(SealOf(WriterOfReplication(copy), {}).number(), 12345U);
 }
 
 TEST_F(ReplicatorTest, ItHoldsTheTargetUntilAnIdleSourceIsCopied) {
