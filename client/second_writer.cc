@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cerrno>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -12,10 +13,10 @@
 
 #include "base/check.h"
 #include "base/checksum.h"
-#include "base/chunk/chunk_rewrite.h"
 #include "base/chunk/dictionary_maker.h"
 #include "base/model/epoch_refusal.h"
 #include "base/model/removed_chunk.h"
+#include "base/process/machine_name.h"
 #include "base/process/resource_limits.h"
 #include "base/reason.h"
 #include "base/time/backoff.h"
@@ -41,8 +42,6 @@ constexpr std::size_t kMaxPutBytes = std::size_t{16} << 20;
 // way than SecondWriterOptions::max_in_flight may allow.
 constexpr std::size_t kMaxCommitCalls = 64;
 constexpr std::size_t kMaxCompressors = 2;
-// How often a put takes a new writer's number when its own is somebody else's.
-constexpr int kMaxRenumberings = 4;
 // How often a finished writer checks whether the second of its last events has ended.
 constexpr Duration kOwedSealPoll = std::chrono::milliseconds(100);
 
@@ -55,9 +54,15 @@ SecondWriterOptions WithWriter(SecondWriterOptions options) {
   return options;
 }
 
+std::string NameOfOwnSeals(const SecondWriterOptions& options) {
+  if (!options.name.empty()) return options.name;
+  return DefaultWriterName("cpp", MachineName(), {program_invocation_short_name, options.cell});
+}
+
 }  // namespace
 
-ClientSecondWriter::ClientSecondWriter(Client* client, SecondWriterOptions options, Sealing sealing)
+ClientSecondWriter::ClientSecondWriter(Client* client, SecondWriterOptions options, Sealing sealing,
+                                       Duration return_time)
     : client_(client),
       options_(WithWriter(std::move(options))),
       sealing_(sealing),
@@ -66,7 +71,9 @@ ClientSecondWriter::ClientSecondWriter(Client* client, SecondWriterOptions optio
                 .max_open_seconds = options_.max_open_seconds}),
       ledger_({.bucket = options_.bucket, .dc = options_.dc, .cell = options_.cell},
               options_.writer),
-      seals_(client, options_.bucket, options_.dc, options_.writer) {
+      seals_(client, options_.bucket, options_.dc,
+             sealing == Sealing::kOwn ? NameOfOwnSeals(options_) : "") {
+  if (sealing == Sealing::kOwn) dismiss_at_ = SystemClock().Now() + return_time;
   if (options_.dictionaries) {
     dictionaries_.emplace(DictionariesIn(client),
                           DictionaryMakerOptions{.waits = options_.wait_for_dictionaries});
@@ -159,25 +166,34 @@ Status ClientSecondWriter::Finish() {
   return OkStatus();
 }
 
-// Everything is acknowledged. Events that follow are those of a new writer.
+// Everything is acknowledged. The next announcement waits for the leave.
 void ClientSecondWriter::SayGoodbye(WriterSeals::End end, std::unique_lock<std::mutex>* lock) {
-  const std::optional<Commit> goodbye = seals_.TakeGoodbye(end, RandomWriter(), CurrentSecond());
-  if (!goodbye) return;
+  const std::vector<Commit> goodbye = seals_.TakeGoodbye(end, CurrentSecond());
+  if (goodbye.empty()) return;
+  announcing_ = true;
   lock->unlock();
-  // Without it nodes wait a while for the writer: no failure of what was written.
-  (void)client_->CommitSecond(*goodbye);
+  seals_.SendGoodbye(goodbye);
   lock->lock();
+  announcing_ = false;
+  space_.notify_all();
+  work_.notify_all();
 }
 
 // Meanwhile it seals the second that Finish left open, once that has ended without further events.
 void ClientSecondWriter::AwaitWork(std::unique_lock<std::mutex>* lock) {
-  while (!stopping_ && jobs_.empty() && taken_.empty() && contested_.empty() && !MustAnnounce()) {
-    if (!seals_.owes_seal() || seals_.may_be_live() || announcing_ || !failure_.ok()) {
-      work_.wait(*lock);
-    } else if (seals_.IsOwedSealDue(CurrentSecond())) {
+  while (!stopping_ && !MustAnnounce()) {
+    if (dismiss_at_ && !announcing_ && SystemClock().Now() >= *dismiss_at_) {
+      dismiss_at_.reset();
+      seals_.DismissPredecessors();
+    }
+    if (!jobs_.empty() || !taken_.empty() || !contested_.empty()) return;
+    const bool owes = seals_.owes_seal() && !seals_.may_be_live() && !announcing_ && failure_.ok();
+    if (owes && seals_.IsOwedSealDue(CurrentSecond())) {
       SayGoodbye(WriterSeals::End::kForNow, lock);
-    } else {
+    } else if (owes || dismiss_at_) {
       work_.wait_for(*lock, kOwedSealPoll);
+    } else {
+      work_.wait(*lock);
     }
   }
 }
@@ -240,14 +256,14 @@ void ClientSecondWriter::CompressUntilStopped() {
       Put put = std::move(taken_.front());
       taken_.pop_front();
       lock.unlock();
-      TakeOver(std::move(put));
+      Settle(std::move(put));
       continue;
     }
     if (!contested_.empty()) {
-      Contested contested = std::move(contested_.front());
+      const CommitOrder order = std::move(contested_.front());
       contested_.pop_front();
       lock.unlock();
-      TakeOver(std::move(contested));
+      Settle(order);
       continue;
     }
     if (jobs_.empty()) return;
@@ -262,14 +278,11 @@ void ClientSecondWriter::CompressUntilStopped() {
       space_.wait(lock, [this] { return put_bytes_ < kMaxPutBytes; });
       lock.unlock();
       const std::uint64_t source = job.batch.source;
-      if (source == 0 || !options_.take_over || !options_.take_over(source, put.info, put.value)) {
+      if (source != 0 && options_.take_over && options_.take_over(source, put.info, put.value)) {
+        LeaveOut(std::move(put));
+      } else {
         SendPut(std::move(put));
-        continue;
       }
-      lock.lock();
-      given_away_.insert(put.info.key);
-      lock.unlock();
-      HandleStored(std::move(put));
     }
   }
 }
@@ -343,89 +356,30 @@ void ClientSecondWriter::HandlePut(Put put, const Status& status) {
     if (put_bytes_ >= kMaxPutBytes) space_.notify_all();
     put_bytes_ -= put.value.size();
   }
-  if (const KeyConflict conflict = KeyConflictOf(status); conflict != KeyConflict::kNone) {
-    // Only a home that was away may still give what was removed.
-    put.was_removed = conflict == KeyConflict::kRemoved;
-    if (put.numbered_by_lines) {
-      const std::lock_guard lock(mutex_);
-      if (stopping_ || !failure_.ok()) {
-        --in_flight_;
-        return space_.notify_all();
-      }
-      taken_.push_back(std::move(put));
-      return work_.notify_one();
+  if (KeyConflictOf(status) != KeyConflict::kNone) {
+    const std::lock_guard lock(mutex_);
+    if (stopping_ || !failure_.ok()) {
+      --in_flight_;
+      return space_.notify_all();
     }
-    // An earlier run with this writer's number has delivered it. HandleCommit leaves it out.
-    if (put.was_removed) return HandleStored(std::move(put));
-    if (Renumber(&put)) return SendPut(std::move(put));
+    taken_.push_back(std::move(put));
+    return work_.notify_one();
   }
-  if (status.ok() || IsSkipped(status)) return HandleStored(std::move(put));  // see HandleCommit
+  if (status.ok()) return HandleStored(std::move(put));
+  HandlePutError(std::move(put), status);
+}
+
+void ClientSecondWriter::HandlePutError(Put put, const Status& status) {
+  if (IsSkipped(status)) return HandleStored(std::move(put));  // see EndCommit
   Break(Annotate(status, fmt::format("put {}", ToString(put.info.key))));
 }
 
-// Somebody stored a chunk under the number that follows from these lines: an interrupted load of
-// them, which may have packed them in another way; a deletion, which left some of them; or, by a
-// chance of one in 2^31, other lines.
-void ClientSecondWriter::TakeOver(Put put) {
-  const ChunkKey& key = put.info.key;
-  const StatusOr<Bytes> there =
-      put.was_removed ? IsRemoved(key) : client_->GetChunk(options_.bucket, key);
-  if (IsRetryable(there.status())) return Break(there.status());
-  // It was removed, and its number with it.
-  if (there.status().code() == StatusCode::kNotFound && ++put.removals <= kMaxNextNumbers) {
-    put.info.key.number = NextChunkNumber(put.info.key.number);
-    return SendPut(std::move(put));
+void ClientSecondWriter::LeaveOut(Put put) {
+  {
+    const std::lock_guard lock(mutex_);
+    left_out_.insert(put.info.key);
   }
-  const StatusOr<Bytes> lines = there.ok() ? opener_.Open(options_.bucket, key, *there) : there;
-  const StatusOr<Bytes> ours = opener_.Open(options_.bucket, key, put.value.view());
-  if (lines.ok() && ours.ok() && *lines == *ours) {
-    put.info.value_bytes = static_cast<std::uint32_t>(there->size());
-    put.info.value_crc = Crc32c(*there);
-    return HandleStored(std::move(put));
-  }
-  if (lines.ok() && ours.ok() && HasOnlyLinesOf(*lines, *ours)) {
-    StatusOr<ChunkInfo> whole =
-        RestoreChunk(&opener_, options_.bucket, key, *ours, options_.max_chunk_bytes);
-    if (whole.ok()) {
-      put.info = *std::move(whole);
-      return HandleStored(std::move(put));
-    }
-    if (!SaysRemoved(whole.status())) return Break(whole.status());
-  }
-  // Other lines, or a remainder that nobody lists.
-  if (++put.removals <= kMaxNextNumbers) {
-    put.info.key.number = NextChunkNumber(put.info.key.number);
-    return SendPut(std::move(put));
-  }
-  put.numbered_by_lines = false;
-  (void)Renumber(&put);  // the first time: it can
-  SendPut(std::move(put));
-}
-
-// A fallback has taken a put while its home was slow, so only the commit has met the other packing.
-void ClientSecondWriter::TakeOver(Contested contested) {
-  bool has_changed = false;
-  for (ChunkInfo& chunk : contested.order.commit.chunks) has_changed |= AdoptStoredPacking(&chunk);
-  if (has_changed) return SendCommit(std::move(contested.order));
-  Break(Annotate(contested.refusal, "commit of a second"));
-}
-
-// True, once for a chunk: its key has the same lines in other bytes, which `chunk` now describes.
-bool ClientSecondWriter::AdoptStoredPacking(ChunkInfo* chunk) {
-  std::unique_lock lock(mutex_);
-  const auto found = lines_crcs_.find(chunk->key);
-  if (found == lines_crcs_.end()) return false;
-  const std::uint32_t lines_crc = found->second;
-  lock.unlock();
-  const StatusOr<Bytes> there = client_->GetChunk(options_.bucket, chunk->key);
-  if (!there.ok() || Crc32c(*there) == chunk->value_crc) return false;
-  const StatusOr<Bytes> lines = opener_.Open(options_.bucket, chunk->key, *there);
-  if (!lines.ok() || lines->size() != chunk->raw_bytes || Crc32c(*lines) != lines_crc) return false;
-  chunk->value_bytes = static_cast<std::uint32_t>(there->size());
-  chunk->value_crc = Crc32c(*there);
-  lock.lock();
-  lines_crcs_.erase(chunk->key);
-  return true;
+  HandleStored(std::move(put));
 }
 
 void ClientSecondWriter::HandleStored(Put put) {
@@ -442,15 +396,6 @@ void ClientSecondWriter::HandleStored(Put put) {
   SendCommits(std::move(orders));
   const std::lock_guard lock(mutex_);
   EndOne();
-}
-
-bool ClientSecondWriter::Renumber(Put* put) {
-  if (++put->renumberings > kMaxRenumberings) return false;
-  const std::lock_guard lock(mutex_);
-  ChunkKey& key = put->info.key;
-  ledger_.ChangeWriter(key, RandomWriter());
-  key = ledger_.NextKey(key.epoch, key.type, key.subtype);
-  return true;
 }
 
 // Then what waits for it is sent. One thread at a time.
@@ -517,40 +462,36 @@ void ClientSecondWriter::SendReady() {
 }
 
 void ClientSecondWriter::SendCommit(CommitOrder order) {
-  if (options_.take_over) {
-    std::unique_lock lock(mutex_);
-    const std::size_t given = std::erase_if(order.commit.chunks, [this](const ChunkInfo& chunk) {
-      if (given_away_.erase(chunk.key) == 0) return false;
-      lines_crcs_.erase(chunk.key);
-      return true;
-    });
-    lock.unlock();
-    if (given > 0 && order.commit.chunks.empty() && !order.commit.seal) {
-      return HandleCommit(std::move(order), OkStatus());
-    }
+  std::unique_lock lock(mutex_);
+  const std::size_t left_out = std::erase_if(order.commit.chunks, [this](const ChunkInfo& chunk) {
+    if (left_out_.erase(chunk.key) == 0) return false;
+    lines_crcs_.erase(chunk.key);
+    return true;
+  });
+  lock.unlock();
+  if (left_out > 0 && order.commit.chunks.empty() && !order.commit.seal) {
+    return EndCommit(order, OkStatus());
   }
   const auto sent = std::make_shared<const CommitOrder>(std::move(order));
   client_->CommitSecondAsync(sent->commit,
                              [this, sent](const Status& status) { HandleCommit(*sent, status); });
 }
 
-void ClientSecondWriter::HandleCommit(CommitOrder order, Status status) {
-  // An earlier attempt succeeded, and the chunk has been deleted since: it counts as delivered.
-  if (const std::optional<ChunkInfo> removed = TakeRemovedChunk(status, &order.commit)) {
-    {
-      const std::lock_guard lock(mutex_);
-      acknowledged_.deleted_events += removed->events;
-      lines_crcs_.erase(removed->key);
-    }
-    if (!order.commit.chunks.empty() || order.commit.seal) return SendCommit(std::move(order));
-    status = OkStatus();
-  }
-  {
+void ClientSecondWriter::HandleCommit(CommitOrder order, const Status& status) {
+  if (KeyConflictOf(status) != KeyConflict::kNone ||
+      HasReason(status, ErrorReason::kChunkDiffers)) {
     const std::lock_guard lock(mutex_);
-    if (HasReason(status, ErrorReason::kChunkDiffers) && !stopping_ && failure_.ok()) {
-      contested_.push_back({std::move(order), std::move(status)});
+    if (!stopping_ && failure_.ok()) {
+      contested_.push_back(std::move(order));
       return work_.notify_one();
     }
+  }
+  EndCommit(order, status);
+}
+
+void ClientSecondWriter::EndCommit(const CommitOrder& order, Status status) {
+  {
+    const std::lock_guard lock(mutex_);
     --committing_;
     for (const ChunkInfo& chunk : order.commit.chunks) lines_crcs_.erase(chunk.key);
     if (IsSkipped(status)) {

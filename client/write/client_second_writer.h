@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/chunk/chunk_rewrite.h"
+#include "base/chunk/chunk_writes.h"
 #include "base/chunk/dictionary_maker.h"
 #include "base/model/epoch_refusal.h"
 #include "client/read/client_bucket_store.h"
@@ -22,10 +23,12 @@
 
 namespace carillon {
 
-// The implementation of SecondWriter, which has the contract. Its code is in second_writer.cc.
+// The implementation of SecondWriter, which has the contract. Its code is in second_writer.cc and
+// second_writer_conflicts.cc.
 //
 // The batcher decides on the caller's thread, the ledger under the lock; compressors turn batches
-// into chunks, and the client's threads bring the answers.
+// into chunks, and the client's threads bring the answers. A put or a commit that meets a conflict
+// goes to ChunkWrites, on a compressor.
 class ClientSecondWriter final : public SecondWriter {
  public:
   enum class Sealing {
@@ -34,8 +37,9 @@ class ClientSecondWriter final : public SecondWriter {
     // WriterSeals, which can outlive several writers, and passes no `seal` to CommitSecond.
     kByCaller,
   };
-  // Requires: as SecondWriter::Create.
-  ClientSecondWriter(Client* client, SecondWriterOptions options, Sealing sealing);
+  // Requires: as SecondWriter::Create. Tests pass another `return_time`.
+  ClientSecondWriter(Client* client, SecondWriterOptions options, Sealing sealing,
+                     Duration return_time = WriterSeals::kReturnTime);
   ~ClientSecondWriter() override;
 
   Status Add(Epoch epoch, std::string_view type, std::string_view subtype,
@@ -60,14 +64,6 @@ class ClientSecondWriter final : public SecondWriter {
     SharedBytes value;
     bool numbered_by_lines = false;
     std::uint32_t lines_crc = 0;  // if numbered_by_lines
-    int renumberings = 0;
-    int removals = 0;  // of chunks with the same lines
-    bool was_removed = false;
-  };
-  // A commit that names a chunk which is stored with other bytes.
-  struct Contested {
-    CommitOrder order;
-    Status refusal;
   };
   struct Learned {
     std::string type;
@@ -83,11 +79,13 @@ class ClientSecondWriter final : public SecondWriter {
   std::vector<Put> Pack(const Job& job);
   void SendPut(Put put);
   void HandlePut(Put put, const Status& status);
+  void HandlePutError(Put put, const Status& status);
   void HandleStored(Put put);
-  void TakeOver(Put put);
-  void TakeOver(Contested contested);
-  bool AdoptStoredPacking(ChunkInfo* chunk);
-  bool Renumber(Put* put);
+  StatusOr<ChunkWrites::Outcome> Write(ChunkWrites::Order order);
+  void Settle(Put put);
+  StatusOr<std::optional<ChunkInfo>> StoreLines(const Put& put);
+  void Settle(const CommitOrder& order);
+  void LeaveOut(Put put);
   void NoteAccepted(Epoch epoch);
   bool IsCovered(Epoch epoch) const { return sealing_ != Sealing::kOwn || seals_.Covers(epoch); }
   bool MustAnnounce() const { return !announcing_ && (accepted_ || !unannounced_.empty()); }
@@ -105,7 +103,8 @@ class ClientSecondWriter final : public SecondWriter {
   void SendCommits(std::vector<CommitOrder> orders, bool even_unannounced = false);
   void SendReady();
   void SendCommit(CommitOrder order);
-  void HandleCommit(CommitOrder order, Status status);
+  void HandleCommit(CommitOrder order, const Status& status);
+  void EndCommit(const CommitOrder& order, Status status);
   void Break(const Status& status);
 
   Client* const client_;
@@ -125,18 +124,19 @@ class ClientSecondWriter final : public SecondWriter {
   std::condition_variable space_;     // for the caller
   std::condition_variable numbered_;  // a batch that was being encoded, for the next one
   CommitLedger ledger_;
-  std::set<ChunkKey> given_away_;  // to SecondWriterOptions::take_over; commits leave them out
+  std::set<ChunkKey> left_out_;  // of the commits: deleted, or SecondWriterOptions::take_over's
   WriterSeals seals_;
+  std::optional<Instant> dismiss_at_;     // for WriterSeals::DismissPredecessors
   std::optional<Epoch> accepted_;         // of a punctual event, until the writer is known
   std::vector<CommitOrder> unannounced_;  // wait until the writer is known
-  bool announcing_ = false;               // is being seen to
+  bool announcing_ = false;               // or leaving; one thread at a time
   std::deque<CommitOrder> ready_;         // wait for their turn
   std::size_t committing_ = 0;
   bool sending_ = false;  // a thread is in SendReady
   std::deque<Job> jobs_;
   std::size_t job_bytes_ = 0;
-  std::deque<Put> taken_;            // numbered by their lines; the key has other bytes
-  std::deque<Contested> contested_;  // they still count in committing_
+  std::deque<Put> taken_;                         // their keys were refused
+  std::deque<CommitOrder> contested_;             // likewise; they still count in committing_
   std::map<ChunkKey, std::uint32_t> lines_crcs_;  // of stored Puts, until their commit
   std::vector<const Job*> encoding_;              // as they came
   std::vector<Learned> learned_;

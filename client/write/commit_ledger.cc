@@ -46,11 +46,6 @@ ChunkKey CommitLedger::NextKey(Epoch epoch, const std::string& type, const std::
           .number = writer_ << kSequenceBits | sequence_++};
 }
 
-void CommitLedger::ChangeWriter(const ChunkKey& refused, std::uint64_t writer) {
-  CHECK(writer <= kMaxWriter);
-  if (refused.number >> kSequenceBits == writer_) writer_ = writer;
-}
-
 void CommitLedger::HandleStored(RoundId id, ChunkInfo chunk, std::vector<CommitOrder>* orders) {
   const auto round = rounds_.find(id);
   CHECK(round != rounds_.end() && round->second.parts_out > 0);

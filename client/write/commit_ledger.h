@@ -48,9 +48,6 @@ class CommitLedger {
 
   // A key no other chunk of this writer has: writer * 2^32 + sequence.
   ChunkKey NextKey(Epoch epoch, const std::string& type, const std::string& subtype);
-  // `refused` names a chunk of somebody else's: the writer's number is not ours alone. From now on
-  // `writer` is used, unless the number has changed since `refused` was given out.
-  void ChangeWriter(const ChunkKey& refused, std::uint64_t writer);
 
   void HandleStored(RoundId round, ChunkInfo chunk, std::vector<CommitOrder>* orders);
   void Close(Epoch epoch, bool seal, std::vector<CommitOrder>* orders);
@@ -77,7 +74,7 @@ class CommitLedger {
   void SendSeals(std::vector<CommitOrder>* orders);
 
   const Names names_;
-  std::uint64_t writer_;
+  const std::uint64_t writer_;
   std::uint64_t sequence_ = 0;
   std::uint64_t last_round_ = 0;
   Rounds rounds_;

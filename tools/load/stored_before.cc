@@ -56,9 +56,15 @@ Status StoredBefore::Add(std::uint64_t record, const EventPlace& place, std::str
   return Pass(record, place, json);
 }
 
-Status StoredBefore::Flush() {
-  while (!held_.empty()) RETURN_IF_ERROR(Release(held_.begin()));
+Status StoredBefore::Flush(EpochRange seconds) {
+  while (OldestHeld(seconds)) RETURN_IF_ERROR(Release(held_.lower_bound({seconds.first, 0})));
   return OkStatus();
+}
+
+std::optional<Epoch> StoredBefore::OldestHeld(EpochRange seconds) const {
+  const auto held = held_.lower_bound({seconds.first, 0});
+  if (held == held_.end() || held->first.first >= seconds.limit) return std::nullopt;
+  return held->first.first;
 }
 
 // Learns what the bucket has at `epoch`, and behind it as far as one list goes.

@@ -4,11 +4,13 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/model/epoch_set.h"
 #include "base/model/event_origin.h"
 #include "client/client.h"
 #include "tools/load/event_parser.h"
@@ -64,8 +66,10 @@ class StoredBefore {
   // the same input records to different JSON, and some events of its chunk were deleted since, so
   // it is unknown which records that chunk covered.
   Status Add(std::uint64_t record, const EventPlace& place, std::string_view json);
-  // Passes the events that are still buffered to the sink. Add may be called again afterwards.
-  Status Flush();
+  // Passes the buffered events of `seconds` to the sink. Add may be called again afterwards.
+  Status Flush(EpochRange seconds = kEveryEpoch);
+  // The oldest of `seconds` that has buffered events.
+  std::optional<Epoch> OldestHeld(EpochRange seconds) const;
 
   // The number of events that were skipped because an earlier load stored them.
   std::uint64_t events() const { return events_; }

@@ -132,13 +132,5 @@ TEST_F(CommitLedgerTest, NumbersChunksByWriterAndSequence) {
   EXPECT_EQ(ledger_.NextKey(kSecond, "B", "").number, (std::uint64_t{5} << 32) + 1);
 }
 
-TEST_F(CommitLedgerTest, ChangesItsWriterOnceForAllChunksOfTheOldOne) {
-  const ChunkKey one = ledger_.NextKey(kFirst, "A", "");
-  const ChunkKey two = ledger_.NextKey(kFirst, "A", "");
-  ledger_.ChangeWriter(one, 77);
-  ledger_.ChangeWriter(two, 88);
-  EXPECT_EQ(ledger_.NextKey(kFirst, "A", "").number, (std::uint64_t{77} << 32) + 2);
-}
-
 }  // namespace
 }  // namespace carillon

@@ -14,6 +14,7 @@
 #include "base/chunk/dictionary_trainer.h"
 #include "base/model/removed_chunk.h"
 #include "client/chunk_decoder.h"
+#include "client/write/client_second_writer.h"
 #include "client/write/writer_seals.h"
 #include "tests/unit/client/map_server.h"
 
@@ -40,9 +41,14 @@ std::uint64_t NowSeconds() {
 
 class SecondWriterTest : public ::testing::Test {
  protected:
-  void Open(SecondWriterOptions options) {
-    writer_ = SecondWriter::Create(client_.get(), std::move(options));
+  // By default, no dismissal takes the answers of FailNext.
+  std::unique_ptr<SecondWriter> Make(SecondWriterOptions options,
+                                     Duration return_time = std::chrono::hours(1)) {
+    options.name = name_;
+    return std::make_unique<ClientSecondWriter>(client_.get(), std::move(options),
+                                                ClientSecondWriter::Sealing::kOwn, return_time);
   }
+  void Open(SecondWriterOptions options) { writer_ = Make(std::move(options)); }
   Status Add(std::uint64_t epoch, std::string_view event) {
     return writer_->Add(Epoch(epoch), "WEB", "app", event);
   }
@@ -72,11 +78,13 @@ class SecondWriterTest : public ::testing::Test {
     return commits;
   }
 
+  // The slots of a name belong to the whole machine.
+  const std::string name_ = fmt::format("test{}", RandomWriter());
   MapServer server_;
   std::unique_ptr<Client> client_ =
       *Client::Connect({.endpoints = {server_.endpoint()},
                         .retry = {.max_attempts = 5, .first_delay = std::chrono::milliseconds(1)}});
-  std::unique_ptr<SecondWriter> writer_ = SecondWriter::Create(client_.get(), {.writer = 7});
+  std::unique_ptr<SecondWriter> writer_ = Make({.writer = 7});
 };
 
 TEST_F(SecondWriterTest, StoresEveryEventOnceAndCommitsEverySecond) {
@@ -234,9 +242,20 @@ TEST_F(SecondWriterTest, AChunkThatWasDeletedBeforeARepeatedCommitCountsAsDelive
   const ChunkKey first{Epoch(100), "1", "cell0", "WEB", "app", std::uint64_t{7} << 32};
   const std::string removed(Message(IsNumberOfRemoved(first)));
   ASSERT_TRUE(Add(100, "{}").ok());
-  const grpc::Status put(grpc::StatusCode::ALREADY_EXISTS, removed);
-  const grpc::Status ok;  // for the list and the commit that announce the writer
-  server_.FailNext({put, ok, ok, {grpc::StatusCode::FAILED_PRECONDITION, "chunk " + removed}});
+  const grpc::Status ok;  // for the put, and the list and the commit that announce the writer
+  const grpc::Status commit(grpc::StatusCode::FAILED_PRECONDITION, "chunk " + removed);
+  server_.FailNext({ok, ok, ok, commit, commit});
+  ASSERT_TRUE(writer_->Finish().ok());
+  EXPECT_THAT(Stored(), IsEmpty());
+  EXPECT_EQ(writer_->stats().deleted_events, 1u);
+}
+
+TEST_F(SecondWriterTest, AChunkThatWasDeletedBeforeARepeatedPutCountsAsDelivered) {
+  const ChunkKey first{Epoch(100), "1", "cell0", "WEB", "app", std::uint64_t{7} << 32};
+  const grpc::Status put(grpc::StatusCode::ALREADY_EXISTS,
+                         std::string(Message(IsNumberOfRemoved(first))));
+  ASSERT_TRUE(Add(100, "{}").ok());
+  server_.FailNext({put, put});
   ASSERT_TRUE(writer_->Finish().ok());
   EXPECT_THAT(server_.values(), IsEmpty());
   EXPECT_THAT(Stored(), IsEmpty());
@@ -274,7 +293,7 @@ TEST_F(SecondWriterTest, SealsASecondAfterTheOnesBeforeIt) {
   EXPECT_EQ(commits[0].epoch(), 99u);
   EXPECT_FALSE(commits[0].has_seal());
   EXPECT_EQ(commits[1].seal().epoch(), 100u);
-  EXPECT_EQ(commits[1].seal().writer(), 7u);
+  EXPECT_EQ(commits[1].seal().name(), name_);
   EXPECT_EQ(Add(100, "{}").code(), StatusCode::kFailedPrecondition);
 }
 
@@ -285,7 +304,7 @@ TEST_F(SecondWriterTest, GoesOnAfterFailuresThatPass) {
   EXPECT_THAT(Stored(), SizeIs(1));
 }
 
-TEST_F(SecondWriterTest, TakesAnotherWriterWhenItsOwnIsSomebodyElses) {
+TEST_F(SecondWriterTest, TakesAnotherNumberWhenItsOwnIsSomebodyElses) {
   for (std::uint64_t i = 0; i < 20; ++i) {
     server_.Preload({Epoch(100), "1", "cell0", "WEB", "app", (std::uint64_t{7} << 32) + i},
                     "other bytes");
@@ -299,10 +318,10 @@ TEST_F(SecondWriterTest, TakesAnotherWriterWhenItsOwnIsSomebodyElses) {
 
 TEST_F(SecondWriterTest, GivesUpWhenEveryNumberIsSomebodyElses) {
   server_.FailNext(
-      std::vector<grpc::Status>(100, {grpc::StatusCode::ALREADY_EXISTS, "somebody else's"}));
+      std::vector<grpc::Status>(200, {grpc::StatusCode::ALREADY_EXISTS, "somebody else's"}));
   ASSERT_TRUE(Add(100, "{}").ok());
-  EXPECT_EQ(writer_->Finish().code(), StatusCode::kAlreadyExists);
-  EXPECT_EQ(server_.calls(), 5);
+  EXPECT_EQ(writer_->Finish().code(), StatusCode::kAborted);
+  EXPECT_EQ(server_.calls(), kMaxNextNumbers + 2);
 }
 
 TEST_F(SecondWriterTest, IsBrokenAfterTheFirstFailure) {
@@ -336,18 +355,44 @@ TEST_F(SecondWriterTest, AnnouncesItselfBeforeItsFirstCommitAndSaysGoodbyeAtItsE
   ASSERT_TRUE(Add(100, "{}").ok());
   ASSERT_TRUE(writer_->Finish().ok());
   const auto commits = server_.commits();
-  ASSERT_THAT(commits, SizeIs(3));
+  ASSERT_THAT(commits, SizeIs(4));
   EXPECT_TRUE(commits[0].chunks().empty());
-  EXPECT_EQ(commits[0].seal().writer(), 7u);
+  EXPECT_EQ(commits[0].seal().name(), name_);
+  EXPECT_NE(commits[0].seal().process(), 0u);
   EXPECT_FALSE(commits[0].seal().leaves());
   EXPECT_EQ(commits[1].chunks().size(), 1);
-  EXPECT_EQ(commits[2].seal().writer(), 7u);
+  EXPECT_EQ(commits[2].seal().name(), kEndedWriter);
   EXPECT_EQ(commits[2].seal().epoch(), 100u);
   EXPECT_TRUE(commits[2].seal().leaves());
-  // Whoever writes on is another writer.
+  // The name has promised nothing, so that its next process can still hold that second.
+  EXPECT_EQ(commits[3].seal().name(), name_);
+  EXPECT_EQ(commits[3].seal().epoch(), Seal::kNothing.value());
+  EXPECT_TRUE(commits[3].seal().leaves());
   ASSERT_TRUE(Add(101, "{}").ok());
   ASSERT_TRUE(writer_->Finish().ok());
-  EXPECT_NE(server_.commits().back().seal().writer(), 7u);
+  EXPECT_EQ(server_.commits().back().seal().name(), name_);
+}
+
+TEST_F(SecondWriterTest, TwoLiveWritersOfOneNameSealUnderDifferentNames) {
+  const auto other = Make({});
+  ASSERT_TRUE(other->CommitSecond(Epoch(100), true).ok());
+  ASSERT_TRUE(other->Finish().ok());
+  EXPECT_EQ(server_.commits().back().seal().name(), name_ + ".slot2");
+}
+
+TEST_F(SecondWriterTest, AnIdleWriterDismissesTheNamesThatNoLiveWriterHas) {
+  auto other = Make({}, /*return_time=*/Duration::zero());
+  while (server_.commits().size() < 3) std::this_thread::yield();
+  other.reset();
+  writer_.reset();
+  client_.reset();  // waits for the calls
+  std::vector<std::string> names;
+  for (const auto& commit : server_.commits()) {
+    EXPECT_TRUE(commit.seal().leaves());
+    names.push_back(commit.seal().name());
+  }
+  std::ranges::sort(names);
+  EXPECT_THAT(names, ElementsAre(name_ + ".slot2", name_ + ".slot3", name_ + ".slot4"));
 }
 
 TEST_F(SecondWriterTest, SaysGoodbyeWhenItIsDestroyedAfterACommit) {
@@ -378,7 +423,7 @@ TEST_F(SecondWriterTest, RepeatsAFailedAnnouncementAndCommitsMeanwhile) {
   ASSERT_TRUE(Add(101, "{}").ok());
   ASSERT_TRUE(writer_->Finish().ok());
   const auto commits = server_.commits();
-  ASSERT_THAT(commits, SizeIs(4));
+  ASSERT_THAT(commits, SizeIs(5));
   EXPECT_TRUE(commits[1].has_seal() && !commits[1].seal().leaves());
   EXPECT_EQ(commits[2].chunks().size(), 1);
 }
@@ -417,22 +462,23 @@ TEST_F(SecondWriterTest, SealsTheSecondOfFinishWhenThatSecondHasEnded) {
   const std::uint64_t now = NowSeconds();
   ASSERT_TRUE(Add(now, "{}").ok());
   ASSERT_TRUE(writer_->Finish().ok());
-  while (server_.commits().back().seal().epoch() < now) std::this_thread::yield();
+  const auto seals_now = [now](const auto& commit) { return commit.seal().epoch() >= now; };
+  while (std::ranges::none_of(server_.commits(), seals_now)) std::this_thread::yield();
   EXPECT_GT(NowSeconds(), now);
   EXPECT_TRUE(server_.commits().back().seal().leaves());
 }
 
 TEST_F(SecondWriterTest, OnlyTheEndOfAWriterSealsTheCurrentSecond) {
-  WriterSeals seals(client_.get(), "events", "1", 7);
+  WriterSeals seals(client_.get(), "events", "1", name_);
   seals.Join(Epoch(100));
   seals.NoteEvents(Epoch(100));
-  EXPECT_EQ(seals.TakeGoodbye(WriterSeals::End::kForNow, 8, Epoch(100))->seal,
-            (Seal{.writer = 7 | Seal::kLeaves, .epoch = Epoch(99)}));
+  EXPECT_EQ(seals.TakeGoodbye(WriterSeals::End::kForNow, Epoch(100)).at(0).seal,
+            SealOf(kEndedWriter, Epoch(99), Seal::kLeaves));
   EXPECT_FALSE(seals.IsOwedSealDue(Epoch(100)));
   EXPECT_TRUE(seals.IsOwedSealDue(Epoch(101)));
-  EXPECT_EQ(seals.TakeGoodbye(WriterSeals::End::kFinally, 9, Epoch(100))->seal,
-            (Seal{.writer = 8 | Seal::kLeaves, .epoch = Epoch(100)}));
-  EXPECT_FALSE(seals.TakeGoodbye(WriterSeals::End::kFinally, 10, Epoch(101)));
+  EXPECT_EQ(seals.TakeGoodbye(WriterSeals::End::kFinally, Epoch(100)).at(0).seal,
+            SealOf(kEndedWriter, Epoch(100), Seal::kLeaves));
+  EXPECT_THAT(seals.TakeGoodbye(WriterSeals::End::kFinally, Epoch(101)), IsEmpty());
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/model/epoch_set.h"
 #include "base/time/backoff.h"
 #include "client/write/client_second_writer.h"
 
@@ -10,8 +11,20 @@ namespace carillon {
 StatusOr<SecondWriter*> CellWriters::Of(const DcAndCell& cell, Epoch epoch) {
   ASSIGN_OR_RETURN(const Cell* const open, Open(cell));
   open->dc->seals.NoteEvents(epoch);
-  if (read_at_ && epoch > FinishedAt(*read_at_)) open->dc->has_punctual_events = true;
+  NoteRead(open->dc, epoch);
   return open->writer.get();
+}
+
+void CellWriters::NoteRead(const std::string& dc, Epoch epoch) {
+  if (read_at_) NoteRead(&DcOf(dc), epoch);
+}
+
+void CellWriters::NoteRead(Dc* dc, Epoch epoch) const {
+  if (read_at_ && epoch > FinishedAt(*read_at_)) dc->has_punctual_events = true;
+}
+
+CellWriters::Dc& CellWriters::DcOf(const std::string& dc) {
+  return dcs_.try_emplace(dc, client_, options_, dc).first->second;
 }
 
 StatusOr<CellWriters::Cell*> CellWriters::Open(const DcAndCell& cell) {
@@ -23,15 +36,19 @@ StatusOr<CellWriters::Cell*> CellWriters::Open(const DcAndCell& cell) {
   // Several cells mean an export, whose events come by time and need little room.
   constexpr std::size_t kShare = 8;
   if (!open_.empty()) options.max_buffered_bytes /= kShare;
-  const Dc dc{.seals = WriterSeals(client_, options.bucket, options.dc, RandomWriter())};
   Cell opened{.writer = std::make_unique<ClientSecondWriter>(
                   client_, std::move(options), ClientSecondWriter::Sealing::kByCaller),
-              .dc = &dcs_.try_emplace(cell.first, dc).first->second};
+              .dc = &DcOf(cell.first)};
   const std::lock_guard lock(mutex_);
   return &(open_[cell] = std::move(opened));
 }
 
 bool CellWriters::HandlePipeRead(Epoch now) {
+  if (!read_at_) {
+    DcOf(options_.dc);
+    sealed_ = FinishedAt(now);
+    dismiss_at_ = SystemClock().Now() + WriterSeals::kReturnTime;
+  }
   // A reader of logs holds its last entry until the next read. So if the load was blocked since
   // that read, the seal must not pass the time of that read yet.
   const Epoch before = std::exchange(read_at_, now).value_or(now);
@@ -39,17 +56,26 @@ bool CellWriters::HandlePipeRead(Epoch now) {
   bool is_live = false;
   for (auto& [name, dc] : dcs_) {
     if (dc.has_punctual_events) dc.seals.Join(now);
+    if (SystemClock().Now() >= dismiss_at_) dc.seals.DismissPredecessors();
     is_live = is_live || dc.has_punctual_events;
   }
   return is_live && now != sealed_at_;
 }
 
-Status CellWriters::FinishAndSeal() {
+EpochRange CellWriters::SecondsToSeal() const {
+  const bool is_live =
+      std::ranges::any_of(dcs_, [](const auto& dc) { return dc.second.has_punctual_events; });
+  return is_live ? EpochsFrom(sealed_.value() + 1, std::max(sealed_, sealable_).value() + 1)
+                 : EpochRange();
+}
+
+Status CellWriters::FinishAndSeal(std::optional<Epoch> held) {
   RETURN_IF_ERROR(Finish());
+  sealed_ = held ? Epoch(held->value() - 1) : sealable_;
   sealed_at_ = read_at_.value_or(sealed_at_);
   for (auto& [name, dc] : dcs_) {
     if (dc.has_punctual_events) {
-      dc.seals.SendSeal(sealable_);
+      dc.seals.SendSeal(sealed_);
     } else {
       dc.seals.Leave(WriterSeals::End::kForNow, sealed_at_);
     }

@@ -28,7 +28,8 @@ class CellWriters {
   // The limit of open writers. When it is exceeded, all are finished, and reopened on demand.
   static constexpr std::size_t kMaxOpen = 64;
 
-  // `client` must outlive this object. The dc and cell in `options` are ignored.
+  // `client` must outlive this object. `options` have the name of a pipe's writer, and its usual
+  // dc.
   CellWriters(Client* client, SecondWriterOptions options)
       : client_(client), options_(std::move(options)) {}
 
@@ -43,8 +44,13 @@ class CellWriters {
 
   // Call it before each read of a pipe, and while a read waits. Returns whether a seal is due.
   bool HandlePipeRead(Epoch now);
-  // Calls Finish, and then seals. Requires: HandlePipeRead was called.
-  Status FinishAndSeal();
+  // Call it for an event that was read, and that may reach Of later or never.
+  void NoteRead(const std::string& dc, Epoch epoch);
+  // The punctual seconds that the next FinishAndSeal would seal.
+  EpochRange SecondsToSeal() const;
+  // Calls Finish, and then seals, but neither `held` nor a later second. Requires: HandlePipeRead
+  // was called.
+  Status FinishAndSeal(std::optional<Epoch> held = std::nullopt);
   // Call it before each read of a file. If a pipe came before the file, the load stops being live.
   Status HandleFileRead();
   // Ends the load with the last seal. `finished` is the result of the last Finish.
@@ -52,6 +58,8 @@ class CellWriters {
 
  private:
   struct Dc {
+    Dc(Client* client, const SecondWriterOptions& options, const std::string& dc)
+        : seals(client, options.bucket, dc, options.name) {}
     WriterSeals seals;
     bool has_punctual_events = false;
   };
@@ -60,6 +68,8 @@ class CellWriters {
     Dc* dc = nullptr;
   };
 
+  Dc& DcOf(const std::string& dc);
+  void NoteRead(Dc* dc, Epoch epoch) const;
   StatusOr<Cell*> Open(const DcAndCell& cell);
 
   Client* const client_;
@@ -67,6 +77,8 @@ class CellWriters {
   std::map<std::string, Dc> dcs_;
   std::optional<Epoch> read_at_;  // of the last HandlePipeRead
   Epoch sealable_;                // the writers have all punctual events up to here
+  Epoch sealed_;                  // no event up to here is punctual any more
+  Instant dismiss_at_;            // for WriterSeals::DismissPredecessors
   Epoch sealed_at_;               // read_at_ at the last FinishAndSeal
   mutable std::mutex mutex_;      // guards changes of what follows
   std::map<DcAndCell, Cell> open_;

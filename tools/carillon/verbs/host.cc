@@ -54,7 +54,7 @@ class HostLogger {
       : session_(session),
         client_(client),
         writer_options_(std::move(writer_options)),
-        seals_(client, writer_options_.bucket, writer_options_.dc, RandomWriter()),
+        seals_(client, writer_options_.bucket, writer_options_.dc, writer_options_.name),
         sampler_(std::move(sampler)) {}
 
   // The first call has nothing to compare with and stores nothing.
@@ -92,6 +92,7 @@ class HostLogger {
 
   Status Store(Epoch epoch, const std::vector<HostEvent>& events) {
     seals_.Join(epoch);
+    seals_.DismissPredecessors();
     if (writer_ == nullptr) {
       writer_ = std::make_unique<ClientSecondWriter>(client_, writer_options_,
                                                      ClientSecondWriter::Sealing::kByCaller);
@@ -189,9 +190,9 @@ Outcome RunHost(Session* session, const HostOptions& options) {
   writer_options.dc = options.dc;
   writer_options.cell = options.cell;
   writer_options.max_chunk_bytes = bucket.properties.max_chunk_bytes;
-  HostLogger logger(
-      session, client, writer_options,
-      HostSampler(options.proc, options.host.empty() ? MachineName() : options.host, ProbeSpace));
+  const std::string host = options.host.empty() ? MachineName() : options.host;
+  writer_options.name = DefaultWriterName("host", host, {options.cell});
+  HostLogger logger(session, client, writer_options, HostSampler(options.proc, host, ProbeSpace));
   Outcome outcome = LogUntilStopped(session, &logger, end);
   logger.Leave();
   return outcome;

@@ -8,6 +8,7 @@
 #include "base/chunk/chunk_rewrite.h"
 #include "base/hash.h"
 #include "base/model/bucket_edges.h"
+#include "base/process/machine_name.h"
 #include "base/text/units.h"
 #include "client/read/client_bucket_store.h"
 #include "client/retry.h"
@@ -195,7 +196,8 @@ class LoadRun {
     if (!writer_->HandlePipeRead(Now()) && !is_due) return OkStatus();
     flushed_events_ = counts_.events;
     flushed_ = now;
-    RETURN_IF_ERROR(writer_->FinishAndSeal());
+    ASSIGN_OR_RETURN(const std::optional<Epoch> held, held_.Find(writer_->SecondsToSeal()));
+    RETURN_IF_ERROR(writer_->FinishAndSeal(held));
     RETURN_IF_ERROR(repeated_->Flush());
     const std::uint64_t lost = writer_->stats().expired_events;
     if (const std::uint64_t before = std::exchange(lost_events_, lost); lost > before) {
@@ -232,6 +234,12 @@ class LoadRun {
   SecondWriterOptions WriterOptions(bool for_pipe) {
     SecondWriterOptions writer;
     writer.bucket = bucket_;
+    writer.dc = options_.dc;
+    if (std::ranges::contains(inputs_, 0U, &LoadInput::size_bytes)) {
+      const std::string what =
+          options_.source.empty() ? options_.type.value_or("") : options_.source;
+      writer.name = DefaultWriterName("load", MachineName(), {what, options_.cell});
+    }
     writer.max_chunk_bytes = properties_.max_chunk_bytes;
     // Sparse seconds must fill the batches of several nodes. A quota would refuse most of so many.
     writer.max_in_flight = properties_.quota_bytes_per_second == 0 ? 2048 : 128;
@@ -364,7 +372,10 @@ class LoadRun {
     const EventPlace& place = event.place;
     cell_.first = place.dc.empty() ? std::string_view(options_.dc) : place.dc;
     cell_.second = place.cell.empty() ? std::string_view(options_.cell) : place.cell;
-    if (source_ != 0) return BeforeOf(cell_).Add(event.record, place, event.text);
+    if (source_ != 0) {
+      writer_->NoteRead(cell_.first, place.epoch);
+      return BeforeOf(cell_).Add(event.record, place, event.text);
+    }
     ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell_, place.epoch));
     return writer->Add(place.epoch, place.type, place.subtype, event.text);
   }
@@ -528,9 +539,10 @@ class LoadRun {
   InputReader* reader_ = nullptr;              // while a file is loaded
   DcAndCell cell_;                             // of the last event
   std::map<DcAndCell, StoredBefore> befores_;  // of the current input
-  std::uint64_t source_ = 0;                   // of the current file; 0: it cannot be recognized
-  bool has_other_forms_ = false;               // of the current file: see stored_form.h
-  std::set<std::uint64_t> sources_;            // that were begun
+  HeldSeconds held_{&befores_};
+  std::uint64_t source_ = 0;         // of the current file; 0: it cannot be recognized
+  bool has_other_forms_ = false;     // of the current file: see stored_form.h
+  std::set<std::uint64_t> sources_;  // that were begun
   std::vector<LoadInput*> locked_;
   std::uint64_t stored_before_ = 0;
   Status writer_status_;

@@ -62,6 +62,23 @@ void PipeWatch::Check(Instant now) {
   SetRetryDeadline(deadline_.value_or(Instant::max()));
 }
 
+std::optional<Epoch> HeldSeconds::Oldest(EpochRange seconds) const {
+  std::optional<Epoch> oldest;
+  for (const auto& [cell, before] : *befores_) {
+    const std::optional<Epoch> held = before.OldestHeld(seconds);
+    if (held && (!oldest || *held < *oldest)) oldest = held;
+  }
+  return oldest;
+}
+
+StatusOr<std::optional<Epoch>> HeldSeconds::Find(EpochRange seconds) {
+  const std::optional<Epoch> oldest = Oldest(seconds);
+  if (std::exchange(oldest_, oldest) != oldest) delayed_seals_ = 0;
+  if (!oldest || ++delayed_seals_ <= kMaxDelayedSeals) return oldest;
+  for (auto& [cell, before] : *befores_) RETURN_IF_ERROR(before.Flush(seconds));
+  return std::optional<Epoch>();
+}
+
 std::optional<Epoch> PipeTime::At(Epoch now) {
   if (argument_.empty()) return std::nullopt;
   if (!read_at_ || now < *read_at_ || now.value() >= read_at_->value() + kLongestBurstSeconds) {

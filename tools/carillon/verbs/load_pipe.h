@@ -4,6 +4,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -11,6 +12,8 @@
 
 #include "base/ids.h"
 #include "base/time/clock.h"
+#include "tools/carillon/verbs/cell_writers.h"
+#include "tools/load/stored_before.h"
 
 // What `carillon load` needs for a pipe that may stay open for months, as from `tail -F`.
 namespace carillon {
@@ -60,6 +63,27 @@ class PipeWatch {
   std::condition_variable wake_;
   bool is_ending_ = false;
   std::thread thread_;
+};
+
+// Keeps the seal of a pipe with --source before the lines that a StoredBefore holds. The rest of
+// the chunk that they resemble may never come, so they are stored after a few seals.
+// One caller at a time.
+class HeldSeconds {
+ public:
+  static constexpr int kMaxDelayedSeals = 2;
+
+  // `befores` outlives it.
+  explicit HeldSeconds(std::map<DcAndCell, StoredBefore>* befores) : befores_(befores) {}
+
+  // Call it before each seal. Returns the oldest of `seconds` that has held lines.
+  StatusOr<std::optional<Epoch>> Find(EpochRange seconds);
+
+ private:
+  std::optional<Epoch> Oldest(EpochRange seconds) const;
+
+  std::map<DcAndCell, StoredBefore>* const befores_;
+  std::optional<Epoch> oldest_;  // the last result
+  int delayed_seals_ = 0;        // by that second
 };
 
 // The value of a relative --time, such as `now`, for the lines of a pipe. Lines that come in one
