@@ -9,11 +9,11 @@
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/chunk/chunk_rewrite.h"
-#include "base/hash.h"
 #include "base/model/listings.h"
 #include "base/model/removed_chunk.h"
 #include "base/reason.h"
 #include "base/text/units.h"
+#include "base/time/backoff.h"
 #include "carillon/v1/catalog.pb.h"
 #include "client/admin/admin_calls.h"
 #include "client/read/client_bucket_store.h"
@@ -61,19 +61,17 @@ bool IsOld(Epoch epoch) {
   return epoch.value() + kLiveSeconds < WallSeconds(SystemClock().WallNow());
 }
 
-// All gateways are one writer. With a number for each, an idle one would hold seconds back.
-Seal SealOfGateways(const std::string& bucket, const std::string& dc, Epoch epoch) {
-  return {.writer = Hash64(fmt::format("riak {} {}", bucket, dc)) % Seal::kMarks, .epoch = epoch};
+// A backfill seals nothing, since its old seals would hold back the seconds of other writers.
+bool IsBackfill(const ChunkKey& second, const SecondsPage& page) {
+  return IsOld(second.epoch) && std::ranges::any_of(page.watermarks, [&second](const auto& mark) {
+           return mark.first == second.dc && mark.second >= second.epoch;
+         });
 }
 
-// A backfill seals nothing, since its old seals would hold back the seconds of other writers.
-std::optional<Seal> SealOfList(const std::string& bucket, const ChunkKey& second,
-                               const SecondsPage& page) {
-  const bool is_complete = std::ranges::any_of(page.watermarks, [&second](const auto& mark) {
-    return mark.first == second.dc && mark.second >= second.epoch;
-  });
-  if (is_complete && IsOld(second.epoch)) return std::nullopt;
-  return SealOfGateways(bucket, second.dc, second.epoch);
+std::set<std::string> CellsOfKeys(const std::vector<ChunkKey>& keys) {
+  std::set<std::string> cells;
+  for (const ChunkKey& key : keys) cells.insert(key.cell);
+  return cells;
 }
 
 Status CheckMayDelete(AdminCalls* admin, const std::string& bucket, const ChunkKey& key) {
@@ -306,30 +304,57 @@ Status Gateway::PutData(const Request& request) {
 Status Gateway::StoreEvents(const Request& request, const Events& events) {
   const ChunkKey& key = request.key;
   const SharedBytes value(EncodeChunkValue(events.lines));
-  const Status put = client_->PutChunk(options_.bucket, key, value).status();
-  const KeyConflict conflict = KeyConflictOf(put);
-  if (conflict == KeyConflict::kRemoved) {
+  const ChunkInfo own = InfoOfChunk(key, value.view(), events.lines);
+  const auto is_repeat = [&request](ByteSpan stored, ByteSpan lines) {
+    return IsRepeatedPut(stored, request.content, lines);
+  };
+  const StatusOr<ChunkWrites::Outcome> put = Write({.chunks = {{own, value}},
+                                                    .keys = ChunkWrites::Keys::kFixed,
+                                                    .commits = false,
+                                                    .accepts = is_repeat});
+  const KeyConflict conflict = KeyConflictOf(put.status());
+  if (put.ok() ? put->stored.empty() : conflict == KeyConflict::kRemoved) {
     return AlreadyExists(
         "{} was deleted, alone or with its bucket, and a deleted key stays unused; use another "
         "chunk number",
         ToString(key));
   }
-  if (conflict == KeyConflict::kOtherBytes) {
-    if (request.if_none_match) return MatchFound();
-    // Another version of zstd, or a dictionary, makes other bytes of the same events.
-    ASSIGN_OR_RETURN(Bytes found, client_->GetChunk(options_.bucket, key));
-    ASSIGN_OR_RETURN(const Bytes stored, CommittedValue(key, std::move(found)));
-    ASSIGN_OR_RETURN(const Bytes lines, decoder_.Decode(key, stored));
-    if (!IsRepeatedPut(lines, request.content, events.lines)) {
-      return AlreadyExists(
-          "the key {} already has other events, which cannot be changed; use another chunk number",
-          ToString(key));
-    }
-    NoteStored(InfoOfChunk(key, stored, lines), events.why_wrapped);
-    return OkStatus();
+  const bool is_taken = conflict == KeyConflict::kOtherBytes;
+  if (request.if_none_match && (put.ok() ? put->stored.front() != own : is_taken)) {
+    return MatchFound();
   }
-  if (!put.ok()) return Annotate(put, ToString(key));
-  NoteStored(InfoOfChunk(key, value.view(), events.lines), events.why_wrapped);
+  if (is_taken) {
+    return AlreadyExists(
+        "the key {} already has other events, which cannot be changed; use another chunk number",
+        ToString(key));
+  }
+  if (!put.ok()) return Annotate(put.status(), ToString(key));
+  NoteStored(put->stored.front(), events.why_wrapped);
+  // The second of a punctual value waits for its list, also if it is the first of its cell.
+  if (key.epoch <= FinishedAt(Epoch(WallSeconds(SystemClock().WallNow())))) return OkStatus();
+  std::unique_lock lock(mutex_);
+  if (cells_.IsLive(key.dc, key.cell, SystemClock().Now())) return OkStatus();
+  lock.unlock();
+  (void)SendSeal(key, key.cell, Seal::kNothing);  // best effort: the next put repeats it
+  return OkStatus();
+}
+
+StatusOr<ChunkWrites::Outcome> Gateway::Write(ChunkWrites::Order order) {
+  order.bucket = options_.bucket;
+  order.open = [this](const ChunkKey& key, ByteSpan value) { return decoder_.Decode(key, value); };
+  ClientBucketStore store(client_.get());
+  return WriteChunks(&store, std::move(order));
+}
+
+Status Gateway::SendSeal(const ChunkKey& second, const std::string& cell, Epoch epoch) {
+  Seal seal = SealOf(WriterNameOf("riak." + cell), epoch);
+  seal.process = process_;
+  RETURN_IF_ERROR(client_->CommitSecond({.bucket = options_.bucket,
+                                         .epoch = second.epoch,
+                                         .dc = second.dc,
+                                         .seal = std::move(seal)}));
+  const std::lock_guard lock(mutex_);
+  cells_.Note(second.dc, cell, SystemClock().Now());
   return OkStatus();
 }
 
@@ -364,27 +389,41 @@ StatusOr<std::vector<ChunkKey>> Gateway::ListedKeys(const ChunkKey& second) {
 // The lists of a backfill hold no seal back.
 Status Gateway::PutMetadata(const Request& request) {
   const ChunkKey& second = request.key;
-  if (IsOld(second.epoch)) return CommitList(request, /*is_pending=*/false).status();
+  ASSIGN_OR_RETURN(std::vector<ChunkKey> keys, ParseKeyList(request.content.value, second));
+  std::set<std::string> cells = CellsOfKeys(keys);
+  const bool is_pending = !IsOld(second.epoch);
+  const auto writer_of = [&second](const std::string& cell) { return second.dc + ':' + cell; };
   std::unique_lock lock(mutex_);
-  pending_.Begin(second.dc, second.epoch);
-  lock.unlock();
-  const StatusOr<bool> owes_seal = CommitList(request, /*is_pending=*/true);
-  lock.lock();
-  const std::optional<Epoch> due = pending_.End(second.dc, second.epoch, owes_seal.value_or(false));
-  lock.unlock();
-  if (due) {
-    // Best effort: the seal of the next list includes this one.
-    (void)client_->CommitSecond({.bucket = options_.bucket,
-                                 .epoch = *due,
-                                 .dc = second.dc,
-                                 .seal = SealOfGateways(options_.bucket, second.dc, *due)});
+  if (keys.empty()) {
+    if (const auto only = cells_.OnlyCell(second.dc, SystemClock().Now())) cells.insert(*only);
   }
-  return owes_seal.status();
+  for (const std::string& cell : cells) {
+    if (is_pending) pending_.Begin(writer_of(cell), second.epoch);
+  }
+  lock.unlock();
+  const StatusOr<std::set<std::string>> sealing = CommitList(request, std::move(keys), cells);
+  Status status = sealing.status();
+  if (cells.empty() && status.ok()) {
+    return client_->CommitSecond({.bucket = options_.bucket,
+                                  .epoch = second.epoch,
+                                  .dc = second.dc,
+                                  .seal = SealOf(kEndedWriter, second.epoch, Seal::kLeaves)});
+  }
+  for (const std::string& cell : cells) {
+    const bool seals = sealing.ok() && sealing->contains(cell);
+    std::optional<Epoch> due = seals ? std::optional(second.epoch) : std::nullopt;
+    lock.lock();
+    if (is_pending) due = pending_.End(writer_of(cell), second.epoch, seals);
+    lock.unlock();
+    if (due && !IsAway(status)) status.Update(SendSeal(second, cell, *due));
+  }
+  return status;
 }
 
-StatusOr<bool> Gateway::CommitList(const Request& request, bool is_pending) {
+StatusOr<std::set<std::string>> Gateway::CommitList(const Request& request,
+                                                    std::vector<ChunkKey> keys,
+                                                    const std::set<std::string>& cells) {
   const ChunkKey& second = request.key;
-  ASSIGN_OR_RETURN(std::vector<ChunkKey> keys, ParseKeyList(request.content.value, second));
   ListQuery list = QueryOfSecond(options_.bucket, second);
   list.allow_partial = !request.if_none_match;
   list.handles_partial = true;
@@ -402,20 +441,12 @@ StatusOr<bool> Gateway::CommitList(const Request& request, bool is_pending) {
   }
   std::erase_if(keys, [&known](const ChunkKey& key) { return known.contains(key); });
   RETURN_IF_ERROR(Describe(keys, &chunks));
-  Commit commit{.bucket = options_.bucket, .epoch = second.epoch, .dc = second.dc};
-  for (ChunkInfo& chunk : chunks) {
-    if (commit.chunks.size() == kMaxChunksPerCommit) {
-      RETURN_IF_ERROR(CommitAllButRemoved(commit));
-      commit.chunks.clear();
-    }
-    commit.chunks.push_back(std::move(chunk));
-  }
-  std::unique_lock lock(mutex_);
-  const bool owes_seal = is_pending && !pending_.MaySeal(second.dc, second.epoch);
-  lock.unlock();
-  if (!owes_seal) commit.seal = SealOfList(options_.bucket, second, page);
-  RETURN_IF_ERROR(CommitAllButRemoved(std::move(commit)));
-  return owes_seal;
+  ChunkWrites::Order order;
+  for (ChunkInfo& chunk : chunks) order.stored.push_back({.info = std::move(chunk)});
+  RETURN_IF_ERROR(Write(std::move(order)).status());
+  if (IsBackfill(second, page)) return std::set<std::string>();
+  // A logger may append its keys to the list of other cells, and does not seal for those.
+  return keys.empty() ? cells : CellsOfKeys(keys);
 }
 
 Status Gateway::DeleteMetadata(const Request& request) {
@@ -444,15 +475,6 @@ Status Gateway::Describe(const std::vector<ChunkKey>& keys, std::vector<ChunkInf
     const StatusOr<Bytes> lines = value.ok() ? decoder_.Decode(key, *value) : value;
     if (!lines.ok()) return Annotate(lines.status(), ToString(key));
     chunks->push_back(InfoOfChunk(key, *value, *lines));
-  }
-  return OkStatus();
-}
-
-// A chunk that was deleted since its put counts as delivered, and must not hold up the others.
-Status Gateway::CommitAllButRemoved(Commit commit) {
-  while (!commit.chunks.empty() || commit.seal) {
-    Status status = client_->CommitSecond(commit);
-    if (!TakeRemovedChunk(status, &commit)) return status;
   }
   return OkStatus();
 }

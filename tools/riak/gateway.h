@@ -4,13 +4,17 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "base/chunk/chunk_writes.h"
 #include "base/process/budget.h"
 #include "base/process/log_pace.h"
 #include "client/chunk_decoder.h"
 #include "client/client.h"
+#include "client/write/writer_seals.h"
+#include "tools/riak/known_cells.h"
 #include "tools/riak/pending_lists.h"
 #include "tools/riak/recent_puts.h"
 #include "tools/riak/request.h"
@@ -23,7 +27,8 @@ namespace carillon::riak {
 
 // Answers Riak's requests from one bucket of a cluster. A value in the Riak bucket `data` is a
 // chunk, and a value in the Riak bucket `metadata` lists the committed chunks of a second. The
-// gateway keeps no durable state, so any number of gateways can serve the same bucket.
+// gateway keeps no durable state, so any number of gateways can serve the same bucket. Each cell is
+// the writer riak.CELL, through whichever gateway its lists come.
 //
 // Threads: any, at once; calls wait for the cluster.
 class Gateway {
@@ -74,11 +79,14 @@ class Gateway {
   StatusOr<SecondsPage> List(const ChunkKey& second);
   StatusOr<std::vector<ChunkKey>> ListedKeys(const ChunkKey& second);
   Status PutMetadata(const Request& request);
-  // Returns whether the list is committed without a seal that it should have had.
-  StatusOr<bool> CommitList(const Request& request, bool is_pending);
+  // Returns the cells whose second the list seals, of those in `cells`.
+  StatusOr<std::set<std::string>> CommitList(const Request& request, std::vector<ChunkKey> keys,
+                                             const std::set<std::string>& cells);
+  // Seals up to `epoch`, in a commit to the epoch and dc of `second`.
+  Status SendSeal(const ChunkKey& second, const std::string& cell, Epoch epoch);
   Status DeleteMetadata(const Request& request);
   Status Describe(const std::vector<ChunkKey>& keys, std::vector<ChunkInfo>* chunks);
-  Status CommitAllButRemoved(Commit commit);
+  StatusOr<ChunkWrites::Outcome> Write(ChunkWrites::Order order);
 
   std::optional<ChunkInfo> FindRecent(const ChunkKey& key);
   void NoteStored(const ChunkInfo& chunk, const std::string& why_wrapped);
@@ -88,6 +96,7 @@ class Gateway {
   const std::unique_ptr<Client> single_attempts_;
   const std::unique_ptr<AdminCalls> admin_;
   ChunkDecoder decoder_;
+  const std::uint32_t process_ = static_cast<std::uint32_t>(RandomWriter());
   const std::shared_ptr<Budget> sereal_memory_ =
       std::make_shared<Budget>(Budget::Options{.limit = kSerealMemoryBytes});
   std::mutex large_put_mutex_;  // held by the one put that exceeds sereal_memory_
@@ -96,6 +105,7 @@ class Gateway {
   RecentPuts recent_;
   RecentPuts listed_;  // manifest entries, so that the gets of one second share a list
   PendingLists pending_;
+  KnownCells cells_;
   std::uint64_t wrapped_ = 0;
   Instant lists_decide_until_{};
 };
