@@ -25,7 +25,7 @@ void UpdateOrigin(const WriterOrigin& news, WriterOrigin* origin) {
 
 // Without a stamp, only the times of different nodes order a seal and a leave. So a seal must be
 // clearly later, or a slow replica would make seconds wait for a writer that has left.
-std::uint64_t StampOf(const HeardSealLine& line) {
+std::uint64_t StampOfLine(const HeardSealLine& line) {
   constexpr std::uint64_t kDoubtSeconds = 5;
   if (line.seal.stamp != 0) return line.seal.stamp;
   return (line.heard_at + (line.seal.leaves() ? kDoubtSeconds : 0)) * 1000;
@@ -52,7 +52,8 @@ void WriterTable::Heard::Merge(const Heard& other) {
 void WriterTable::NoteProcess(const HeardSealLine& line, Writer* writer) {
   const Seal& seal = line.seal;
   const bool is_other = std::exchange(writer->process, seal.process) != seal.process;
-  const bool clashes = is_other && seal.process != 0 && seal.epoch <= writer->heard.sealed;
+  const bool clashes = is_other && seal.process != 0 && seal.epoch <= writer->heard.sealed &&
+                       !writer->heard.has_left;
   if (!clashes || line.heard_at == writer->clash_at) return;
   if (line.heard_at > writer->clash_at + kClashSeconds) writer->clashes = 0;
   writer->clash_at = line.heard_at;
@@ -68,7 +69,7 @@ SealBefore WriterTable::Hear(const HeardSealLine& line, bool is_direct, const Wr
   writer.shared_at = std::max(writer.shared_at, line.shared_at);
   writer.heard.Merge({.sealed = seal.epoch,
                       .at = line.heard_at,
-                      .stamp = StampOf(line),
+                      .stamp = StampOfLine(line),
                       .has_left = seal.leaves()});
   const bool is_named = writer.name.empty() && !seal.name.empty();
   if (is_named) writer.name = seal.name;
