@@ -30,7 +30,8 @@ class CompleteLedger(cluster.ClusterTest):
         self.addresses = [node.http for node in nodes]
         self.collectors = [writers.Collector(self, "plain", nodes),
                            writers.Collector(self, "ids", nodes, has_ids=True),
-                           writers.Agent(self, "agent", nodes)]
+                           writers.Agent(self, "agent", nodes),
+                           writers.SendingAgent(self, "sending", nodes)]
         self.near = [*self.collectors, *(kind(self, kind.__name__.lower(), nodes) for kind in (
             writers.Cpp, writers.Python, writers.Load, writers.Host, writers.Logger))]
         self.writers = [*self.near, writers.Collector(self, "far", [self.far], has_ids=True)]
