@@ -44,8 +44,8 @@ class UpgradeTest(cluster.ClusterTest):
         epoch = int(time.time()) - 1
         for number, member in enumerate(self.members):
             body = json.dumps({"seal": {"writer": 10 * step + number, "epoch": epoch - number}})
-            self.assertTrue(complete_seconds.ask(member.http, "POST", f"/v1/seconds/{epoch}-w{step}",
-                                                 body))
+            self.assertTrue(
+                complete_seconds.ask(member.http, "POST", f"/v1/seconds/{epoch}-w{step}", body))
         for member in self.members:
             page = complete_seconds.ask(member.http, "GET", "/v1/seconds")
             self.assertEqual(page["watermarks"][f"w{step}"], epoch - 2)
@@ -67,8 +67,8 @@ class UpgradeTest(cluster.ClusterTest):
         self.assertEqual(first.cli("ring", "upgrade", "--finish").returncode, 1)
         self.restart_as(third, support.DAEMON)
         self.assertEqual(self.upgrade_status()["missing"], [])
-        self.assertTrue(complete_seconds.ask(first.http, "PUT",
-                                             f"/v1/writers/web7/{int(time.time()) - 1}", dc="named"))
+        self.assertTrue(complete_seconds.ask(
+            first.http, "PUT", f"/v1/writers/web7/{int(time.time()) - 1}", dc="named"))
         for program in (self.released["carillond"], support.DAEMON):
             for member in (second, first):
                 self.restart_as(member, program)

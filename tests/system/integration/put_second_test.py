@@ -49,7 +49,8 @@ class PutSecondTest(support.NodeTest):
         node = self.start()
         answer = self.put(node, "web7", 0, b'[INFO] starting\n{"type":"page view","timestamp":1}\n'
                           + LINES + b'  at Main.java:7\n{"a":1}')
-        self.assertEqual((answer["accepted"], [bad["line"] for bad in answer["errors"]]), (4, [1, 5]))
+        self.assertEqual(answer["accepted"], 4)
+        self.assertEqual([bad["line"] for bad in answer["errors"]], [1, 5])
         self.assertEqual([key.split(":")[2:4] for key in self.keys(node, 0)],
                          [["web7", "WEB"], ["web7", "event"], ["web7", "page_view"]])
         self.assertEqual(self.complete_to(node), 0)
@@ -64,7 +65,8 @@ class PutSecondTest(support.NodeTest):
     def test_a_repeat_in_any_form_through_any_node_stores_nothing_twice(self):
         ring = self.start_ring(2)
         frame = self.zstd(LINES)
-        for n, body in enumerate((frame, LINES, gzip.compress(LINES), LINES.replace(b"\n", b"\r\n"))):
+        bodies = frame, LINES, gzip.compress(LINES), LINES.replace(b"\n", b"\r\n")
+        for n, body in enumerate(bodies):
             answer = self.put(ring[n % 2], "web7", 0, body)
             self.assertEqual(answer, {"accepted": 2, "rejected": 0, "errors": [],
                                       **({"already_stored": True} if n else {})})
@@ -95,8 +97,8 @@ class PutSecondTest(support.NodeTest):
         for n, node in enumerate(ring):
             self.assertTrue(self.put(node, "web7", n, LINES, bucket="one")["late"])
             key = f"{self.epoch + n}:1:c:A::chunk{2**40}"
-            self.assertTrue(self.ask(node, "PUT", f"/v1/chunks/{key}", LINES, bucket="one", commit=1,
-                                     seal="web7")["late"])
+            self.assertTrue(self.ask(node, "PUT", f"/v1/chunks/{key}", LINES, bucket="one",
+                                     commit=1, seal="web7")["late"])
             self.assertNotIn("late", self.put(node, "web7", 11 + n, LINES, bucket="one"))
         chunk = self.ask(ring[0], "PUT", f"/v1/chunks/{self.epoch}:1:c:B::chunk{2**40}",
                          self.zstd(LINES), 201, bucket="one")
