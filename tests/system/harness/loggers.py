@@ -33,7 +33,7 @@ class Logger(threading.Thread):
         try:
             self.link = self.link or http.client.HTTPConnection(self.random.choice(self.nodes),
                                                                 timeout=TIMEOUT_SECONDS)
-            packed = gzip.compress(body) if self.random.random() < 0.3 else body
+            packed = gzip.compress(body) if path and self.random.random() < 0.3 else body
             self.link.request(method, f"/v1/writers/{self.name}{path}?bucket={self.bucket}", packed)
             if awaits_answer:
                 response = self.link.getresponse()
