@@ -31,16 +31,23 @@ void SealingWriters::Announce(std::size_t index, const SecondsAnswer& list) {
   Writer& writer = *writers_[index];
   for (const auto& [dc, mark] : list.watermarks) writer.mark = std::max(writer.mark, mark);
   writer.sealed = writer.mark;
-  workload_->WriteAs(Now(), 0, SealOf(writer.name, writer.mark),
-                     [this, index](const auto& written) {
-                       if (!written) return Begin();
-                       Writer& announced = *writers_[index];
-                       announced.announced_at = shared_->events.now();
-                       announced.leaves_at =
-                           shared_->events.now() + 3 * kSecond + shared_->random.Below(8 * kSecond);
-                       shared_->Tell("writer {} comes at {}", announced.name, announced.mark);
-                       Work(index);
-                     });
+  workload_->WriteAs(
+      Now(), 0, SealOf(writer.name, writer.mark), [this, index](const auto& written) {
+        if (!written) return Begin();
+        Writer& announced = *writers_[index];
+        announced.announced_at = shared_->events.now();
+        announced.leaves_at =
+            shared_->events.now() + 3 * kSecond + shared_->random.Below(8 * kSecond);
+        shared_->Tell("writer {} comes at {}", announced.name, announced.mark);
+        shared_->events.After(shared_->random.Below(kSecond), [this, index] { CatchUp(index); });
+      });
+}
+
+// Meanwhile, only its announcement has kept these seconds open, which few nodes have heard.
+void SealingWriters::CatchUp(std::size_t index) {
+  const std::uint64_t first = std::max(writers_[index]->mark.value() + 1, Now().value() - 2);
+  for (std::uint64_t epoch = first; epoch < Now().value(); ++epoch) Write(index, Epoch(epoch));
+  Work(index);
 }
 
 void SealingWriters::Work(std::size_t index) {
@@ -121,6 +128,7 @@ void SealingWriters::ReadSlowly() {
                       keys->insert(item.key);
                     } else if (item.complete) {
                       seen_.push_back({asked_at, item.epoch, *keys});
+                      HandleComplete(asked_at, item.epoch);
                     }
                   },
               .on_end = [](const Status&) {},
@@ -128,6 +136,7 @@ void SealingWriters::ReadSlowly() {
 }
 
 void SealingWriters::HandleList(std::uint64_t asked_at, const SecondsAnswer& list) {
+  for (const auto& [dc, mark] : list.watermarks) HandleComplete(asked_at, mark);
   for (const Second& second : list.seconds) {
     if (!second.complete) continue;
     Seen seen{.asked_at = asked_at, .epoch = second.epoch, .keys = {}};
@@ -136,9 +145,21 @@ void SealingWriters::HandleList(std::uint64_t asked_at, const SecondsAnswer& lis
   }
 }
 
+// A second stays complete, so a writer that comes after the question is too late for it.
+void SealingWriters::HandleComplete(std::uint64_t asked_at, Epoch mark) {
+  Epoch& greatest = complete_[asked_at];
+  greatest = std::max(greatest, mark);
+}
+
+bool SealingWriters::WasCompleteBefore(std::uint64_t time, Epoch epoch) const {
+  return std::any_of(complete_.begin(), complete_.lower_bound(time),
+                     [epoch](const auto& one) { return one.second >= epoch; });
+}
+
 void SealingWriters::Check() const {
   for (const Line& line : lines_) {
     const Writer& writer = *writers_[line.writer];
+    if (WasCompleteBefore(writer.announced_at, line.epoch)) continue;
     for (const Seen& seen : seen_) {
       if (seen.epoch != line.epoch || seen.asked_at < writer.announced_at) continue;
       if (line.epoch <= writer.mark || seen.keys.contains(line.key)) continue;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -14,8 +15,8 @@ namespace carillon {
 // Writers that come and go: each announces itself, writes to the second that it is, seals one after
 // the other, and leaves. Most then return under the same name. Lists, and readers of ranges who
 // take their time, say which seconds are complete:
-//   A1 a complete second has all that writers add to it who were live when it was asked for, also
-//   what they add later.
+//   A1 a complete second has all that writers add to it who were live when it was first asked
+//   for, also what they add later.
 class SealingWriters {
  public:
   using Nodes = std::vector<std::unique_ptr<ClusterNode>>;
@@ -53,11 +54,14 @@ class SealingWriters {
   // Without `former`, the writer has a new name.
   void Begin(const Writer* former = nullptr);
   void Announce(std::size_t index, const SecondsAnswer& list);
+  void CatchUp(std::size_t index);
   void Work(std::size_t index);
   void Write(std::size_t index, Epoch epoch);
   void SealNext(std::size_t index);
   void Leave(std::size_t index);
   void ReadSlowly();
+  void HandleComplete(std::uint64_t asked_at, Epoch mark);
+  bool WasCompleteBefore(std::uint64_t time, Epoch epoch) const;
   void HandleList(std::uint64_t asked_at, const SecondsAnswer& list);
 
   ClusterShared* const shared_;
@@ -66,6 +70,7 @@ class SealingWriters {
   std::vector<std::unique_ptr<Writer>> writers_;
   std::vector<Line> lines_;
   std::vector<Seen> seen_;
+  std::map<std::uint64_t, Epoch> complete_;  // by the time of the question
   bool stopped_ = false;
 };
 
