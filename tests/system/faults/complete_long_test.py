@@ -29,6 +29,9 @@ class CompleteLongTest(CompleteLedger):
 
     def play(self, fault, *arguments):
         super().play(fault, *arguments)
+        self.note_who_is_given_up()
+
+    def note_who_is_given_up(self):
         for node in self.addresses:
             listed = self.wait_until(
                 lambda node=node: complete_seconds.ask(node, "GET", "/v1/writers"), "the writers")
@@ -55,6 +58,7 @@ class CompleteLongTest(CompleteLedger):
         self.start_replication()
         self.start_writers(others)
         self.watcher.await_complete(self.dcs, 2 * GIVE_UP_SECONDS)
+        self.note_who_is_given_up()  # its return makes it live again
         self.start_writers([absent])
 
     def kill_a_node(self):
