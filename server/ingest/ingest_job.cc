@@ -111,6 +111,7 @@ Status IngestJob::Write(ChunkWrites::Order order, PutTurns turns, bool keeps_bod
   order.bucket = bucket_name();
   const std::uint64_t now = WallSeconds(core()->clock().WallNow());
   order.whole_from = EdgesOf(*core()->node()->state(), bucket_name(), now).whole;
+  if (order.last.seal && !order.chunks.empty()) first_chunk_ = order.chunks.front().info.key;
   writes_.emplace(std::move(order));
   turns_ = turns;
   return SendRound();
@@ -166,6 +167,7 @@ void IngestJob::SendToNode(ChunkWrites::Call call, const ResultDone& done) {
   if (auto* commit = std::get_if<CommitInput>(&input)) {
     commit->origin.cell = request().target.cell;
     commit->follows_chunks = writes_->outcome().has_new_chunks;
+    commit->first_chunk = first_chunk_;
   }
   node->Ask(
       id, std::move(input), [done](Answer answer) { done(ResultOfAnswer(std::move(answer))); },

@@ -94,6 +94,7 @@ class IngestJob : public std::enable_shared_from_this<IngestJob> {
   BucketProperties bucket_;
   StateVersion generation_;
   std::optional<ChunkWrites> writes_;
+  std::optional<ChunkKey> first_chunk_;  // of a request with a seal
   PutTurns turns_ = PutTurns::kNever;
   std::vector<ChunkWrites::Result> results_;  // of the round; each call fills its own
   std::atomic<std::size_t> unanswered_ = 0;

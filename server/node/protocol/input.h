@@ -82,6 +82,8 @@ struct CommitInput {
   WriterOrigin origin = {};  // of a commit with a seal; NodeLoop adds the address and the user
   // The commit has only a seal, and its writer has just committed new chunks of its second.
   bool follows_chunks = false;
+  // The first chunk of the request that the seal ends, if that may not be the commit's first.
+  std::optional<ChunkKey> first_chunk = {};
 };
 // A writer's request has failed before its seal was sent, by no fault of the writer. No answer.
 struct WriterAttemptInput {

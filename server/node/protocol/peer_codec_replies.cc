@@ -49,6 +49,7 @@ void Put(Bytes* out, const WriteReply& value) {
   PutVarint(&before, value.before->sealed.value());
   PutVarint(&before, value.before->stamp);
   PutFlag(&before, value.before->has_left);
+  PutVarint(&before, value.before->sealer);
   peer::PutOptional(out, kSealBeforeTag, before);
 }
 void Put(Bytes* out, const StatReply& value) {
@@ -187,8 +188,10 @@ void Take(FieldReader* reader, WriteReply* value) {
   value->already_stored = reader->Flag();
   reader->Optionals([value](std::uint64_t tag, FieldReader* field) {
     if (tag != kSealBeforeTag) return;
-    value->before = SealBefore{
-        .sealed = field->TakeEpoch(), .stamp = field->Number(), .has_left = field->Flag()};
+    value->before = SealBefore{.sealed = field->TakeEpoch(),
+                               .stamp = field->Number(),
+                               .has_left = field->Flag(),
+                               .sealer = static_cast<std::uint32_t>(field->Number())};
   });
 }
 void Take(FieldReader* reader, StatReply* value) {

@@ -98,6 +98,7 @@ Bytes EncodeWriterNews(const WriterNews& news, const LogPosition& position) {
   for (const HeardSealLine& line : news.seals) {
     PutSealLine(&out, line);
     PutString(&out, line.seal.name);
+    PutVarint(&out, line.seal.process);
     PutVarint(&out, line.seal.stamp);
     PutVarint(&out, line.shared_at);
   }
@@ -120,6 +121,7 @@ void TakeWriterNews(FieldReader* field, WriterNews* news) {
   news->seals = field->List(kMaxPeerLines, [field] {
     HeardSealLine line = TakeSealLine(field);
     line.seal.name = field->NameOrNothing();
+    line.seal.process = static_cast<std::uint32_t>(field->Number());
     line.seal.stamp = field->Number();
     line.shared_at = field->Number();
     return line;

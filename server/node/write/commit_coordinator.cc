@@ -317,7 +317,7 @@ void CommitCoordinator::WriteSeal(Outbox* out) {
     return Fail(NotFound("no bucket '{}'", commit.bucket), out);
   }
   phase_ = Phase::kSealing;
-  seal_.Start(commit, AddsNewChunks(), out);
+  seal_.Start(input_, AddsNewChunks(), out);
 }
 
 void CommitCoordinator::Handle(StatDone done, Outbox* out) {
@@ -424,10 +424,9 @@ void CommitCoordinator::Answer(Outbox* out) {
   const ReplicaWrites& writes = commit.chunks.empty() ? seal_.writes() : writes_;
   INVARIANT(phase_ != Phase::kAnswered && writes.verdict() == ReplicaWrites::Verdict::kMet);
   phase_ = Phase::kAnswered;
-  out->AnswerWith(
-      WriteAnswer{.cost = {.replicas_written = writes.acks()},
-                  .already_stored = writes.already_stored(),
-                  .is_late = commit.seal.has_value() && AddsNewChunks() && seal_.was_sealed()});
+  out->AnswerWith(WriteAnswer{.cost = {.replicas_written = writes.acks()},
+                              .already_stored = writes.already_stored(),
+                              .is_late = seal_.is_late()});
 }
 
 }  // namespace carillon

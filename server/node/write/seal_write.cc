@@ -2,10 +2,25 @@
 
 #include <utility>
 
+#include "base/checksum.h"
 #include "ring/changes/bucket_change.h"
 #include "server/node/protocol/request_checks.h"
 
 namespace carillon {
+namespace {
+
+constexpr std::uint32_t kProcessOfEmptySeal = kRepeats | 2;  // those of requests are odd
+
+// One logger does not seal a second twice with other events, so each such request is a process.
+std::uint32_t ProcessOfRequest(const CommitInput& input) {
+  const Commit& commit = input.commit;
+  if (commit.seal->process != 0 || commit.seal->epoch < commit.epoch) return 0;
+  if (!input.first_chunk && commit.chunks.empty()) return 0;
+  const ChunkKey& key = input.first_chunk ? *input.first_chunk : commit.chunks.front().key;
+  return (Crc32c(ToString(key)) & ~kRepeats) | 1U;
+}
+
+}  // namespace
 
 void SealWrite::Prepare(const Commit& commit, const Scene& scene) {
   scene.watermarks->HearAttempt(commit.bucket, commit.dc, *commit.seal);
@@ -13,7 +28,8 @@ void SealWrite::Prepare(const Commit& commit, const Scene& scene) {
   was_sealed_ = scene.watermarks->WasComplete(commit.bucket, commit.dc, commit.epoch);
 }
 
-void SealWrite::Start(const Commit& commit, bool adds_chunks, Outbox* out) {
+void SealWrite::Start(const CommitInput& input, bool adds_chunks, Outbox* out) {
+  const Commit& commit = input.commit;
   const Scene& scene = out->scene();
   const ClusterState& state = *scene.state;
   Seal seal = write_ ? *write_->commit.seal : *commit.seal;
@@ -27,10 +43,11 @@ void SealWrite::Start(const Commit& commit, bool adds_chunks, Outbox* out) {
     }
     seal.generation = GenerationOfBucket(state, commit.bucket);
   }
-  // One logger does not seal a second twice with new events, so each such request is a process.
-  if (seal.process == 0 && adds_chunks && seal.epoch >= commit.epoch) {
-    seal.process = static_cast<std::uint32_t>(now_ms) | 1U;
-  }
+  adds_chunks_ = adds_chunks;
+  request_ = ProcessOfRequest(input);
+  seal.process =
+      request_ == 0 ? commit.seal->process & ~kRepeats : request_ | (adds_chunks ? 0 : kRepeats);
+  if (seal.process == 0 && seal.stamp != 0) seal.process = kProcessOfEmptySeal;
   const std::string key = seal.of_all_buckets() ? ManifestKey(commit.epoch, commit.dc)
                                                 : fmt::format("w{}-{}", seal.number(), commit.dc);
   const BucketProperties& bucket = *state.FindBucket(commit.bucket);
@@ -49,8 +66,14 @@ void SealWrite::Note(const SealBefore& before) {
       before.has_left == write_->commit.seal->leaves()) {
     return;  // this seal itself
   }
-  was_sealed_ = was_sealed_ || (!is_restamped_ && before.sealed >= write_->commit.epoch);
   if (before.stamp > newest_.stamp) newest_ = before;
+  if (is_restamped_ || before.sealed < write_->commit.epoch) return;
+  // A node forgets the sealer when it stops.
+  if (request_ == 0 || before.sealer == 0 || before.sealed != write_->commit.seal->epoch) {
+    was_sealed_ = true;
+  } else if (before.sealer != request_) {
+    is_sealed_by_another_ = true;
+  }
 }
 
 void SealWrite::Handle(const WriteDone& done, Outbox* out) {

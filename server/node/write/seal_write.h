@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "server/node/protocol/input.h"
 #include "server/node/protocol/outbox.h"
 #include "server/node/write/replica_writes.h"
 
@@ -24,7 +25,7 @@ class SealWrite {
   // Call it when the request begins, and again when it begins anew. Requires: `commit` has a seal.
   void Prepare(const Commit& commit, const Scene& scene);
   // `adds_chunks`: the seal follows new chunks of the commit's second. Requires: the bucket exists.
-  void Start(const Commit& commit, bool adds_chunks, Outbox* out);
+  void Start(const CommitInput& input, bool adds_chunks, Outbox* out);
   void Handle(const WriteDone& done, Outbox* out);
   void HandleTime(Outbox* out);
   void AskNobodyElse() { writes_.AskNobodyElse(); }
@@ -32,8 +33,9 @@ class SealWrite {
   bool Finish(const WriterOrigin& origin, Outbox* out);
 
   const ReplicaWrites& writes() const { return writes_; }
-  // Whether the commit's second was complete before, or sealed by this writer. After Finish.
-  bool was_sealed() const { return was_sealed_; }
+  // Whether the request's chunks came after their second was complete, or sealed by this writer.
+  // A repeat knows only the second of these, and only until the writer's next seal. After Finish.
+  bool is_late() const { return is_sealed_by_another_ || (adds_chunks_ && was_sealed_); }
 
  private:
   void Note(const SealBefore& before);
@@ -44,6 +46,9 @@ class SealWrite {
   bool may_restamp_ = false;
   bool is_restamped_ = false;
   bool is_prepared_ = false;
+  bool adds_chunks_ = false;
+  std::uint32_t request_ = 0;  // the same in each attempt of a logger's request; 0: not known
+  bool is_sealed_by_another_ = false;
   bool was_sealed_ = false;
 };
 

@@ -36,6 +36,10 @@ struct SealBefore {
   Epoch sealed = {};
   std::uint64_t stamp = 0;  // 0: it did not know the writer
   bool has_left = false;
+  std::uint32_t sealer = 0;  // Seal::process of the first seal of `sealed`, without kRepeats
 };
+
+// A bit that a node sets in Seal::process: the request has added nothing, so it is no rival.
+inline constexpr std::uint32_t kRepeats = std::uint32_t{1} << 31;
 
 }  // namespace carillon

@@ -14,7 +14,7 @@ constexpr std::uint64_t kTogetherSeconds = 30;
 constexpr std::uint64_t kPassOnSeconds = 16;
 // A restart makes one clash. Two processes make one each second.
 constexpr std::uint32_t kClashesOfSharedName = 3;
-constexpr std::uint64_t kClashSeconds = 10;
+constexpr std::uint64_t kClashSeconds = 3;
 constexpr std::uint64_t kSharedSeconds = 15;
 
 void UpdateOrigin(const WriterOrigin& news, WriterOrigin* origin) {
@@ -39,7 +39,7 @@ void WriterTable::Heard::HandleSign(std::uint64_t heard_at) {
 }
 
 void WriterTable::Heard::Merge(const Heard& other) {
-  sealed = std::max(sealed, other.sealed);
+  if (other.sealed > sealed) std::tie(sealed, sealer) = std::tie(other.sealed, other.sealer);
   if (other.has_left != has_left) {
     if (std::tie(other.stamp, other.has_left) < std::tie(stamp, has_left)) return;
     has_left = other.has_left;
@@ -51,6 +51,7 @@ void WriterTable::Heard::Merge(const Heard& other) {
 
 void WriterTable::NoteProcess(const HeardSealLine& line, Writer* writer) {
   const Seal& seal = line.seal;
+  if ((seal.process & kRepeats) != 0) return;
   const bool is_other = std::exchange(writer->process, seal.process) != seal.process;
   const bool clashes = is_other && seal.process != 0 && seal.epoch <= writer->heard.sealed &&
                        !writer->heard.has_left;
@@ -70,7 +71,8 @@ SealBefore WriterTable::Hear(const HeardSealLine& line, bool is_direct, const Wr
   writer.heard.Merge({.sealed = seal.epoch,
                       .at = line.heard_at,
                       .stamp = StampOfLine(line),
-                      .has_left = seal.leaves()});
+                      .has_left = seal.leaves(),
+                      .sealer = seal.process & ~kRepeats});
   const bool is_named = writer.name.empty() && !seal.name.empty();
   if (is_named) writer.name = seal.name;
   if (origin != WriterOrigin()) {
@@ -88,7 +90,10 @@ SealBefore WriterTable::Hear(const HeardSealLine& line, bool is_direct, const Wr
   if (is_direct || is_named || (has_changed && is_needed)) Publish(seal.number(), &writer, context);
   Update(seal.number(), &writer, context);
   if (writers_.size() >= trim_at_) Trim(seal.of_all_buckets(), context);
-  return {.sealed = before.sealed, .stamp = before.stamp, .has_left = before.has_left};
+  return {.sealed = before.sealed,
+          .stamp = before.stamp,
+          .has_left = before.has_left,
+          .sealer = before.sealer};
 }
 
 void WriterTable::HearSign(std::uint64_t number, const Context& context) {
@@ -271,6 +276,7 @@ void WriterTable::AddNews(const std::string& dc, std::optional<std::uint64_t> se
                       .seal = {.writer = number | (heard.has_left ? Seal::kLeaves : 0),
                                .epoch = heard.sealed,
                                .name = writer.name,
+                               .process = heard.sealer,
                                .stamp = heard.stamp},
                       .heard_at = heard.at,
                       .shared_at = writer.shared_at});

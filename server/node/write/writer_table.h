@@ -75,7 +75,8 @@ class WriterTable {
     std::uint64_t at = 0;
     std::uint64_t stamp = 0;
     bool has_left = false;
-    EpochRange silence = {};  // its last one of kQuietSeconds or more that has ended
+    std::uint32_t sealer = 0;  // as in SealBefore
+    EpochRange silence = {};   // its last one of kQuietSeconds or more that has ended
 
     void HandleSign(std::uint64_t heard_at);
     void Merge(const Heard& other);

@@ -1,5 +1,6 @@
 """PUT and DELETE /v1/writers, and the same in gRPC."""
 
+import concurrent.futures
 import gzip
 import json
 import subprocess
@@ -141,6 +142,18 @@ class PutSecondTest(support.NodeTest):
             self.assertEqual(self.complete_to(node, bucket="logs"), sealed)
             self.assertNotIn("late", self.put(node, "web7", 0, LINES, bucket="logs"))
         self.assertEqual(node.output("read", "--bucket", "logs", "--from", "-1h"), LINES)
+
+    def test_late_is_true_of_a_request_whichever_attempt_answers(self):
+        ring = self.start_ring(3)
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            for second in range(40):
+                attempts = [pool.submit(self.put, node, "web7", second, LINES) for node in ring]
+                for attempt in attempts:
+                    self.assertNotIn("late", attempt.result())
+        self.assertFalse(any(self.writers(node)["web7"].get("shared") for node in ring))
+        self.put(ring[0], "web7", 40)
+        for node in ring:
+            self.assertTrue(self.put(node, "web7", 40, LINES).get("late"))
 
     def test_two_processes_under_one_name_are_reported_and_both_are_stored(self):
         node = self.start()

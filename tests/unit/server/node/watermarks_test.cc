@@ -385,6 +385,8 @@ TEST_F(WatermarksTest, ReportTwoProcessesUnderOneNameButNoRestart) {
   for (std::uint64_t now = 110; now < 113; ++now)
     EXPECT_EQ(seal(1, now, now) || seal(2, now, now), now > 110);
   EXPECT_FALSE(seal(2, 200, 200));
+  for (std::uint32_t now = 205; now < 230; now += 5) EXPECT_FALSE(seal(now, 200, now));  // crashes
+  for (std::uint32_t now = 230; now < 240; ++now) EXPECT_FALSE(seal(now | kRepeats, 200, now));
 }
 
 }  // namespace
