@@ -25,6 +25,7 @@ OTHERS = {
         put load host get group top ring force-recover local init certs user login logout context
         bucket job dictionary check segment tenant key collector bench help version names
         completion erase restore PutChunk PutChunks CommitSecond Claim Client.close Client.writer
+        PutSecond DeleteWriter
         """,
 }
 # Parts of the HTTP API that have nothing to do with events, by the second part of their path.
