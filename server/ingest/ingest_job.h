@@ -39,15 +39,6 @@ class IngestJob : public std::enable_shared_from_this<IngestJob> {
   // Its error ends the request.
   using Step = std::function<Status()>;
 
-  // The first step. The bucket exists.
-  virtual Status Begin(const ClusterState& state) = 0;
-  // The step that follows Write.
-  virtual Status HandleWritten(const ChunkWrites::Outcome& outcome) = 0;
-  // Returns the error that the client gets.
-  virtual Status HandleFailure(Status error) { return error; }
-  // Whether a put must pass LostRepeats, and with which OldChunk::written_at.
-  virtual std::optional<std::uint64_t> RepeatWrittenAt() const = 0;
-
   void Then(Step step);
   void After(Duration pause, Step step);
   // `done` runs on any thread.
@@ -79,6 +70,15 @@ class IngestJob : public std::enable_shared_from_this<IngestJob> {
 
  private:
   using ResultDone = std::function<void(ChunkWrites::Result)>;
+
+  // The first step. The bucket exists.
+  virtual Status Begin(const ClusterState& state) = 0;
+  // The step that follows Write.
+  virtual Status HandleWritten(const ChunkWrites::Outcome& outcome) = 0;
+  // Returns the error that the client gets.
+  virtual Status HandleFailure(Status error) { return error; }
+  // Whether a put must pass LostRepeats, and with which OldChunk::written_at.
+  virtual std::optional<std::uint64_t> RepeatWrittenAt() const = 0;
 
   std::function<void()> Bind(Step step);
   Status SendRound();

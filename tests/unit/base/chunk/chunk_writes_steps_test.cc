@@ -26,8 +26,9 @@ class ChunkWritesStepsTest : public ::testing::Test {
     ChunkWrites writes(std::move(order));
     for (auto calls = writes.NextRound(); !calls.empty(); calls = writes.NextRound()) {
       ChunkWrites::Result result{.status = MakeStatus(StatusCode::kPermissionDenied, "no")};
-      if (const auto* put = std::get_if<ChunkWrites::Put>(&calls[0])) result = bucket_.Do(*put);
-      if (const auto* commit = std::get_if<Commit>(&calls[0])) result = bucket_.Do(*commit);
+      if (const auto* put = std::get_if<ChunkWrites::Put>(&calls.front()))
+        result = bucket_.Do(*put);
+      if (const auto* commit = std::get_if<Commit>(&calls.front())) result = bucket_.Do(*commit);
       RETURN_IF_ERROR(writes.Handle({result}, /*may_wait=*/false).status());
     }
     return writes.outcome();
