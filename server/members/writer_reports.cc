@@ -29,6 +29,10 @@ void AppendWriters(const std::string& report, std::vector<WriterStatus>* writers
 // Requires: `older` was heard no later than `writer`.
 void AddOlderNews(WriterStatus older, WriterStatus* writer) {
   writer->sealed = std::max(writer->sealed, older.sealed);
+  if (older.state == WriterState::kLeft && writer->state == WriterState::kGivenUp &&
+      older.heard_at == writer->heard_at) {
+    writer->state = WriterState::kLeft;
+  }
   if (writer->name.empty()) writer->name = std::move(older.name);
   writer->is_shared = writer->is_shared || older.is_shared;
   if (writer->origin.cell.empty()) writer->origin.cell = std::move(older.origin.cell);
