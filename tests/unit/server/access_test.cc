@@ -372,6 +372,8 @@ TEST_F(DoorsTest, EveryRouteAsEveryRole) {
     if (route.about == RouteObject::kChunkOfPath) target += "5:1:c:WEB:app:chunk1";
     target += route.action;
     if (route.name == "commit" || route.name == "manifest") target += "5-1";
+    if (route.name == "put_second") target += "web7/5";
+    if (route.name == "delete_writer") target += "web7";
     if (route.about != RouteObject::kBucketOfPath) target += std::string("?bucket=") + kBucket;
     const bool removes_bucket = route.path == "/v1/buckets/" && route.action == "/remove";
     const char* const body = removes_bucket ? R"({"dry_run":true})" : "{}";  // see NameBucket

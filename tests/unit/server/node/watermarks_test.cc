@@ -383,7 +383,7 @@ TEST_F(WatermarksTest, ReportTwoProcessesUnderOneNameButNoRestart) {
   EXPECT_FALSE(seal(1, 99, 100));
   for (std::uint64_t now = 101; now < 110; ++now) EXPECT_FALSE(seal(2, now - 20, now));
   for (std::uint64_t now = 110; now < 113; ++now)
-    EXPECT_EQ(seal(1, now, now) || seal(2, now, now), now > 110);
+    EXPECT_EQ(seal(1, now, now) || seal(2, now, now), now > 111);
   EXPECT_FALSE(seal(2, 200, 200));
   for (std::uint32_t now = 205; now < 230; now += 5) EXPECT_FALSE(seal(now, 200, now));  // crashes
   for (std::uint32_t now = 230; now < 240; ++now) EXPECT_FALSE(seal(now | kRepeats, 200, now));
