@@ -42,7 +42,8 @@ class UpgradeTest(cluster.ClusterTest):
     def check_writers(self, step):
         """Each node learns of a seal through any other, whatever their releases."""
         epoch = int(time.time()) - 1
-        for number, member in enumerate(self.members):
+        # The slowest comes first, because a second that any list calls complete stays so.
+        for number, member in reversed(list(enumerate(self.members))):
             body = json.dumps({"seal": {"writer": 10 * step + number, "epoch": epoch - number}})
             self.assertTrue(
                 complete_seconds.ask(member.http, "POST", f"/v1/seconds/{epoch}-w{step}", body))
