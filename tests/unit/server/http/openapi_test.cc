@@ -30,7 +30,7 @@ TEST(OpenApiTest, DescribesEveryRouteAndNoOther) {
   for (const auto& item : file["paths"]) {
     auto path = item.first.as<std::string>();
     if (const std::size_t open = path.find('{'); open != std::string::npos) {
-      path.erase(open + 1, path.find('}') - open - 1);
+      path.erase(open + 1, path.rfind('}') - open - 1);  // it may have several segments
     }
     for (const auto& operation : item.second) {
       described.insert(RouteSignature(absl::AsciiStrToUpper(operation.first.as<std::string>()),
