@@ -3,6 +3,7 @@
 The nodes migrate the data by themselves, and no test helps them.
 """
 
+import contextlib
 import json
 import os
 import shutil
@@ -41,10 +42,11 @@ class DataTest(ReleaseTest):
         directory = self.unpack("ring")
         with open(os.path.join(directory, "local.json"), encoding="utf-8") as file:
             ports = [node["grpc"] for node in json.load(file)["nodes"]]
-        with subprocess.Popen([support.CLI, "local", "--data", directory],
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              preexec_fn=support.die_with_parent) as local:
-            self.addCleanup(local.kill)
+        with (subprocess.Popen([support.CLI, "local", "--data", directory],
+                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                               preexec_fn=support.die_with_parent) as local,
+              contextlib.ExitStack() as before_waiting):
+            before_waiting.callback(local.kill)
             said = []
             while not said or not said[-1].startswith(b"ready"):
                 said.append(local.stdout.readline())

@@ -9,6 +9,7 @@
 #include "base/model/problem_table.h"
 #include "base/text/units.h"
 #include "feed/services/replication/replication_service.h"
+#include "ring/changes/ring_upgrade.h"
 #include "tools/carillon/child_node.h"
 #include "tools/carillon/one_ring.h"
 #include "tools/carillon/replication_run.h"
@@ -140,15 +141,27 @@ Status MakeOneRing(const Session& session, ClusterAdmin* admin, std::size_t node
   return Annotate(why, "the local nodes have not become one ring");
 }
 
-// So that `ring status` succeeds after "ready". A cluster that refuses the call is not waited for.
-void AwaitCatchUp(ClusterAdmin* admin, StopSignal* stop) {
+bool HasCaughtUp(const RingStatus& status) {
+  return MissingForLevel(status.view, status.view.state->level).empty() &&
+         !std::ranges::contains(status.problems, ProblemKind(KnownKind("catching_up")),
+                                &ClusterProblem::kind);
+}
+
+// So that `ring status` and `ring upgrade` succeed on each node after "ready": each must have heard
+// the others. A cluster that refuses the call is not waited for.
+Status AwaitCatchUp(Session* session, const Cluster& cluster, StopSignal* stop) {
   const Instant deadline = SystemClock().Now() + kCatchUpTimeout;
-  do {
-    const StatusOr<RingStatus> status = admin->ViewWithProblems();
-    if (!status.ok() || std::ranges::count(status->problems, ProblemKind(KnownKind("catching_up")),
-                                           &ClusterProblem::kind) == 0)
-      return;
-  } while (SystemClock().Now() < deadline && !stop->WaitUntil(SystemClock().Now() + kAskInterval));
+  for (const LocalNode& node : cluster.nodes) {
+    session->options.endpoint = node.grpc_address();
+    ASSIGN_OR_RETURN(const ClientOptions client, session->MakeClientOptions());
+    ASSIGN_OR_RETURN(const auto admin, ClusterAdmin::Connect(client));
+    while (SystemClock().Now() < deadline) {
+      const StatusOr<RingStatus> status = admin->ViewWithProblems();
+      if (!status.ok() || HasCaughtUp(*status)) break;
+      if (stop->WaitUntil(SystemClock().Now() + kAskInterval)) return OkStatus();
+    }
+  }
+  return OkStatus();
 }
 
 Status Remember(const std::string& directory, const std::vector<LocalNode>& nodes) {
@@ -232,12 +245,12 @@ Outcome RunLocal(Session* session, LocalOptions options) {
   for (const Cluster& cluster : clusters) {
     RETURN_IF_ERROR(StartAll(cluster, stop, &children));
     if (stop.IsRaised()) return ExitCode::kPartial;
-    ASSIGN_OR_RETURN(const ClientOptions client, ClientOptionsOf(session, cluster));
-    ASSIGN_OR_RETURN(const auto admin, ClusterAdmin::Connect(client));
     if (!cluster.is_new) {
-      AwaitCatchUp(admin.get(), &stop);
+      RETURN_IF_ERROR(AwaitCatchUp(session, cluster, &stop));
       continue;
     }
+    ASSIGN_OR_RETURN(const ClientOptions client, ClientOptionsOf(session, cluster));
+    ASSIGN_OR_RETURN(const auto admin, ClusterAdmin::Connect(client));
     RETURN_IF_ERROR(MakeOneRing(*session, admin.get(), cluster.nodes.size(), &stop));
     RETURN_IF_ERROR(Remember(cluster.directory, cluster.nodes));
   }
