@@ -66,6 +66,8 @@ class GroupWindow {
   bool Compare(const Group& group, Epoch limit, const std::vector<ChunkInfo>& listed,
                const std::vector<ChunkKey>& removed, Epoch on_time);
 
+  // The keys in the batches, without those whose deletion a batch announces.
+  std::set<std::string> CurrentChunks() const;
   // Whether a batch contains one of the deleted chunks in `removed`, and no later batch tells the
   // consumers of that deletion yet.
   bool HasAnyOf(const std::vector<ChunkKey>& removed) const;
@@ -133,7 +135,6 @@ class GroupWindow {
 
  private:
   using Chunks = std::vector<const ChunkInfo*>;
-  std::set<std::string> CurrentChunks() const;
   GroupBatch* NewBatch(bool is_late);
   void Add(const Group& group, const Chunks& fresh, Epoch on_time);
   void MakeFilesAgain(const std::vector<std::string>& gone, Chunks* fresh);

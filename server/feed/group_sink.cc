@@ -488,18 +488,15 @@ StatusOr<Epoch> GroupSink::Compare(const EpochRange& range) {
   return all.end;
 }
 
-// Without its remainder, a removed chunk looks as if all its events were deleted. The file would
-// then lose the others, of which it may be the only copy.
+// Without its remainder, a removed chunk looks as if all its events were deleted. A file would then
+// lose the others, of which it may be the only copy. A consumer would get them again from a refill.
 StatusOr<std::vector<ChunkInfo>> GroupSink::FindLostRemainders(const GroupWindow& window,
                                                                const Listed& listed) {
   std::vector<ChunkInfo> lost;
   if (listed.removed.empty()) return lost;
   const BucketEdges edges = store_->Edges(group_.bucket);
   if (listed.lost.empty() && edges.losses.empty()) return lost;
-  std::set<std::string_view> had;
-  for (const GroupBatch& batch : window.batches()) {
-    had.insert(batch.chunks.begin(), batch.chunks.end());
-  }
+  const std::set<std::string> had = window.CurrentChunks();
   std::vector<ChunkKey> gone = listed.removed;
   std::erase_if(gone, [&](const ChunkKey& key) { return !had.contains(ToString(key)); });
   lost = listed.lost;
@@ -520,8 +517,6 @@ StatusOr<std::vector<ChunkInfo>> GroupSink::FindLostRemainders(const GroupWindow
         std::ranges::equal_range(gone, chunk.key.epoch, {}, &ChunkKey::epoch),
         [&](const ChunkKey& key) { return IsRemainderOf(chunk.key, key); });
   });
-  std::ranges::sort(lost, {}, &ChunkInfo::key);
-  lost.erase(std::ranges::unique(lost, {}, &ChunkInfo::key).begin(), lost.end());
   return lost;
 }
 
@@ -536,11 +531,11 @@ Status GroupSink::CompareWindow(Held* held, Epoch limit, const Listed& listed) {
   // A consumer gets the key of a lost chunk once, in its turn, so that it can name what it lacks.
   std::vector<ChunkInfo> with_lost;
   const auto by_time = [](const ChunkInfo& one) { return one.key.epoch; };
-  std::vector<ChunkInfo> lost(std::ranges::lower_bound(listed.lost, on_time, {}, by_time),
-                              listed.lost.end());
-  if (group_.files && !held->window.batches().empty()) {
-    ASSIGN_OR_RETURN(lost, FindLostRemainders(held->window, listed));
-  }
+  ASSIGN_OR_RETURN(std::vector<ChunkInfo> lost, FindLostRemainders(held->window, listed));
+  lost.insert(lost.end(), std::ranges::lower_bound(listed.lost, on_time, {}, by_time),
+              listed.lost.end());
+  std::ranges::sort(lost, {}, &ChunkInfo::key);
+  lost.erase(std::ranges::unique(lost, {}, &ChunkInfo::key).begin(), lost.end());
   if (!lost.empty()) {
     std::ranges::merge(listed.chunks, lost, std::back_inserter(with_lost), {}, by_time, by_time);
   }

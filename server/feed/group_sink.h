@@ -124,8 +124,7 @@ class GroupSink final : public Sink {
   // chunks that are in no batch yet. Returns the first second that it has not handled.
   StatusOr<Epoch> Compare(const EpochRange& range);
   Status CompareWindow(Held* held, Epoch limit, const Listed& listed);
-  // Returns the lost chunks that deletions have put in the place of chunks in an export's files,
-  // ordered by key.
+  // Returns the lost chunks that deletions have put in the place of chunks in batches.
   StatusOr<std::vector<ChunkInfo>> FindLostRemainders(const GroupWindow& window,
                                                       const Listed& listed);
 

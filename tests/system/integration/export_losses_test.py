@@ -1,4 +1,5 @@
-"""A loss removes nothing from an export, also beside a deletion that the export has not seen."""
+"""A loss takes nothing from an export and doubles nothing for a consumer group, also beside a
+deletion that they have not seen."""
 
 import gzip
 import json
@@ -19,6 +20,7 @@ class ExportLossesTest(backups.BackupTest):
         self.load(self.node, [json.dumps({"timestamp": FIRST + second, "n": n, "m": mark})
                               for n, second, mark in ((1, 0, ""), (2, 0, MARK), (3, 1, ""))])
         self.assert_exports([1, 2, 3])
+        self.assertEqual(self.consume(), [1, 2, 3])
         self.back_up(self.node, self.directory_destination())
         self.delete(self.node, "--where", "n = 1")
         self.stop(self.node)
@@ -31,6 +33,10 @@ class ExportLossesTest(backups.BackupTest):
         self.wait_until(lambda: self.node.cli("read", "--from", FIRST).returncode == 3
                         and b"may be missing" in self.node.output("bucket", "show", "events"),
                         "the loss is recorded")
+
+    def consume(self) -> list[int]:
+        done = self.node.cli("consume", "all", "--from", FIRST, "--for", 3, "--partial")
+        return sorted(json.loads(line)["n"] for line in done.stdout.splitlines())
 
     def assert_exports(self, numbers: list[int], code: int = 0) -> None:
         for name, options in FORMATS.items():
@@ -46,6 +52,11 @@ class ExportLossesTest(backups.BackupTest):
         self.run_on(self.node, self.directory_destination(), "restore", "--yes")
         self.node.output("bucket", "close-loss", "events", "--yes")
         self.assert_exports([2, 3])
+
+    def test_a_consumer_gets_no_event_of_a_refilled_remainder_again(self) -> None:
+        self.assertEqual(self.consume(), [])
+        self.run_on(self.node, self.directory_destination(), "restore", "--yes")
+        self.assertEqual(self.consume(), [])
 
     def test_it_keeps_them_if_the_loss_is_closed_before_the_export_runs(self) -> None:
         self.node.output("bucket", "close-loss", "events", "--yes")
