@@ -21,6 +21,10 @@ class ExportLossesTest(backups.BackupTest):
                               for n, second, mark in ((1, 0, ""), (2, 0, MARK), (3, 1, ""))])
         self.assert_exports([1, 2, 3])
         self.assertEqual(self.consume(), [1, 2, 3])
+        # With so many open batches, the group looks at the deletion only when a consumer runs.
+        self.load(self.node, [json.dumps({"timestamp": FIRST + backups.HOUR + 60 * minute, "n": 0})
+                              for minute in range(70)])
+        self.wait_until(lambda: self.open_batches() >= 64, "the group is full")
         self.back_up(self.node, self.directory_destination())
         self.delete(self.node, "--where", "n = 1")
         self.stop(self.node)
@@ -36,7 +40,11 @@ class ExportLossesTest(backups.BackupTest):
 
     def consume(self) -> list[int]:
         done = self.node.cli("consume", "all", "--from", FIRST, "--for", 3, "--partial")
-        return sorted(json.loads(line)["n"] for line in done.stdout.splitlines())
+        return sorted(n for line in done.stdout.splitlines() if (n := json.loads(line)["n"]))
+
+    def open_batches(self) -> int:
+        shown = self.node.output("group", "show", "all", "--format", "json")
+        return json.loads(shown)["open_batches"]
 
     def assert_exports(self, numbers: list[int], code: int = 0) -> None:
         for name, options in FORMATS.items():
