@@ -11,8 +11,8 @@ add_subdirectory(feed)
 add_subdirectory(ingest)
 add_subdirectory(api)
 add_subdirectory(http)
-carillon_program(carillond SOURCES main.cc absent_members.cc config.cc cluster_network.cc copy_monitor.cc node_certificates.cc
-  node_checks.cc node_signals.cc node_status.cc cluster_formation.cc node_stop.cc start_warnings.cc
+carillon_program(carillond SOURCES main.cc absent_members.cc config.cc cluster_network.cc copy_monitor.cc
+  descriptor_plan.cc node_certificates.cc node_checks.cc node_signals.cc node_status.cc cluster_formation.cc node_stop.cc start_warnings.cc
   restart_record.cc start_wait.cc writer_monitor.cc
   LINK server_api server_http CLI11::CLI11)
 carillon_compile_quickly(carillond)
