@@ -40,6 +40,7 @@ struct ListFilter {
   // shortened. Deletions and size reports need them. ClientBucketStore ignores this flag.
   bool with_hidden = false;
   LostChunks lost = LostChunks::kSeparated;
+  std::uint64_t wait_seconds = kWriterWaitSeconds;  // see SecondsAnswer::without
 };
 
 // Lists, reads, and writes the cluster's buckets: in a node (feed/bucket_store.h), or over a client

@@ -104,8 +104,8 @@ struct Second {
   Epoch epoch;
   std::string dc;
   std::vector<ChunkInfo> chunks;  // by cell, type, subtype, number
-  // Every live writer of its dc had sealed it before its manifest was read. Late events may still
-  // be added: then `revision` changes.
+  // Every writer of its dc had sealed it before its manifest was read, or had left. Late events may
+  // still be added: then `revision` changes.
   bool complete = false;
   // RevisionOf all its lines, also those of removed chunks and those that a filter took out.
   std::uint64_t revision = 0;

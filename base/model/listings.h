@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "base/model/bucket_changes.h"
 #include "base/model/chunk_info.h"
+#include "base/model/completeness.h"
 #include "base/model/epoch_set.h"
 #include "base/reason.h"
 #include "base/status.h"
@@ -46,6 +47,12 @@ struct SecondsAnswer {
   RemovedCrcs removed_crcs = {};     // of `removed`
   std::vector<ChunkInfo> lost = {};  // see LostChunks; ordered by time
   bool begins_expired = false;       // the ttl has cut off the start of the range
+  // The writers that seconds of the whole range lack: those that were given up, and live ones that
+  // are later than the request's wait.
+  std::vector<MissingWriter> without = {};
+  // If `without` has a live writer: each writer has sealed the seconds before this one, or is
+  // named.
+  Epoch waited_to = {};
 };
 
 // The error for a caller that needs a complete list, and would get a partial one.
@@ -89,6 +96,8 @@ struct ChangesAnswer {
   std::map<std::string, EpochSet> changed;  // by bucket
   // Changes may be missing: the request's cursor is empty or too old, or a node is new or has
   // restarted. The reader can find them by comparing the hashes of each hour's data (HourTokens).
+  // If the request names a bucket, it is false while other nodes' logs have each acknowledged
+  // commit.
   bool has_gap = false;
   // The number of nodes that did not answer. A later answer has their changes. As long as the
   // number is below a bucket's `w`, this answer has every acknowledged commit to the bucket.

@@ -1,7 +1,6 @@
 #include "base/model/manifest_text.h"
 
 #include "base/model/listings.h"
-#include "base/text/json_writer.h"
 
 namespace carillon {
 
@@ -15,18 +14,32 @@ StatusOr<Second> ParseManifestKey(std::string_view key) {
   return Second{.epoch = Epoch(epoch), .dc = std::string(key.substr(dash + 1)), .chunks = {}};
 }
 
+void AddWithout(const std::vector<std::string>& names, JsonWriter* json) {
+  if (names.empty()) return;
+  json->Key("without").BeginArray();
+  for (const std::string& name : names) json->Text(name);
+  json->EndArray();
+}
+
 StatusOr<std::string> ManifestJson(std::string_view key, const std::vector<Second>& listed,
-                                   bool is_partial) {
+                                   std::span<const MissingWriter> without, bool is_partial,
+                                   const PrimaryOf& primary_of) {
   if (is_partial) return ListIsPartial();
   if (listed.empty()) return NotFound("no manifest {}: no chunk is committed to it", key);
   const Second& second = listed.front();
   JsonWriter json;
   json.BeginObject().Field("epoch", second.epoch.value()).Field("dc", second.dc);
-  json.Key("complete").Bool(second.complete).Key("chunks").BeginArray();
+  json.Key("complete").Bool(second.complete);
+  AddWithout(NamesOfMissing(without, second), &json);
+  json.Key("chunks").BeginArray();
   for (const ChunkInfo& chunk : second.chunks) {
     json.BeginObject().Field("key", ToString(chunk.key)).Field("events", chunk.events);
     json.Field("raw_bytes", chunk.raw_bytes).Field("value_bytes", chunk.value_bytes);
     json.Field("value_crc32c", fmt::format("{:08x}", chunk.value_crc)).EndObject();
+  }
+  if (primary_of) {
+    json.EndArray().Key("primaries").BeginArray();
+    for (const ChunkInfo& chunk : second.chunks) json.Text(primary_of(chunk.key));
   }
   return json.EndArray().EndObject().Take() + "\n";
 }

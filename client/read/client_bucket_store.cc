@@ -65,7 +65,8 @@ StatusOr<SecondsAnswer> ClientBucketStore::ListPage(const std::string& bucket,
                         .max_chunks = filter.max_chunks,
                         .allow_partial = filter.allow_partial,
                         .separate_lost = filter.lost != LostChunks::kListed,
-                        .handles_partial = true};
+                        .handles_partial = true,
+                        .wait_seconds = static_cast<std::uint32_t>(filter.wait_seconds)};
   ASSIGN_OR_RETURN(SecondsPage page, client_->ListSeconds(query));
   // A faulty node must not keep its caller in a loop.
   if (page.next_from && *page.next_from <= range.first) page.next_from.reset();
@@ -76,7 +77,9 @@ StatusOr<SecondsAnswer> ClientBucketStore::ListPage(const std::string& bucket,
                        .removed = std::move(page.removed),
                        .idle_dcs = std::move(page.idle_dcs),
                        .removed_crcs = std::move(page.removed_crcs),
-                       .lost = std::move(page.lost)};
+                       .lost = std::move(page.lost),
+                       .without = std::move(page.without),
+                       .waited_to = page.waited_to};
 }
 
 }  // namespace carillon

@@ -151,6 +151,14 @@ void ToProto(const SecondsAnswer& answer, bool omit_chunks, v1::ListSecondsRespo
     mark->set_epoch(epoch.value());
     mark->set_idle(Contains(answer.idle_dcs, dc));
   }
+  for (const MissingWriter& writer : answer.without) {
+    v1::MissingWriter* const one = message->add_without();
+    one->set_dc(writer.dc);
+    one->set_name(writer.name);
+    one->set_from(writer.seconds.first.value());
+    one->set_to(writer.seconds.limit.value());
+  }
+  message->set_waited_to(answer.waited_to.value());
 }
 
 void ToProto(const ClaimsAnswer& answer, v1::ClaimResponse* message) {

@@ -214,6 +214,7 @@ grpc::ServerUnaryReactor* EventsService::ListSeconds(grpc::CallbackServerContext
       .allow_partial = request->allow_partial(),
       .handles_partial = request->handles_partial() || request->separate_lost(),
       .lost = request->separate_lost() ? LostChunks::kSeparated : LostChunks::kListed};
+  if (request->has_wait_seconds()) input.wait_seconds = request->wait_seconds();
   node_->Ask(
       id, std::move(input),
       [call, request, response](Answer answer) {

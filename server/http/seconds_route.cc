@@ -1,20 +1,34 @@
 #include "server/http/seconds_route.h"
 
 #include <limits>
+#include <ranges>
 #include <span>
+
+#include <fmt/ranges.h>
 
 #include "base/model/epoch_set.h"
 #include "base/model/manifest_text.h"
 #include "base/text/json_writer.h"
+#include "ring/placement/preference_list.h"
 #include "server/http/commit_json.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"
 #include "server/http/write_answer.h"
+#include "server/node/protocol/request_checks.h"
 
 namespace carillon {
 namespace {
 
-void AppendSecond(const Second& second, std::span<const ChunkKey> removed, bool with_keys,
+PrimaryOf PrimariesOf(SharedState state, std::string bucket) {
+  return [state = std::move(state), bucket = std::move(bucket)](const ChunkKey& key) {
+    const PartitionId partition = PlaceOf(*state, bucket, ToString(key)).partition;
+    return state->members[ReadOrderOf(state->placement[partition.value()], 1).front()].name;
+  };
+}
+
+// With `primary_of`, it has the keys.
+void AppendSecond(const Second& second, std::span<const ChunkKey> removed,
+                  std::span<const MissingWriter> without, const PrimaryOf& primary_of,
                   std::string* out) {
   std::uint64_t events = 0;
   std::uint64_t value_bytes = 0;
@@ -29,11 +43,20 @@ void AppendSecond(const Second& second, std::span<const ChunkKey> removed, bool 
                  R"("raw_bytes":{},"complete":{},"revision":"{:016x}")",
                  second.epoch, JsonString(second.dc), second.chunks.size(), events, value_bytes,
                  raw_bytes, second.complete, second.revision);
-  if (with_keys) {
+  if (const std::vector<std::string> names = NamesOfMissing(without, second); !names.empty()) {
+    fmt::format_to(std::back_inserter(*out), R"(,"without":[{}])",
+                   fmt::join(names | std::views::transform(JsonString), ","));
+  }
+  if (primary_of) {
     out->append(R"(,"keys":[)");
     for (const ChunkInfo& chunk : second.chunks) {
       if (&chunk != &second.chunks.front()) out->push_back(',');
       AppendJsonString(ToString(chunk.key), out);
+    }
+    out->append(R"(],"primaries":[)");
+    for (const ChunkInfo& chunk : second.chunks) {
+      if (&chunk != &second.chunks.front()) out->push_back(',');
+      AppendJsonString(primary_of(chunk.key), out);
     }
     out->append(R"(],"removed":[)");
     for (const ChunkKey& key : removed) {
@@ -71,14 +94,14 @@ StatusOr<ListSecondsRequest> ParseListSeconds(std::string_view query, std::uint6
   return request;
 }
 
-std::string SecondsJson(const SecondsAnswer& answer, bool with_keys) {
+std::string SecondsJson(const SecondsAnswer& answer, const PrimaryOf& primary_of) {
   std::string out = R"({"seconds":[)";
   auto removed = answer.removed.begin();
   for (const Second& second : answer.seconds) {
     const auto first = removed;
     while (removed != answer.removed.end() && IsOfSecond(*removed, second)) ++removed;
     if (&second != &answer.seconds.front()) out.push_back(',');
-    AppendSecond(second, {first, removed}, with_keys, &out);
+    AppendSecond(second, {first, removed}, answer.without, primary_of, &out);
   }
   out.append(R"(],"next_from":)");
   out.append(answer.next_from ? fmt::format("{}", *answer.next_from) : "null");
@@ -110,12 +133,14 @@ void HandleListSeconds(const RouteContext& context, HttpRequest request, Reply r
   if (!list.ok()) return reply(Problem(list.status()));
   list->input.request = context.core->node()->NewRequest();
   const RequestId id = list->input.request;
+  PrimaryOf primary_of;
+  if (list->with_keys) primary_of = PrimariesOf(context.core->node()->state(), list->input.bucket);
   context.core->node()->Ask(
       id, std::move(list->input),
-      [reply = std::move(reply), with_keys = list->with_keys](const Answer& answer) {
+      [reply = std::move(reply), primary_of](const Answer& answer) {
         if (!answer.status.ok()) return reply(Problem(answer.status));
-        reply(
-            TextResponse(kJsonType, SecondsJson(std::get<SecondsAnswer>(answer.value), with_keys)));
+        reply(TextResponse(kJsonType,
+                           SecondsJson(std::get<SecondsAnswer>(answer.value), primary_of)));
       },
       request.visit.trace);
 }
@@ -125,10 +150,12 @@ void HandleGetManifest(const RouteContext& context, HttpRequest request, Reply r
   if (!input.ok()) return reply(Problem(input.status()));
   const RequestId id = input->request = context.core->node()->NewRequest();
   const auto done = [reply = std::move(reply),
+                     primary_of = PrimariesOf(context.core->node()->state(), input->bucket),
                      key = std::move(request.parameter)](const Answer& answer) {
     if (!answer.status.ok()) return reply(Problem(answer.status));
     const auto& listed = std::get<SecondsAnswer>(answer.value);
-    const StatusOr<std::string> json = ManifestJson(key, listed.seconds, listed.partial);
+    const StatusOr<std::string> json =
+        ManifestJson(key, listed.seconds, listed.without, listed.partial, primary_of);
     reply(json.ok() ? TextResponse(kJsonType, *json) : Problem(json.status()));
   };
   context.core->node()->Ask(id, *std::move(input), done, request.visit.trace);

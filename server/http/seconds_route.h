@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/model/manifest_text.h"
 #include "server/http/router.h"
 
 // GET /v1/seconds?bucket&from&to&dc&cell&type&subtype&chunks: what was committed, a page of it.
@@ -18,7 +19,8 @@ struct ListSecondsRequest {
 // INVALID_ARGUMENT names the parameter.
 StatusOr<ListSecondsRequest> ParseListSeconds(std::string_view query, std::uint64_t now_seconds);
 
-std::string SecondsJson(const SecondsAnswer& answer, bool with_keys);
+// With `primary_of`, each second has the keys of its chunks.
+std::string SecondsJson(const SecondsAnswer& answer, const PrimaryOf& primary_of);
 
 // A commit out of the path's "EPOCH-DC", the query, and the body.
 // INVALID_ARGUMENT names what is wrong.

@@ -21,7 +21,8 @@ ListSecondsInput ListInputOf(const std::string& bucket, const EpochRange& range,
           .allow_partial = filter.allow_partial,
           .handles_partial = true,
           .with_hidden = filter.with_hidden,
-          .lost = filter.lost};
+          .lost = filter.lost,
+          .wait_seconds = filter.wait_seconds};
 }
 
 GetChunksInput GetInputOf(const std::string& bucket, const std::vector<ChunkInfo>& chunks) {

@@ -106,6 +106,7 @@ struct ListSecondsInput {
   bool handles_partial = false;  // as in events.proto
   bool with_hidden = false;      // also the seconds that a shortened ttl hides
   LostChunks lost = LostChunks::kListed;
+  std::uint64_t wait_seconds = kWriterWaitSeconds;  // see SecondsAnswer::without; at most this
 };
 struct ListHoursInput {  // -> HoursAnswer
   RequestId request;

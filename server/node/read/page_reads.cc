@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <tuple>
 
 #include "base/invariant.h"
@@ -26,12 +27,15 @@ bool AreInOrder(const std::vector<Second>& seconds) {
 }  // namespace
 
 void PageReads::Start(const std::string& bucket, EpochRange range, const std::string& dc,
-                      std::size_t max_chunks, Outbox* out) {
+                      std::size_t max_chunks, Outbox* out, std::uint64_t wait_seconds) {
   *this = PageReads();
   bucket_ = bucket;
   range_ = range;
   dc_ = dc;
-  known_ = out->scene().watermarks->KnownOf(bucket);
+  const Watermarks& watermarks = *out->scene().watermarks;
+  known_ = watermarks.KnownOf(bucket);
+  overdue_before_ = watermarks.OverdueAfter(std::min(wait_seconds, kWriterWaitSeconds));
+  overdue_ = watermarks.OverdueIn(bucket, dc, range, overdue_before_);
   reads_.Start(bucket, range, dc, max_chunks, out);
   Conclude(out);
 }
@@ -140,10 +144,20 @@ void PageReads::MergeAgain(std::vector<Second> seconds) {
 void PageReads::Finish(const Scene& scene) {
   INVARIANT(AreInOrder(seconds_));
   done_ = true;
+  const Watermarks::Overdue overdue =
+      scene.watermarks->OverdueIn(bucket_, dc_, range_, overdue_before_);
+  // The page may lack the events of a writer that has sealed them during the read.
+  if (overdue != overdue_) overdue_ = {};
+  without_ = scene.watermarks->GivenUpIn(bucket_, dc_, range_);
+  without_.append_range(overdue.writers);
   if (partial_) return;
+  std::map<std::string, EpochSet> lacking;  // by dc
+  for (const MissingWriter& writer : without_) lacking[writer.dc].Add(writer.seconds);
   for (Second& second : seconds_) {
     const auto mark = marks_.find(second.dc);
-    second.complete = mark != marks_.end() && second.epoch <= mark->second;
+    second.complete =
+        mark != marks_.end() && second.epoch <= mark->second &&
+        !lacking[second.dc].Overlaps(EpochsFrom(second.epoch.value(), second.epoch.value() + 1));
   }
   scene.watermarks->HandleListed(bucket_, marks_);
 }

@@ -26,9 +26,9 @@ namespace carillon {
 class PageReads {
  public:
   // Starts reading the manifests of `range`. Call it before any other method, and again to restart
-  // the read. Requires: the bucket exists.
+  // the read. `wait_seconds`: as in ListSecondsInput. Requires: the bucket exists.
   void Start(const std::string& bucket, EpochRange range, const std::string& dc,
-             std::size_t max_chunks, Outbox* out);
+             std::size_t max_chunks, Outbox* out, std::uint64_t wait_seconds = kWriterWaitSeconds);
   void Handle(ScanDone done, Outbox* out);
   void HandleTime(Outbox* out);
 
@@ -46,6 +46,9 @@ class PageReads {
   // The watermark of each dc: all seconds up to it are complete, including those outside the range
   // that was read.
   const Watermarks::Marks& marks() const { return marks_; }
+  // As in SecondsAnswer.
+  const std::vector<MissingWriter>& without() const { return without_; }
+  Epoch waited_to() const { return overdue_.waited_to; }
 
  private:
   void Conclude(Outbox* out);
@@ -65,6 +68,9 @@ class PageReads {
   std::vector<Second> seconds_;
   std::optional<Epoch> next_from_;
   Watermarks::Marks marks_;
+  Epoch overdue_before_;
+  Watermarks::Overdue overdue_;  // at the start; empty if that has changed since
+  std::vector<MissingWriter> without_;
   bool partial_ = false;
   bool done_ = false;
 };

@@ -65,7 +65,7 @@ void ListCoordinator::Start(Outbox* out) {
   retry_.Cancel();
   unchecked_.reset();
   begins_expired_ = range->first > input_.range.first;
-  page_.Start(input_.bucket, *range, input_.filter.dc, wanted, out);
+  page_.Start(input_.bucket, *range, input_.filter.dc, wanted, out, input_.wait_seconds);
   Conclude(out);
 }
 
@@ -135,7 +135,9 @@ void ListCoordinator::Conclude(Outbox* out) {
                               .idle_dcs = std::move(idle_dcs),
                               .unconfirmed = std::move(unconfirmed),
                               .removed_crcs = std::move(crcs),
-                              .begins_expired = begins_expired_},
+                              .begins_expired = begins_expired_,
+                              .without = page_.without(),
+                              .waited_to = page_.waited_to()},
                 out);
 }
 

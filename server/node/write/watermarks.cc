@@ -235,6 +235,26 @@ bool Watermarks::HasLiveWriter(const std::string& bucket, const std::string& dc)
   return table != tables.end() && table->second.has_live_writer();
 }
 
+std::vector<MissingWriter> Watermarks::GivenUpIn(const std::string& bucket, const std::string& dc,
+                                                 const EpochRange& range) const {
+  std::vector<MissingWriter> writers;
+  for (const auto& [of, table] : TablesOf(bucket)) {
+    if (!dc.empty() && of != dc) continue;
+    table.AddGivenUp(of, range, kListedSeconds, ContextOf(of), &writers);
+  }
+  return writers;
+}
+
+Watermarks::Overdue Watermarks::OverdueIn(const std::string& bucket, const std::string& dc,
+                                          const EpochRange& range, Epoch overdue) const {
+  Overdue all{.writers = {}, .waited_to = overdue};
+  for (const auto& [of, table] : TablesOf(bucket)) {
+    if (!dc.empty() && of != dc) continue;
+    all.waited_to = std::min(all.waited_to, table.AddOverdue(of, range, overdue, &all.writers));
+  }
+  return all.writers.empty() ? Overdue() : all;
+}
+
 std::vector<WriterStatus> Watermarks::WritersOf(const std::string& bucket) const {
   std::vector<WriterStatus> writers;
   for (const auto& [dc, table] : TablesOf(bucket)) table.AddStatus(dc, ContextOf(dc), &writers);

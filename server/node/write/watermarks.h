@@ -44,7 +44,7 @@ struct HeardSeal {
 // changed since the last one. Once a second, HandleTime is linear in the live writers.
 class Watermarks {
  public:
-  static constexpr std::uint64_t kWriterLifeSeconds = 120;
+  static constexpr std::uint64_t kWriterLifeSeconds = kWriterWaitSeconds;
   // WritersOf has a writer that is not live until this much listening time after its last seal.
   static constexpr std::uint64_t kListedSeconds = kWriterLifeSeconds + 900;
 
@@ -92,6 +92,24 @@ class Watermarks {
   // Whether this node knows that a list has called the second complete.
   bool WasComplete(const std::string& bucket, const std::string& dc, Epoch epoch) const;
   bool HasLiveWriter(const std::string& bucket, const std::string& dc) const;
+
+  // The writers that seconds of `range` lack because they were given up, for kListedSeconds after
+  // their last sign. `dc`: empty for all.
+  std::vector<MissingWriter> GivenUpIn(const std::string& bucket, const std::string& dc,
+                                       const EpochRange& range) const;
+  // The seconds before the result ended `wait_seconds` ago, not counting outages.
+  Epoch OverdueAfter(std::uint64_t wait_seconds) const {
+    return Epoch(outages_.Before(now_, wait_seconds));
+  }
+  // The live writers that have not sealed seconds of `range` before `overdue`.
+  struct Overdue {
+    std::vector<MissingWriter> writers;
+    Epoch waited_to;  // as in SecondsAnswer; 0 without `writers`
+    friend bool operator==(const Overdue&, const Overdue&) = default;
+  };
+  Overdue OverdueIn(const std::string& bucket, const std::string& dc, const EpochRange& range,
+                    Epoch overdue) const;
+
   // The live writers, and those heard within kListedSeconds, by dc and number. Linear.
   std::vector<WriterStatus> WritersOf(const std::string& bucket) const;
 

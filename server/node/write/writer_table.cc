@@ -31,6 +31,12 @@ std::uint64_t StampOfLine(const HeardSealLine& line) {
   return (line.heard_at + (line.seal.leaves() ? kDoubtSeconds : 0)) * 1000;
 }
 
+void AddWithin(const EpochRange& range, MissingWriter writer, std::vector<MissingWriter>* writers) {
+  writer.seconds = {.first = std::max(writer.seconds.first, range.first),
+                    .limit = std::min(writer.seconds.limit, range.limit)};
+  if (writer.seconds.first < writer.seconds.limit) writers->push_back(std::move(writer));
+}
+
 }  // namespace
 
 void WriterTable::Heard::HandleSign(std::uint64_t heard_at) {
@@ -157,9 +163,17 @@ void WriterTable::Count(std::uint64_t number, Writer* writer, const Context& con
   const Heard heard = Join(number, *writer, context);
   greatest_ = std::max(greatest_, heard.sealed);
   newest_sign_ = std::max(newest_sign_, heard.at);
-  if (heard.has_left || !IsRecent(heard, context)) return Uncount(writer);
+  if (!heard.has_left && !IsRecent(heard, context)) {
+    given_up_.insert(number);
+    return Uncount(writer);
+  }
+  given_up_.erase(number);
+  if (heard.has_left) return Uncount(writer);
   if (writer->counted == heard.sealed) return;
-  if (!writer->counted) ++arrivals_;
+  if (!writer->counted) {
+    ++arrivals_;
+    writer->live_since = context.now;
+  }
   Uncount(writer);
   writer->counted = heard.sealed;
   ++live_seals_[heard.sealed];
@@ -186,6 +200,7 @@ void WriterTable::SetBack(Epoch horizon, const Context& context) {
     writer.heard.stamp = std::min(writer.heard.stamp, context.now * 1000);
     writer.heard.silence = {};
     writer.clash_at = writer.shared_at = 0;
+    writer.live_since = std::min(writer.live_since, context.now);
   }
   if (complete_ > horizon) complete_.reset();
   greatest_ = {};
@@ -204,6 +219,7 @@ void WriterTable::Erase(std::uint64_t number) {
   auto entry = writers_.extract(number);
   Uncount(&entry.mapped());
   changes_.erase(entry.mapped().sequence);
+  given_up_.erase(number);
 }
 
 // Each run of a short program may be a new writer. One that has left stays while it is listed,
@@ -281,6 +297,42 @@ void WriterTable::AddNews(const std::string& dc, std::optional<std::uint64_t> se
                       .heard_at = heard.at,
                       .shared_at = writer.shared_at});
   }
+}
+
+void WriterTable::AddGivenUp(const std::string& dc, const EpochRange& range, std::uint64_t seconds,
+                             const Context& context, std::vector<MissingWriter>* writers) const {
+  for (const std::uint64_t number : given_up_) {
+    const Writer& writer = writers_.at(number);
+    const Heard heard = Join(number, writer, context);
+    const std::uint64_t first = heard.sealed > Seal::kNothing ? heard.sealed.value() + 1 : heard.at;
+    AddWithin(range, {dc, writer.NameOr(number), EpochsFrom(first, heard.at + seconds)}, writers);
+  }
+  if (!has_live_writer() || sealed() >= complete_) return;
+  for (const auto& [number, writer] : writers_) {
+    if (!writer.counted || writer.counted >= complete_) continue;
+    const EpochRange silence = Join(number, writer, context).silence;
+    if (silence.first.value() + kWriterWaitSeconds > silence.limit.value()) continue;
+    const Epoch limit = std::min(silence.limit, Epoch(complete_->value() + 1));
+    AddWithin(range, {dc, writer.NameOr(number), {Epoch(writer.counted->value() + 1), limit}},
+              writers);
+  }
+}
+
+Epoch WriterTable::AddOverdue(const std::string& dc, const EpochRange& range, Epoch overdue,
+                              std::vector<MissingWriter>* writers) const {
+  Epoch waiting = overdue;
+  if (!has_live_writer() || Epoch(sealed().value() + 1) >= overdue) return waiting;
+  for (const auto& [number, writer] : writers_) {
+    if (!writer.counted) continue;
+    const Epoch unsealed(writer.counted->value() + 1);
+    if (Epoch(writer.live_since) > overdue) {
+      waiting = std::min(waiting, unsealed);
+    } else if (unsealed < overdue) {
+      const Epoch first = *writer.counted > Seal::kNothing ? unsealed : Epoch(writer.live_since);
+      AddWithin(range, {dc, writer.NameOr(number), {first, overdue}}, writers);
+    }
+  }
+  return waiting;
 }
 
 void WriterTable::AddStatus(const std::string& dc, const Context& context,

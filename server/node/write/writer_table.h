@@ -5,9 +5,11 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "base/model/completeness.h"
 #include "server/node/write/writer_news.h"
 #include "server/node/write/writer_status.h"
 
@@ -69,6 +71,17 @@ class WriterTable {
   void AddStatus(const std::string& dc, const Context& context,
                  std::vector<WriterStatus>* writers) const;
 
+  // Appends the writers that were given up and have not sealed seconds of `range` since. Such a
+  // writer is missing for `seconds` after its last sign. Linear in the writers that are given up,
+  // and in all writers while one that has returned is behind the watermark.
+  void AddGivenUp(const std::string& dc, const EpochRange& range, std::uint64_t seconds,
+                  const Context& context, std::vector<MissingWriter>* writers) const;
+  // Appends the live writers that have not sealed seconds of `range` before `overdue`. Returns the
+  // first second that still waits: a writer that has become live since `overdue` may catch up.
+  // Linear if the slowest writer is before `overdue`.
+  Epoch AddOverdue(const std::string& dc, const EpochRange& range, Epoch overdue,
+                   std::vector<MissingWriter>* writers) const;
+
  private:
   struct Heard {
     Epoch sealed;
@@ -91,6 +104,11 @@ class WriterTable {
     std::uint64_t shared_at = 0;
     std::uint64_t sequence = 0;    // its key in `changes_`
     std::optional<Epoch> counted;  // its key in `live_seals_`
+    std::uint64_t live_since = 0;
+
+    std::string NameOr(std::uint64_t number) const {
+      return name.empty() ? std::to_string(number) : name;
+    }
   };
 
   static void NoteProcess(const HeardSealLine& line, Writer* writer);
@@ -111,6 +129,7 @@ class WriterTable {
   std::map<std::uint64_t, Writer> writers_;         // by number
   std::map<std::uint64_t, std::uint64_t> changes_;  // the numbers, by their last change
   std::map<Epoch, std::size_t> live_seals_;         // how many live writers have each
+  std::set<std::uint64_t> given_up_;                // their numbers
   Epoch greatest_;
   std::optional<Epoch> complete_;  // said by a list
   std::uint64_t arrivals_ = 0;

@@ -89,14 +89,7 @@ StatusOr<SecondsAnswer> QueryState::ListPage(const EpochRange& range, std::uint3
 void QueryState::NoteCompleteness(const SecondsAnswer& page) {
   answer.partial = answer.partial || page.partial;
   if (answer.complete_to || page.watermarks.empty()) return;
-  // A dc without writers holds nothing back, as a writer that has gone does not.
-  std::optional<Epoch> least_live;
-  Epoch greatest;
-  for (const auto& [dc, mark] : page.watermarks) {
-    greatest = std::max(greatest, mark);
-    if (!Contains(page.idle_dcs, dc)) least_live = std::min(least_live.value_or(mark), mark);
-  }
-  answer.complete_to = least_live.value_or(greatest);
+  answer.complete_to = Epoch(SealedOf(page.watermarks, page.idle_dcs).limit.value() - 1);
 }
 
 Status QueryState::ReadWatermark(const EpochRange& range) {

@@ -31,7 +31,8 @@ Outcome PrintManifest(Session* session, const std::string& key) {
       client->ListSeconds({.bucket = session->options.bucket,
                            .range = EpochsFrom(named.epoch.value(), named.epoch.value() + 1),
                            .filter = {.dc = named.dc}}));
-  ASSIGN_OR_RETURN(const std::string json, ManifestJson(key, page.seconds, page.partial));
+  ASSIGN_OR_RETURN(const std::string json,
+                   ManifestJson(key, page.seconds, page.without, page.partial));
   return session->out().Write(json);
 }
 

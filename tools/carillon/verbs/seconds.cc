@@ -1,5 +1,8 @@
 #include <memory>
 
+#include <fmt/ranges.h>
+
+#include "base/model/manifest_text.h"
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "tools/carillon/output/table.h"
@@ -60,18 +63,22 @@ Totals TotalsOf(const Second& second) {
 class SecondsPrinter {
  public:
   virtual ~SecondsPrinter() = default;
-  virtual void Add(const Second& second, const Totals& totals) = 0;
+  virtual void Add(const Second& second, const Totals& totals,
+                   const std::vector<std::string>& without) = 0;
   virtual std::string TakePage() = 0;
   virtual std::string End(const Totals& totals) = 0;
 };
 
 class TablePrinter final : public SecondsPrinter {
  public:
-  void Add(const Second& second, const Totals& totals) override {
+  void Add(const Second& second, const Totals& totals,
+           const std::vector<std::string>& without) override {
+    const std::string lacks =
+        without.empty() ? "no" : fmt::format("without {}", fmt::join(without, ","));
     table_.Add({fmt::format("{}", second.epoch), FormatTime(second.epoch), second.dc,
                 FormatCount(totals.chunks), FormatCount(totals.events),
                 FormatBytes(totals.raw_bytes), FormatBytes(totals.value_bytes),
-                second.complete ? "yes" : "no"});
+                second.complete ? "yes" : lacks});
   }
   std::string TakePage() override { return table_.Render(); }
   std::string End(const Totals& totals) override {
@@ -97,13 +104,15 @@ class JsonPrinter final : public SecondsPrinter {
  public:
   JsonPrinter() { json_.BeginObject().Key("seconds").BeginArray(); }
 
-  void Add(const Second& second, const Totals& totals) override {
+  void Add(const Second& second, const Totals& totals,
+           const std::vector<std::string>& without) override {
     json_.BeginObject()
         .Field("epoch", second.epoch.value())
         .Field("time", FormatTime(second.epoch));
     json_.Field("dc", second.dc);
     AddTotals(totals);
     json_.Key("sealed").Bool(second.complete);
+    AddWithout(without, &json_);
     json_.Field("revision", fmt::format("{:016x}", second.revision)).EndObject();
   }
   std::string TakePage() override { return json_.TakePart(); }
@@ -143,7 +152,7 @@ Outcome RunSeconds(Session* session, const RangeOptions& options) {
       // All of it was removed: of use to those who keep its revision.
       if (second.chunks.empty() && !session->json()) continue;
       const Totals totals = TotalsOf(second);
-      printer->Add(second, totals);
+      printer->Add(second, totals, NamesOfMissing(page.without, second));
       all.Add(totals);
       for (const ChunkInfo& chunk : second.chunks) hint.Saw(chunk.key.type);
     }

@@ -51,16 +51,18 @@ TEST(SecondsRouteTest, WritesSumsAndKeysOfASecond) {
       {.key = *ParseChunkKey("7:1:c:T::chunk1"), .events = 3, .raw_bytes = 5, .value_bytes = 4}};
   answer.next_from = Epoch(8);
   answer.watermarks = {{"1", Epoch(7)}, {"2", Epoch(6)}};
-  EXPECT_EQ(SecondsJson(answer, true),
-            R"({"seconds":[{"epoch":7,"dc":"1","chunks":2,"events":5,"value_bytes":24,)"
-            R"("raw_bytes":35,"complete":true,"revision":"0000000000001f2e",)"
-            R"("keys":["7:1:c:T::chunk0","7:1:c:T::chunk1"],"removed":[]}],)"
-            R"("next_from":8,"watermarks":{"1":7,"2":6}})"
-            "\n");
+  EXPECT_EQ(
+      SecondsJson(answer, [](const ChunkKey& key) { return fmt::format("node{}", key.number); }),
+      R"({"seconds":[{"epoch":7,"dc":"1","chunks":2,"events":5,"value_bytes":24,)"
+      R"("raw_bytes":35,"complete":true,"revision":"0000000000001f2e",)"
+      R"("keys":["7:1:c:T::chunk0","7:1:c:T::chunk1"],)"
+      R"("primaries":["node0","node1"],"removed":[]}],)"
+      R"("next_from":8,"watermarks":{"1":7,"2":6}})"
+      "\n");
 }
 
 TEST(SecondsRouteTest, WritesNothingAsEmptyLists) {
-  EXPECT_EQ(SecondsJson({}, false), "{\"seconds\":[],\"next_from\":null,\"watermarks\":{}}\n");
+  EXPECT_EQ(SecondsJson({}, {}), "{\"seconds\":[],\"next_from\":null,\"watermarks\":{}}\n");
 }
 
 TEST(CommitTest, ReadsChunksAndSeal) {

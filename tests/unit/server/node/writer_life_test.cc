@@ -59,10 +59,16 @@ class WriterLifeTest : public ThreeNodesFixture {
   bool IsAnswerLate() { return std::get<WriteAnswer>(Take<Answer>().at(0).value).is_late; }
   bool HasLiveWriter() const { return node_->watermarks().HasLiveWriter("events", "1"); }
 
-  // Whether a second between the two seals is complete.
-  bool IsCompleteBetween(const WriterNews& news) {
-    const std::vector<Second> found = List(Epoch(kNow - 5), news).seconds;
-    return found.size() == 1 && found[0].complete;
+  // Whether a second between the two seals has gone on without the writer of the first.
+  bool IsPassedBetween(const WriterNews& news) {
+    const SecondsAnswer list = List(Epoch(kNow - 5), news);
+    const Second& second = list.seconds.at(0);
+    const bool is_passed = SealedOf(list.watermarks, {}).limit > second.epoch;
+    EXPECT_FALSE(second.complete);
+    EXPECT_EQ(
+        std::ranges::contains(NamesOfMissing(list.without, second), std::to_string(kGone.writer)),
+        is_passed);
+    return is_passed;
   }
 
   std::uint64_t requests_ = 10;
@@ -71,24 +77,24 @@ class WriterLifeTest : public ThreeNodesFixture {
 TEST_F(WriterLifeTest, IsNoLongerWhenTheClockWasAheadInAnEarlierLifeOfTheNode) {
   Start(std::vector<HeardSeal>{{.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kAhead},
                                {.bucket = "events", .dc = "1", .seal = kLast, .heard_at = kNow}});
-  EXPECT_FALSE(IsCompleteBetween({}));
+  EXPECT_FALSE(IsPassedBetween({}));
   GoTo(time_.now + seconds(Watermarks::kWriterLifeSeconds + 1));
-  EXPECT_TRUE(IsCompleteBetween(Listened()));
+  EXPECT_TRUE(IsPassedBetween(Listened()));
 }
 
 TEST_F(WriterLifeTest, IsNoLongerWhenTheClockOfAnotherHomeIsAhead) {
   Start();
-  EXPECT_FALSE(IsCompleteBetween({.seals = {{.dc = "1", .seal = kGone, .heard_at = kAhead},
-                                            {.dc = "1", .seal = kLast, .heard_at = kNow}}}));
+  EXPECT_FALSE(IsPassedBetween({.seals = {{.dc = "1", .seal = kGone, .heard_at = kAhead},
+                                          {.dc = "1", .seal = kLast, .heard_at = kNow}}}));
   GoTo(time_.now + seconds(Watermarks::kWriterLifeSeconds + 1));
-  EXPECT_TRUE(IsCompleteBetween(Listened()));
+  EXPECT_TRUE(IsPassedBetween(Listened()));
 }
 
 TEST_F(WriterLifeTest, LastsThroughTheTimeInWhichAllNodesWereDown) {
   Start(std::vector<HeardSeal>{
       {.bucket = "events", .dc = "1", .seal = kGone, .heard_at = kNow - 1000}});
-  EXPECT_FALSE(IsCompleteBetween({.seals = {{.dc = "1", .seal = kLast, .heard_at = kNow}}}));
-  EXPECT_TRUE(IsCompleteBetween(Listened()));
+  EXPECT_FALSE(IsPassedBetween({.seals = {{.dc = "1", .seal = kLast, .heard_at = kNow}}}));
+  EXPECT_TRUE(IsPassedBetween(Listened()));
 }
 
 TEST_F(WriterLifeTest, LastsThroughTheTimeInWhichAllNodesWereSuspended) {
