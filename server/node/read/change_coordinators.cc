@@ -54,6 +54,15 @@ Hash128Value ShareOfToken(const DigestsByMember& digests, const Scene& scene) {
   return Hash128(all);
 }
 
+// An acknowledged commit is in the logs of at least so many nodes.
+std::size_t FewestAcks(const ClusterState& state, const BucketProperties& bucket) {
+  std::size_t acks = bucket.AcksWanted();
+  for (const PartitionHomes& partition : state.placement) {
+    acks = std::min(acks, partition.homes.size());
+  }
+  return acks;
+}
+
 }  // namespace
 
 void ChangesCoordinator::Start(Outbox* out) {
@@ -78,6 +87,9 @@ void ChangesCoordinator::Start(Outbox* out) {
       asked_.emplace(out->Ask(member, std::move(request)), member);
     }
   }
+  for (const auto& [node, position] : input_.cursor) {
+    if (!answer_.cursor.contains(node)) ++lost_logs_;
+  }
   give_up_at_ = scene.time.now + kPatience;
   if (!asked_.empty()) out->WakeAt(give_up_at_);
   Conclude(out);
@@ -87,6 +99,7 @@ void ChangesCoordinator::Add(const NodeId& member, const ChangesReply& reply) {
   --answer_.silent_members;
   answer_.cursor[member] = reply.position;
   answer_.has_gap = answer_.has_gap || reply.has_gap;
+  if (reply.has_gap) ++lost_logs_;
   for (const auto& [bucket, epochs] : reply.changed) answer_.changed[bucket].Add(epochs);
   for (const auto& [epoch, hashes] : reply.added) {
     answer_.added[epoch].insert(hashes.begin(), hashes.end());
@@ -108,6 +121,11 @@ void ChangesCoordinator::HandleTime(Outbox* out) {
 void ChangesCoordinator::Conclude(Outbox* out) {
   if (done_ || (!asked_.empty() && out->scene().time.now < give_up_at_)) return;
   done_ = true;
+  if (const BucketProperties* bucket = out->scene().state->FindBucket(input_.bucket)) {
+    const std::size_t logs =
+        std::min(FewestAcks(*out->scene().state, *bucket), input_.cursor.size());
+    answer_.has_gap = lost_logs_ > 0 && lost_logs_ + answer_.silent_members >= logs;
+  }
   out->AnswerWith(std::move(answer_));
 }
 

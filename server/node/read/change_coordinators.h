@@ -30,6 +30,7 @@ class ChangesCoordinator {
   ListChangesInput input_;
   ChangesAnswer answer_;
   std::map<OperationId, NodeId> asked_;
+  std::size_t lost_logs_ = 0;  // of nodes that have a gap, or have left
   Instant give_up_at_;
   bool done_ = false;
 };
