@@ -1,6 +1,8 @@
 #include "feed/tail.h"
 
 #include <algorithm>
+#include <iterator>
+#include <ranges>
 
 #include "base/model/event_origin.h"
 #include "base/model/second_digest.h"
@@ -54,11 +56,11 @@ std::map<Epoch, std::uint64_t> DigestsByEpoch(std::span<const Second> seconds) {
 Tail::Tail(Epoch from, Epoch now, TailLimits limits, const std::optional<MarkOptions>& marks)
     : limits_(limits),
       from_(from),
-      floor_(from > now || (marks && marks->to) ? from : Epoch(0)),
+      floor_(from > now || (marks && (marks->to || marks->replaces)) ? from : Epoch(0)),
       window_first_(from),
       first_after_gap_(from) {
   pending_.Add(SecondsFrom(from));
-  BeginMarks(marks);
+  BeginMarks(marks, {});
 }
 
 Tail::Tail(const TailPosition& position, TailLimits limits, const std::optional<MarkOptions>& marks)
@@ -70,21 +72,36 @@ Tail::Tail(const TailPosition& position, TailLimits limits, const std::optional<
       window_first_(position.first),
       first_after_gap_(position.first_after_gap) {
   pending_.Add(SecondsFrom(position.first));
-  BeginMarks(marks);
+  BeginMarks(marks, position.sent.value_or(TailPosition::Digests()));
 }
 
-// A tail that begins at its end still gives the last mark.
-void Tail::BeginMarks(const std::optional<MarkOptions>& marks) {
+// A tail that begins at its end still gives the last mark, unless that would replace a second.
+void Tail::BeginMarks(const std::optional<MarkOptions>& marks, TailPosition::Digests sent) {
   if (!marks) return;
   ceiling_ = marks->to.value_or(ceiling_);
   waits_for_complete_ = marks->waits_for_complete;
-  marks_.emplace(
-      EpochRange{.first = std::min(window_first_, SecondsBefore(ceiling_, 1)), .limit = ceiling_},
-      marks->dc);
+  const Epoch last = marks->replaces ? ceiling_ : SecondsBefore(ceiling_, 1);
+  marks_.emplace(EpochRange{.first = std::min(window_first_, last), .limit = ceiling_}, marks->dc);
+  if (!marks->replaces) return;
+  sent_.emplace(EpochRange{.first = floor_, .limit = window_first_}, std::move(sent));
+  Settle();
+}
+
+// A resumed tail lists the seconds without a mark anyway.
+void Tail::Settle() {
+  const EpochRange marked{.first = Epoch(0), .limit = marks_->unmarked()};
+  if (pending_.Overlaps(marked) || again_.Overlaps(marked) || unchecked_.Overlaps(marked)) return;
+  settled_ = {.log_cursor = cursor_, .first_after_gap = first_after_gap_, .floor = floor_};
 }
 
 // Before the window, only the names in memory tell new chunks from old ones.
 std::optional<TailPosition> Tail::Position() const {
+  if (sent_) {
+    TailPosition position = settled_;
+    position.first = std::max(marks_->unmarked(), position.first_after_gap);
+    position.sent = sent_->newest();
+    return position;
+  }
   const std::optional<Epoch> oldest = OldestUnread();
   const EpochRange before{.first = Epoch(0), .limit = window_first_};
   if (!oldest || was_partial_ || pending_.FirstIn(before) || again_.FirstIn(before))
@@ -98,7 +115,7 @@ std::optional<TailPosition> Tail::Position() const {
 
 // Empty: the logs have no gap.
 std::string_view Tail::CauseOfGap(const BucketChanges& changes) const {
-  if (polled_at_ ? !changes.has_gap : !is_resumed_) return "";
+  if (!changes.has_gap || (!polled_at_ && !is_resumed_)) return "";
   const ChangeCursor before = ParseChangeCursor(cursor_).value_or(ChangeCursor());
   const ChangeCursor after = ParseChangeCursor(changes.cursor).value_or(ChangeCursor());
   for (const auto& [node, position] : before) {
@@ -106,7 +123,7 @@ std::string_view Tail::CauseOfGap(const BucketChanges& changes) const {
     if (after.at(node).boot != position.boot) return "a node has restarted";
   }
   if (after.size() > before.size()) return "a node has joined or returned";
-  return changes.has_gap ? "this reader fell behind" : "";
+  return "this reader fell behind";
 }
 
 // The first poll comes before the first list, so that no commit falls between them. Polls go on
@@ -114,6 +131,7 @@ std::string_view Tail::CauseOfGap(const BucketChanges& changes) const {
 Tail::Step Tail::Next(Instant now) {
   if (!polled_at_) return Step::kPoll;
   asked_at_ = now;
+  if (sent_) Settle();
   if (marks_) marks_->HandleTime(now);
   const bool is_idle = !PendingRange() && !(marks_ && marks_->Wanted());
   is_checking_ = IsCheckDue(now, is_idle);
@@ -200,9 +218,12 @@ void Tail::HandleChanges(const BucketChanges& changes, Instant now, Epoch second
                              : window_first_;
     pending_.Add(SecondsFrom(recent));
     unchecked_.Add({.first = window_first_, .limit = std::min(recent, ceiling_)});
-    notices_.push_back(fmt::format(
-        "the change log has a gap, because {}: late events for the time before {} may be missing",
-        gap, TextOfTime(static_cast<std::int64_t>(window_first_.value()) * kSecondUs)));
+    if (floor_ < window_first_) gap_before_ = window_first_;
+    if (floor_ < window_first_ || !sent_) {
+      notices_.push_back(fmt::format(
+          "the change log has a gap, because {}: late events for the time before {} may be missing",
+          gap, TextOfTime(static_cast<std::int64_t>(window_first_.value()) * kSecondUs)));
+    }
   }
   pending_.Erase({.first = ceiling_, .limit = kEveryEpoch.limit});
   polled_at_ = second;
@@ -257,9 +278,9 @@ void Tail::AddChanges(const BucketChanges& changes) {
     }
   }
   for (const EpochRange& range : changes.changed.ranges()) {
-    if (range.limit > window_first_) {
-      pending_.Add({.first = std::max(range.first, window_first_), .limit = range.limit});
-    }
+    // The log names no deletion, which a reader of whole seconds gets at any age.
+    pending_.Add(
+        {.first = std::max(range.first, sent_ ? floor_ : window_first_), .limit = range.limit});
     // A repair of an older second has nothing new.
     for (auto named = named_.lower_bound(range.first);
          named != named_.end() && named->first < range.limit; ++named) {
@@ -281,24 +302,30 @@ void Tail::RetryUnreadable(const EpochRange& changed) {
 std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   EpochRange listed = NextRange();
   listed.limit = std::min(listed.limit, page.next_from.value_or(listed.limit));
-  if (page.partial && !was_partial_) {
+  if (page.partial && !was_partial_ && !sent_) {
     notices_.emplace_back(
         "acknowledged events may be missing: nodes are unreachable (see carillon ring status)");
   }
   was_partial_ = page.partial;
+  if (page.partial && sent_) {
+    again_.Add({.first = listed.first, .limit = std::min(listed.limit, marks_->unmarked())});
+  }
   if (std::exchange(is_checking_, false)) {
     HandleCheck(page, listed);
     return {};
   }
   if (marks_) {
+    std::vector<std::string> unwanted;  // the flags of whole seconds say the same
     marks_->HandleList({.range = listed,
                         .partial = page.partial,
                         .watermarks = page.watermarks,
                         .idle_dcs = page.idle_dcs,
+                        .without = page.without,
+                        .waited_to = page.waited_to,
                         .second = polled_at_.value_or(Epoch()),
                         .asked_at = asked_at_,
                         .answered_at = page.answered_at},
-                       &notices_);
+                       sent_ ? &unwanted : &notices_);
   }
   const Epoch horizon = Horizon();
   listed.limit = std::min(listed.limit, horizon);
@@ -309,14 +336,11 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   has_caught_up_ = has_caught_up_ || listed.limit >= Epoch(kMaxEpoch) ||
                    (marks_ && !marks_->Wanted() && !PendingRange());
   std::vector<ChunkInfo> fresh;
-  for (const Second& second : page.seconds) {
-    if (second.epoch >= horizon) break;
-    const std::span removed(
-        std::ranges::lower_bound(page.removed, second.epoch, {}, &ChunkKey::epoch),
-        std::ranges::upper_bound(page.removed, second.epoch, {}, &ChunkKey::epoch));
-    for (const ChunkInfo& chunk : second.chunks) {
-      if (IsNew(chunk.key, removed)) fresh.push_back(chunk);
-    }
+  if (page.partial && sent_) return fresh;
+  const auto have_same_epoch = [](const Second& a, const Second& b) { return a.epoch == b.epoch; };
+  for (const auto dcs : page.seconds | std::views::chunk_by(have_same_epoch)) {
+    if (dcs.front().epoch >= horizon) break;
+    AddFresh(page, dcs, &fresh);
   }
   for (const auto& [epoch, digest] : DigestsByEpoch(page.seconds)) {
     if (epoch >= window_first_ && epoch < horizon) digests_[epoch] = digest;
@@ -329,6 +353,45 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   }
   FitWindow(listed.limit);
   return fresh;
+}
+
+// `dcs`: the manifests of one second.
+void Tail::AddFresh(const Page& page, std::span<const Second> dcs, std::vector<ChunkInfo>* fresh) {
+  const Epoch epoch = dcs.front().epoch;
+  const auto is_wanted = [&](const ChunkKey& key) { return !page.wants || page.wants(key); };
+  const std::span<const ChunkKey> removed =
+      std::ranges::equal_range(page.removed, epoch, {}, &ChunkKey::epoch);
+  std::vector<const ChunkInfo*> chunks;
+  const std::size_t first = fresh->size();
+  for (const Second& second : dcs) {
+    for (const ChunkInfo& chunk : second.chunks) {
+      if (!is_wanted(chunk.key)) continue;
+      chunks.push_back(&chunk);
+      if (IsNew(chunk.key, removed)) fresh->push_back(chunk);
+    }
+  }
+  if (!sent_) return;
+  SentSeconds::Listed second{
+      .epoch = epoch,
+      .is_sent = epoch<marks_->unmarked(), .has_new_chunks = fresh->size()> first,
+      .is_fully_known = epoch >= window_first_};
+  for (const ChunkInfo* chunk : chunks) second.digest += ChunkKeyHash(chunk->key);
+  for (const ChunkKey& key : removed | std::views::filter(is_wanted)) {
+    const std::uint64_t hash = ~ChunkKeyHash(key);
+    second.digest += hash;
+    if (IsSeen(hash)) continue;
+    second.has_new_removals = true;
+    Remember(epoch, hash);
+  }
+  if (chunks.empty() && !second.is_sent) return;
+  const SentSeconds::Send send = sent_->Decide(second);
+  if (send == SentSeconds::Send::kNew) return;
+  fresh->resize(first);
+  for (const ChunkInfo* chunk : chunks) {
+    if (const std::uint64_t hash = ChunkKeyHash(chunk->key); !IsSeen(hash)) Remember(epoch, hash);
+    if (send == SentSeconds::Send::kWhole) fresh->push_back(*chunk);
+  }
+  if (send == SentSeconds::Send::kWhole && second.is_sent) replaced_.insert(epoch);
 }
 
 void Tail::HandleCheck(const Page& page, const EpochRange& checked) {
@@ -356,7 +419,7 @@ std::optional<TailMark> Tail::TakeMark(std::optional<Epoch> unread) {
   if (next) limit = std::min(limit, is_partial ? next->limit : next->first);
   std::optional<TailMark> mark = marks_->Take(limit);
   if (!mark) return mark;
-  mark->is_partial = is_partial;
+  mark->is_partial = mark->is_partial || is_partial;
   short_seconds_.Erase({.first = Epoch(), .limit = marks_->unmarked()});
   FitWindow(marks_->unmarked());
   return mark;
@@ -411,8 +474,18 @@ void Tail::HandleRemoved(const ChunkKey& chunk) {
   if (marks_) marks_->Reopen(chunk.epoch);
 }
 
+void Tail::HandleDropped(Epoch epoch, std::span<const ChunkInfo> chunks) {
+  for (const ChunkInfo& chunk : chunks) HandleRemoved(chunk.key);
+  again_.Add(OnlySecond(epoch));
+  sent_->HandleDropped(epoch);
+}
+
 void Tail::HandleUnreadable(const ChunkKey& chunk) {
   if (marks_ && chunk.epoch >= marks_->unmarked()) short_seconds_.Add(OnlySecond(chunk.epoch));
+  RetryAtChange(chunk);
+}
+
+void Tail::RetryAtChange(const ChunkKey& chunk) {
   if (unreadable_.size() >= limits_.max_remembered / 4) return;
   unreadable_.emplace(chunk.epoch, ChunkKeyHash(chunk));
 }

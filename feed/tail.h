@@ -3,8 +3,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,6 +20,7 @@
 #include "base/model/shortfall.h"
 #include "base/time/clock.h"
 #include "feed/missed_seconds.h"
+#include "feed/sent_seconds.h"
 #include "feed/tail_marks.h"
 #include "feed/tail_position.h"
 
@@ -32,9 +35,13 @@ struct MarkOptions {
   std::string dc = {};              // of the reader's filter; empty: all
   std::optional<Epoch> to = {};     // only the seconds from the first one up to here, exclusive
   bool waits_for_complete = false;  // no chunk is printed before its second is complete
+  // With that, for a reader that remembers no keys: a second may come whole again (SentSeconds),
+  // nothing before the first second comes, and a resumed tail repeats no chunk otherwise.
+  bool replaces = false;
+  std::uint32_t wait_seconds = kWriterWaitSeconds;  // for the caller's lists
 };
 
-// Decides which seconds a tail (`carillon tail`, or the HTTP API's FollowStream) lists, and which
+// Decides which seconds a tail (a stream of the HTTP or gRPC API) lists, and which
 // of their chunks it prints: first those already stored from the second `from` on, and then each
 // chunk that a writer adds, of any age. No event is printed twice.
 //
@@ -47,6 +54,8 @@ struct MarkOptions {
 //
 // With MarkOptions, the tail also gives marks (TailMarks). The window then keeps every second
 // without a mark. While those fill the memory, the tail waits for complete seconds.
+//
+// A partial list gives a reader of whole seconds nothing, because it could lack sent chunks.
 //
 // The caller does what Next says, and reads the chunks that HandlePage returns before it calls Next
 // again. After an error it just calls Next again. Pure. One caller at a time.
@@ -63,6 +72,7 @@ class Tail {
   Tail(const TailPosition& position, TailLimits limits,
        const std::optional<MarkOptions>& marks = {});
   // Requires: the chunks that HandlePage returned are printed. nullopt: there is none right now.
+  // With MarkOptions::replaces, there is always one, of what HandleSent and TakeMark have covered.
   std::optional<TailPosition> Position() const;
 
   enum class Step : std::uint8_t {
@@ -89,7 +99,10 @@ class Tail {
     // Marks need the rest.
     std::span<const std::pair<std::string, Epoch>> watermarks = {};
     std::span<const std::string> idle_dcs = {};
+    std::span<const MissingWriter> without = {};
+    Epoch waited_to = {};
     Instant answered_at = {};
+    std::function<bool(const ChunkKey&)> wants = {};  // null: the list has applied the filter
   };
   // Takes the first page of the ListSeconds response for NextRange(). Returns the chunks to print,
   // sorted by time.
@@ -101,7 +114,23 @@ class Tail {
   // its remainder, again when its second changes, which a refill causes. It keeps track of a
   // quarter of TailLimits::max_remembered such chunks.
   void HandleUnreadable(const ChunkKey& chunk);
+  // The same for a chunk that may have been read after all. Its mark is not partial for that.
+  void RetryAtChange(const ChunkKey& chunk);
 
+  // The next four are for MarkOptions::replaces. The seconds that have had their mark, and of which
+  // the last HandlePage returned all chunks. Some may have none left.
+  std::set<Epoch> TakeReplaced() { return std::exchange(replaced_, {}); }
+  // Call one of these for each such second, and for each other one with returned chunks. If one of
+  // its chunks was removed before it could be read, drop them all. They come again.
+  void HandleSent(Epoch epoch, bool is_partial) { sent_->HandleSent(epoch, is_partial); }
+  void HandleDropped(Epoch epoch, std::span<const ChunkInfo> chunks);
+  // Once after a gap that may have hidden late events: the second before which it may have.
+  std::optional<Epoch> TakeGap() { return std::exchange(gap_before_, std::nullopt); }
+
+  // The first second without a mark, and the first that cannot have one yet. Require: the tail
+  // gives marks.
+  Epoch unmarked() const { return marks_->unmarked(); }
+  Epoch markable() const { return marks_->listed(); }
   // Returns the next mark, if one is due. `unread`: the oldest second of the chunks that HandlePage
   // returned and that are not printed yet. Call it until it returns nullopt.
   std::optional<TailMark> TakeMark(std::optional<Epoch> unread);
@@ -126,7 +155,8 @@ class Tail {
  private:
   using Hashes = std::unordered_set<std::uint64_t>;  // ChunkKeyHash
 
-  void BeginMarks(const std::optional<MarkOptions>& marks);
+  void BeginMarks(const std::optional<MarkOptions>& marks, TailPosition::Digests sent);
+  void Settle();
   bool IsWindowFull() const { return window_.size() > limits_.max_remembered / 2; }
   Epoch Horizon() const;
   std::optional<EpochRange> PendingRange() const;
@@ -135,6 +165,7 @@ class Tail {
   void HandleCheck(const Page& page, const EpochRange& checked);
   std::string_view CauseOfGap(const BucketChanges& changes) const;
   void AddChanges(const BucketChanges& changes);
+  void AddFresh(const Page& page, std::span<const Second> dcs, std::vector<ChunkInfo>* fresh);
   void RetryUnreadable(const EpochRange& changed);
   bool IsNew(const ChunkKey& chunk, std::span<const ChunkKey> removed);
   bool TakeName(const ChunkKey& chunk);
@@ -167,6 +198,12 @@ class Tail {
   bool has_checked_ = false;  // since the last poll
   // Of the revisions in the last list of each recent second of the window.
   std::map<Epoch, std::uint64_t> digests_;
+
+  // These are of MarkOptions::replaces.
+  std::optional<SentSeconds> sent_;
+  TailPosition settled_;  // as of the last time at which no change of a marked second waited
+  std::set<Epoch> replaced_;
+  std::optional<Epoch> gap_before_;
 
   bool is_resumed_ = false;
   Epoch window_first_;

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/model/epoch_set.h"
+#include "base/model/manifest_text.h"
 #include "base/model/settled.h"
 #include "base/time/event_time.h"
 
@@ -40,45 +41,47 @@ void TailMarks::HandleTime(Instant now) {
 
 std::optional<EpochRange> TailMarks::Wanted() const {
   if (!is_due_ || listed_ >= limit_) return std::nullopt;
-  return EpochRange{.first = listed_, .limit = std::clamp(complete_, EpochAfter(listed_), limit_)};
+  const Epoch limit = std::clamp(std::max(complete_, waited_to_), EpochAfter(listed_), limit_);
+  return EpochRange{.first = listed_, .limit = limit};
 }
 
 void TailMarks::HandleList(const List& list, std::vector<std::string>* notices) {
   const bool has_next_second = list.range.first <= listed_ && listed_ < list.range.limit;
-  if (!list.partial) {
-    HandleWatermarks(list, notices);
-    if (has_next_second) listed_ = std::min({list.range.limit, complete_, limit_});
-  }
+  if (!list.partial) HandleWatermarks(list, notices);
   if (has_next_second) {
+    if (!list.partial) Advance(list);
     is_due_ = false;
     list_at_ = NextListAt(list);
   }
-  is_due_ = is_due_ || (!list.partial && listed_ < complete_);
+  is_due_ = is_due_ || (!list.partial && listed_ < std::max(complete_, waited_to_));
+}
+
+// Only the list that has the seconds' chunks can say which live writers they lack.
+void TailMarks::Advance(const List& list) {
+  const Epoch first = listed_;
+  waited_to_ = list.waited_to;
+  listed_ = std::clamp(std::max(complete_, waited_to_), first, std::min(list.range.limit, limit_));
+  passed_to_ = std::max(passed_to_, std::min(listed_, waited_to_));
+  for (MissingWriter writer : list.without) {
+    writer.seconds = {.first = std::max(writer.seconds.first, first),
+                      .limit = std::min(writer.seconds.limit, listed_)};
+    if (writer.seconds.first < writer.seconds.limit) without_.push_back(std::move(writer));
+  }
 }
 
 // A dc counts as idle only in the second list that says so: a writer may have committed its last
 // chunk, and left, while the first one ran.
 void TailMarks::HandleWatermarks(const List& list, std::vector<std::string>* notices) {
-  const std::set<std::string> idle_before =
-      std::exchange(idle_dcs_, {list.idle_dcs.begin(), list.idle_dcs.end()});
-  const std::pair<std::string, Epoch>* slowest = nullptr;
-  Epoch greatest_limit;
-  for (const auto& watermark : list.watermarks) {
-    const auto& [dc, epoch] = watermark;
-    if (!dc_.empty() && dc != dc_) continue;
-    greatest_limit = std::max(greatest_limit, EpochAfter(epoch));
-    if (idle_dcs_.contains(dc) && idle_before.contains(dc)) continue;
-    if (slowest == nullptr || epoch < slowest->second) slowest = &watermark;
-  }
-  if (slowest == nullptr) {
-    HandleSealed(greatest_limit, list.answered_at);
-    return HandleNoWriter(list, notices);
-  }
-  const auto& [dc, epoch] = *slowest;
-  HandleSealed(EpochAfter(epoch), list.answered_at);
+  std::vector<std::string> idle = std::exchange(idle_dcs_, {std::from_range, list.idle_dcs});
+  std::erase_if(idle, [&](const std::string& dc) { return !std::ranges::contains(idle_dcs_, dc); });
+  const Sealed sealed = SealedOf(list.watermarks, idle, dc_);
+  HandleSealed(sealed.limit, list.answered_at);
+  if (!sealed.has_live_writer()) return HandleNoWriter(list, notices);
+  const std::string& dc = sealed.slowest_dc;
+  const Epoch epoch(sealed.limit.value() - 1);
   idle_since_.reset();
   told_of_no_writer_ = false;
-  if (idle_dcs_.contains(dc)) return;
+  if (std::ranges::contains(idle_dcs_, dc)) return;
   const std::uint64_t lag = list.second.value() - std::min(list.second, epoch).value();
   if (lag < kLagNoticeSeconds / 2) told_of_lag_ = false;
   if (lag >= kLagNoticeSeconds && EpochAfter(epoch) < limit_ &&
@@ -131,14 +134,38 @@ void TailMarks::Reopen(Epoch epoch) {
   if (epoch < unmarked_ || epoch >= listed_) return;
   listed_ = epoch;
   is_due_ = false;
+  for (MissingWriter& writer : without_)
+    writer.seconds.limit = std::min(writer.seconds.limit, epoch);
+  std::erase_if(without_, [&](const MissingWriter& one) { return one.seconds.first >= epoch; });
 }
 
 std::optional<TailMark> TailMarks::Take(Epoch unread) {
-  const bool is_sealed = unmarked_ < sealed_;
-  const Epoch limit = std::min({listed_, unread, is_sealed ? sealed_ : listed_});
-  if (limit <= unmarked_) return std::nullopt;
+  const Epoch first = unmarked_;
+  Epoch limit = std::min(listed_, unread);
+  // The seconds of one mark are alike.
+  const auto end_at = [&](Epoch edge) {
+    if (edge > first) limit = std::min(limit, edge);
+  };
+  const Epoch by_clock = std::max(sealed_, passed_to_);
+  end_at(by_clock);
+  for (const MissingWriter& writer : without_) {
+    end_at(writer.seconds.first);
+    end_at(writer.seconds.limit);
+  }
+  if (limit <= first) return std::nullopt;
   unmarked_ = limit;
-  return TailMark{.epoch = Epoch(limit.value() - 1), .is_sealed = is_sealed};
+  std::vector<std::string> without = NamesOfMissing(without_, {.first = first, .limit = limit});
+  std::erase_if(without_, [&](const MissingWriter& one) { return one.seconds.limit <= limit; });
+  return TailMark{.epoch = Epoch(limit.value() - 1),
+                  .is_sealed = first < by_clock,
+                  .is_partial = !without.empty(),
+                  .without = std::move(without)};
+}
+
+void AddFlags(const TailMark& mark, JsonWriter* json) {
+  if (!mark.is_sealed) json->Key("unsealed").Bool(true);
+  if (mark.is_partial) json->Key("partial").Bool(true);
+  AddWithout(mark.without, json);
 }
 
 }  // namespace carillon

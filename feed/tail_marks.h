@@ -3,31 +3,27 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/model/completeness.h"
+#include "base/text/json_writer.h"
 #include "base/time/clock.h"
 
 namespace carillon {
 
-// A promise that a tail has delivered every punctual event up to and including `epoch`.
-struct TailMark {
-  Epoch epoch;
-  bool is_sealed = true;  // false: no writer was live, and the mark follows the clock
-  // The seconds since the mark before may lack events (shortfall.h). Only a Tail sets it.
-  bool is_partial = false;
-  friend bool operator==(const TailMark&, const TailMark&) = default;
-};
+// Adds those of the members `unsealed`, `partial`, and `without` that apply.
+void AddFlags(const TailMark& mark, JsonWriter* json);
 
 // Decides up to which second a Tail may give a mark, and when it lists to find that out.
 //
 // A second is complete when the watermark of each dc with a live writer has reached it. As for an
 // export, a dc without a live writer holds nothing back. If no dc has one, the reader gets a
-// notice, and a second counts as complete when it has settled (base/model/settled.h).
+// notice, and a second counts as complete when it has settled (base/model/settled.h). A second
+// also gets its mark when a list says that nobody waits for its missing writers any longer.
 //
 // A mark needs a list of its seconds that is not partial, and is not older than the watermark. So
 // a mark does not depend on the change log.
@@ -61,6 +57,8 @@ class TailMarks {
     bool partial = false;
     std::span<const std::pair<std::string, Epoch>> watermarks;
     std::span<const std::string> idle_dcs;
+    std::span<const MissingWriter> without;
+    Epoch waited_to;
     Epoch second;  // of the wall clock, before the request
     Instant asked_at;
     Instant answered_at;
@@ -74,6 +72,7 @@ class TailMarks {
   std::optional<TailMark> Take(Epoch unread);
 
  private:
+  void Advance(const List& list);
   void HandleWatermarks(const List& list, std::vector<std::string>* notices);
   void HandleNoWriter(const List& list, std::vector<std::string>* notices);
   void HandleSealed(Epoch limit, Instant now);
@@ -85,9 +84,12 @@ class TailMarks {
   Epoch unmarked_;
   Epoch listed_;
   Epoch complete_;
-  Epoch sealed_;  // the first second that the watermarks do not cover
+  Epoch sealed_;     // the first second that the watermarks do not cover
+  Epoch waited_to_;  // as in the last list
+  Epoch passed_to_;  // the seconds before it were listed without waiting for a live writer
+  std::vector<MissingWriter> without_;  // of the seconds that are listed, and have no mark
 
-  std::set<std::string> idle_dcs_;     // in the last list
+  std::vector<std::string> idle_dcs_;  // in the last list
   std::optional<Instant> idle_since_;  // of all dcs
   bool told_of_no_writer_ = false;
   bool told_of_lag_ = false;

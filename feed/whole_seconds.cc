@@ -1,7 +1,5 @@
 #include "feed/whole_seconds.h"
 
-#include <fmt/format.h>
-
 #include "base/chunk/chunk_codec.h"
 #include "query/events/event_lines.h"
 
@@ -17,25 +15,26 @@ void WholeSeconds::Add(Epoch epoch, ByteSpan events) {
 }
 
 std::string WholeSeconds::TakeLate() {
-  return TakeMarked(R"("late":true,)");
+  return TakeMarked({}, /*is_late=*/true);
 }
 
 std::string WholeSeconds::Take(const TailMark& mark) {
   seconds_.try_emplace(mark.epoch);
-  for (auto at = seconds_.lower_bound(unmarked_);
-       mark.is_partial && at != seconds_.upper_bound(mark.epoch); ++at) {
-    at->second.is_partial = true;
-  }
   unmarked_ = Epoch(mark.epoch.value() + 1);
-  return TakeMarked(mark.is_sealed ? "" : R"("unsealed":true,)");
+  return TakeMarked(mark, /*is_late=*/false);
 }
 
-std::string WholeSeconds::TakeMarked(std::string_view flag) {
+std::string WholeSeconds::TakeMarked(const TailMark& mark, bool is_late) {
   std::string lines;
   for (auto at = seconds_.begin(); at != seconds_.end() && at->first < unmarked_;
        at = seconds_.erase(at)) {
-    lines += fmt::format(R"({{"second":{},{}{}"events":[)", at->first, flag,
-                         at->second.is_partial ? R"("partial":true,)" : "");
+    TailMark flags = mark;
+    flags.is_partial = mark.is_partial || at->second.is_partial;
+    JsonWriter json;
+    json.BeginObject().Field("second", at->first.value());
+    if (is_late) json.Key("late").Bool(true);
+    AddFlags(flags, &json);
+    lines += json.Key("events").BeginArray().TakePart();
     lines += at->second.events;
     lines += "]}\n";
   }

@@ -2,7 +2,6 @@
 
 #include <map>
 #include <string>
-#include <string_view>
 
 #include "base/bytes.h"
 #include "base/ids.h"
@@ -12,8 +11,8 @@
 namespace carillon {
 
 // Collects the events of a tail by second, and formats each second as one line:
-// {"second":E,"events":[...]}, with "late", "unsealed", or "partial" where they apply. Pure. One
-// caller at a time. Memory: the events that have been added and not taken.
+// {"second":E,"events":[...]}, with "late" and the flags of its mark (AddFlags). Pure. One caller
+// at a time. Memory: the events that have been added and not taken.
 class WholeSeconds {
  public:
   // The events of seconds before `first` are late.
@@ -35,7 +34,7 @@ class WholeSeconds {
     std::string events;  // separated by commas
     bool is_partial = false;
   };
-  std::string TakeMarked(std::string_view flag);
+  std::string TakeMarked(const TailMark& mark, bool is_late);
 
   Epoch unmarked_;
   std::map<Epoch, Collected> seconds_;

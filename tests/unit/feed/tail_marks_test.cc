@@ -76,7 +76,8 @@ class TailMarksTest : public testing::Test {
     }
     const std::vector<ChunkKey> removed(removed_.begin(), removed_.end());
     const std::vector<std::pair<std::string, Epoch>> marks(watermarks_.begin(), watermarks_.end());
-    return tail_->HandlePage({seconds, removed, next_from, is_partial_, marks, idle_, now_});
+    return tail_->HandlePage(
+        {seconds, removed, next_from, is_partial_, marks, idle_, {}, {}, now_});
   }
 
   void Print(const std::vector<ChunkInfo>& chunks) {

@@ -335,7 +335,7 @@ TEST_F(TailTest, NamesTheCauseOfAGap) {
   EXPECT_THAT(notices({{one, {7, 99'999}}}, true), ElementsAre(HasSubstr("fell behind")));
   EXPECT_THAT(notices({{one, {8, 1}}}, true), ElementsAre(HasSubstr("restarted")));
   EXPECT_THAT(notices({{one, {7, 1}}, {two, {3, 1}}}, true), ElementsAre(HasSubstr("joined")));
-  EXPECT_THAT(notices({}, false), ElementsAre(HasSubstr("left")));
+  EXPECT_THAT(notices({}, true), ElementsAre(HasSubstr("left")));
 }
 
 TEST_F(TailTest, PrintsNothingBeforeAFirstSecondInTheFuture) {
