@@ -2,18 +2,58 @@
 
 #include <utility>
 
+#include <absl/strings/str_replace.h>
+
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/json_document.h"
 #include "base/text/json_writer.h"
 
 namespace carillon {
+namespace {
+
+// Node.js ends a line at these two, which valid JSON has only in strings.
+constexpr const char* kLineSeparator = "\u2028";
+constexpr const char* kParagraphSeparator = "\u2029";
+
+bool HasSeparator(std::string_view text) {
+  return text.contains(kLineSeparator) || text.contains(kParagraphSeparator);
+}
+
+}  // namespace
 
 void AppendCheckedEvent(std::string_view event, JsonDocument* scratch, Bytes* out) {
+  const std::size_t begin = out->size();
   if (scratch->Parse(event).ok() && scratch->root().IsObject()) {
     scratch->root().AppendLine(out);
   } else {
     AppendJsonString(event, out);
   }
+  if (!HasSeparator(event)) return;
+  const Bytes line = out->substr(begin);
+  out->resize(begin);
+  *out += absl::StrReplaceAll(line,
+                              {{kLineSeparator, R"(\u2028)"}, {kParagraphSeparator, R"(\u2029)"}});
+}
+
+std::optional<Bytes> CheckedLines(ByteSpan events) {
+  JsonDocument document;
+  std::size_t checked = 0;
+  ForEachEvent(events, [&](std::string_view event) {
+    if (!document.Parse(event).ok() || !document.root().IsObject()) return false;
+    checked += event.size() + 1;
+    return true;
+  });
+  if (checked == events.size() && events.ends_with('\n') && !events.contains('\r') &&
+      !HasSeparator(events)) {
+    return std::nullopt;
+  }
+  Bytes lines;
+  ForEachEvent(events, [&](std::string_view event) {
+    AppendCheckedEvent(event, &document, &lines);
+    lines += '\n';
+    return true;
+  });
+  return lines;
 }
 
 StatusOr<Bytes> EventLines::Of(std::string_view key, Bytes events) const {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -13,6 +14,11 @@ class JsonDocument;
 // Appends an event as exactly one JSON value without a line end of any kind: the object itself, or
 // a string if the event is no valid JSON object. `scratch` only saves allocations.
 void AppendCheckedEvent(std::string_view event, JsonDocument* scratch, Bytes* out);
+
+// Returns `events` with exactly one JSON value in each line, for a reader that counts lines and
+// parses each. No line is empty, or holds a character that a reader might take for its end.
+// nullopt: they are like that already.
+std::optional<Bytes> CheckedLines(ByteSpan events);
 
 // Filters and formats the events of a chunk for a reader. Threads: one caller at a time.
 struct EventLines {

@@ -1,5 +1,6 @@
 #include "server/http/event_stream.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cstring>
 #include <deque>
@@ -118,6 +119,10 @@ BodyStream::Piece PieceOfBytes(SharedBytes bytes) {
   return {.kind = BodyStream::Piece::Kind::kBytes, .bytes = std::move(bytes), .status = {}};
 }
 
+std::uint64_t CountLines(ByteSpan lines) {
+  return static_cast<std::uint64_t>(std::ranges::count(lines, '\n'));
+}
+
 BodyStream::Piece FailedPiece(const StreamItem& item, const Status& status) {
   return {.kind = BodyStream::Piece::Kind::kFailed,
           .bytes = {},
@@ -146,6 +151,8 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       compresses_(wishes.compresses),
       on_removed_(std::move(wishes.on_removed)),
       on_unreadable_(std::move(wishes.on_unreadable)),
+      on_counted_(std::move(wishes.on_counted)),
+      only_counts_(wishes.only_counts),
       warnings_(std::move(wishes.warnings)) {
   const auto* range = std::get_if<ReadRangeInput>(&input);
   allows_partial_ = range != nullptr && range->allow_partial;
@@ -272,12 +279,21 @@ BodyStream::Piece EventStream::Resume(StatusOr<Bytes> fetched) {
   return Decode(item, dictionary->get());
 }
 
+void EventStream::ReportCount(const StreamItem& item, std::uint64_t events) const {
+  if (const auto key = ParseChunkKey(item.key); key.ok()) on_counted_(*key, events);
+}
+
 BodyStream::Piece EventStream::Decode(const StreamItem& item, const Dictionary* dictionary) {
   const ByteSpan value = item.value.view();
-  const bool may_send_stored = compresses_ && lines_.changes_nothing();
+  bool may_send_stored = compresses_ && lines_.changes_nothing();
   const std::uint64_t id =
-      may_send_stored ? CheckedFrames::IdOf(item.key, value, item.value_crc) : 0;
-  if (may_send_stored && !limited_ && checked_frames_->Contains(id)) {
+      may_send_stored || on_counted_ ? CheckedFrames::IdOf(item.key, value, item.value_crc) : 0;
+  const std::optional<std::uint64_t> count =
+      on_counted_ ? checked_frames_->FindCount(id) : std::nullopt;
+  const bool is_known = count && lines_.where == nullptr;
+  if (is_known) ReportCount(item, *count);
+  if (is_known && only_counts_) return PieceOfBytes({});
+  if (may_send_stored && !limited_ && (is_known || !on_counted_) && checked_frames_->Contains(id)) {
     metrics_->CountValueBytesOut(value.size());
     return PieceOfBytes(item.value);
   }
@@ -288,12 +304,22 @@ BodyStream::Piece EventStream::Decode(const StreamItem& item, const Dictionary* 
                     ShortfallOfDecoding);
   metrics_->CountValueBytesOut(value.size());
   decoded_bytes_ += decoded->size();
+  if (on_counted_ && !count) {
+    if (std::optional<Bytes> checked = CheckedLines(*decoded)) {
+      decoded = *std::move(checked);
+      may_send_stored = false;
+    } else {
+      checked_frames_->AddCount(id, CountLines(*decoded));
+    }
+  }
   const bool is_checked = may_send_stored && checked_frames_->Check(id, value, *decoded);
-  if (is_checked && !limited_) return PieceOfBytes(item.value);
+  if (is_checked && !limited_ && !on_counted_) return PieceOfBytes(item.value);
   // Whatever put it there, one event is one line.
   if (!decoded->empty() && decoded->back() != '\n') decoded->push_back('\n');
   auto lines = lines_.Of(item.key, *std::move(decoded));
   if (!lines.ok()) return FailedPiece(item, lines.status());
+  if (on_counted_ && !is_known) ReportCount(item, CountLines(*lines));
+  if (only_counts_) return PieceOfBytes({});
   if (const Status room = decoded_.Cover(lines->size()); !room.ok()) return FailedPiece(item, room);
   const SharedBytes all(*std::move(lines));
   const FirstEvents first =

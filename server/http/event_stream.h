@@ -56,6 +56,9 @@ class EventStream final : public BodyStream {
     std::function<void(const ChunkKey&)> on_removed = {};
     // The same for each chunk that is passed over.
     std::function<void(const ChunkKey&)> on_unreadable = {};
+    // If set, the events are CheckedLines, and it hears their number before each chunk's piece.
+    std::function<void(const ChunkKey&, std::uint64_t)> on_counted = {};
+    bool only_counts = false;  // with that: there are no pieces
     // If set, the warnings that it holds at the end become trailers.
     std::shared_ptr<const std::vector<std::string>> warnings = {};
   };
@@ -79,6 +82,7 @@ class EventStream final : public BodyStream {
   std::optional<Piece> Look(StreamItem item);
   Piece Resume(StatusOr<Bytes> fetched);
   Piece Decode(const StreamItem& item, const Dictionary* dictionary);
+  void ReportCount(const StreamItem& item, std::uint64_t events) const;
   using ShortfallOf = Shortfall (*)(std::string_view, const ChunkKey&, const Status&);
   Piece PassOver(const StreamItem& item, const Status& status,
                  ShortfallOf shortfall_of = ShortfallOfChunk);
@@ -106,6 +110,8 @@ class EventStream final : public BodyStream {
   bool is_filtered_ = false;     // chunks are left out for their keys
   const std::function<void(const ChunkKey&)> on_removed_;
   const std::function<void(const ChunkKey&)> on_unreadable_;
+  const std::function<void(const ChunkKey&, std::uint64_t)> on_counted_;
+  const bool only_counts_;
   const std::shared_ptr<const std::vector<std::string>> warnings_;
   std::uint64_t unreadable_ = 0;
   std::string first_unreadable_;

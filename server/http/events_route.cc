@@ -6,11 +6,13 @@
 #include "query/functions/work_budget.h"
 #include "query/parser/log_definitions.h"
 #include "server/http/accept_header.h"
+#include "server/http/complete_stream.h"
 #include "server/http/event_stream.h"
 #include "server/http/follow_stream.h"
 #include "server/http/problem_json.h"
 #include "server/http/range_parameters.h"
 #include "server/http/warning_header.h"
+#include "server/node/protocol/request_checks.h"
 
 namespace carillon {
 
@@ -30,7 +32,7 @@ StatusOr<EventLines> ParseLines(const QueryString& parameters, const BucketPrope
                                 [&] { return EventFilter::Make(where, clock->WallNow(), warn); });
     if (!filter.ok()) return Annotate(filter.status(), "where");
     (*filter)->LimitTime(clock, kMaxConditionTime);
-    if (parameters.Flag("follow").value_or(false)) (*filter)->FollowClock(clock);
+    if (Follows(parameters)) (*filter)->FollowClock(clock);
     lines.where = *std::move(filter);
   }
   if (const auto with = parameters.Find("with")) {
@@ -42,12 +44,14 @@ StatusOr<EventLines> ParseLines(const QueryString& parameters, const BucketPrope
 }
 
 // Requires: the rest of `order` is parsed.
-Status ParseMarks(const QueryString& parameters, EventsOrder* order) {
-  if (!order->follows || !order->lines.with_key) {
-    return InvalidArgument("marks=1 needs follow=1 and with=key");
+Status ParseMarks(const QueryString& parameters, bool is_complete, EventsOrder* order) {
+  order->with_notices = true;
+  order->lines.checks_events = !is_complete;
+  order->marks = {
+      .dc = order->range.filter.dc, .waits_for_complete = is_complete, .replaces = is_complete};
+  if (const auto wait = parameters.Find("wait")) {
+    ASSIGN_OR_RETURN(order->marks->wait_seconds, ParseWait("wait", *wait));
   }
-  order->with_notices = order->lines.checks_events = true;
-  order->marks = {.dc = order->range.filter.dc};
   if (!parameters.Find("to")) return OkStatus();
   const EpochRange& range = order->range.range;
   order->marks->to = range.limit;
@@ -56,15 +60,46 @@ Status ParseMarks(const QueryString& parameters, EventsOrder* order) {
                          range.first);
 }
 
+// The parameters of a stream that follows. Requires: the others are parsed.
+Status ParseFollowing(const QueryString& parameters, EventsOrder* order) {
+  ASSIGN_OR_RETURN(const bool is_complete, parameters.Flag("complete"));
+  ASSIGN_OR_RETURN(const bool with_marks, parameters.Flag("marks"));
+  ASSIGN_OR_RETURN(order->with_notices, parameters.Flag("notices"));
+  const std::optional<std::string> cursor = parameters.Find("cursor");
+  if (is_complete && (with_marks || order->with_notices || order->max_events != 0)) {
+    return InvalidArgument("marks, notices, and limit have no meaning with complete=1");
+  }
+  order->with_cursors = cursor.has_value();
+  order->with_notices = order->with_notices || with_marks || cursor;
+  if (order->with_notices && !order->follows) {
+    return InvalidArgument("marks, notices, and cursor need follow=1");
+  }
+  // Without the key around each event, a line of the node would look like one.
+  if (order->with_notices && !is_complete) order->lines.with_key = true;
+  if (cursor && !cursor->empty()) {
+    ASSIGN_OR_RETURN(order->resumes, ParseTailPosition(*cursor));
+    if (order->resumes->sent.has_value() != is_complete) {
+      return InvalidArgument("the cursor is of a stream {} complete=1",
+                             is_complete ? "without" : "with");
+    }
+  }
+  if (is_complete || with_marks) return ParseMarks(parameters, is_complete, order);
+  if (parameters.Find("wait")) return InvalidArgument("wait needs complete=1 or marks=1");
+  if (order->follows && parameters.Find("to")) {
+    return InvalidArgument("to has no meaning with follow");
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seconds,
                                   const ClusterState* state) {
   ASSIGN_OR_RETURN(
       const QueryString parameters,
-      QueryString::Parse(
-          query, {"bucket", "from", "to", "dc", "cell", "type", "subtype", "limit", "partial",
-                  "where", "with", "follow", "notices", "strict", "cursor", "marks", "compress"}));
+      QueryString::Parse(query, {"bucket", "from", "to", "dc", "cell", "type", "subtype", "limit",
+                                 "partial", "where", "with", "follow", "notices", "strict",
+                                 "cursor", "marks", "compress", "complete", "wait"}));
   ASSIGN_OR_RETURN(const std::string bucket_name, BucketOf(parameters));
   EventsOrder order;
   const auto warnings = std::make_shared<std::vector<std::string>>();
@@ -75,20 +110,8 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   ASSIGN_OR_RETURN(RangeParameters range,
                    ParseRange(parameters, now_seconds, order.lines.where.get()));
   order.warnings = warnings;
-  ASSIGN_OR_RETURN(order.follows, parameters.Flag("follow"));
-  ASSIGN_OR_RETURN(order.with_notices, parameters.Flag("notices"));
-  // Without the key around each event, a notice would look like one.
-  if (order.with_notices && !(order.follows && order.lines.with_key)) {
-    return InvalidArgument("notices=1 needs follow=1 and with=key");
-  }
-  if (const auto cursor = parameters.Find("cursor")) {
-    if (!order.follows || !order.lines.with_key)
-      return InvalidArgument("cursor needs follow=1 and with=key");
-    order.with_cursors = order.with_notices = true;
-    if (!cursor->empty()) {
-      ASSIGN_OR_RETURN(order.resumes, ParseTailPosition(*cursor));
-    }
-  }
+  RETURN_IF_ERROR(parameters.Flag("follow").status());
+  order.follows = Follows(parameters);
   ASSIGN_OR_RETURN(order.may_compress, parameters.Flag("compress"));
   order.range.bucket = std::move(range.bucket);
   order.range.range = range.range;
@@ -102,11 +125,8 @@ StatusOr<EventsOrder> ParseEvents(std::string_view query, std::uint64_t now_seco
   // What is left of them after a condition, the node cannot know.
   if (order.lines.where == nullptr) order.range.max_events = order.max_events;
   if (order.follows && !parameters.Find("from")) order.range.range.first = Epoch(now_seconds);
-  ASSIGN_OR_RETURN(const bool with_marks, parameters.Flag("marks"));
-  if (with_marks) RETURN_IF_ERROR(ParseMarks(parameters, &order));
-  if (order.follows && !with_marks && parameters.Find("to")) {
-    return InvalidArgument("to has no meaning with follow");
-  }
+  RETURN_IF_ERROR(ParseFollowing(parameters, &order));
+  if (order.follows) RETURN_IF_ERROR(Validate(order.range.filter));  // no list will
   return order;
 }
 
@@ -128,18 +148,25 @@ void HandleEvents(const RouteContext& context, HttpRequest request, Reply reply)
   if (order->follows) {
     response.is_endless = true;
     response.headers.emplace_back("X-Accel-Buffering", "no");  // nginx would hold events back
-    order->range.max_events = order->max_events;
-    response.stream =
-        std::make_unique<FollowStream>(context,
-                                       FollowStream::Request{.range = std::move(order->range),
-                                                             .lines = std::move(order->lines),
-                                                             .with_notices = order->with_notices,
-                                                             .with_cursors = order->with_cursors,
-                                                             .resumes = std::move(order->resumes),
-                                                             .marks = std::move(order->marks),
-                                                             .compresses = compresses,
-                                                             .trace = request.visit.trace},
-                                       std::move(permit));
+    FollowRequest follow{.tail = {.bucket = std::move(order->range.bucket),
+                                  .filter = std::move(order->range.filter),
+                                  .from = order->range.range.first,
+                                  .resumes = std::move(order->resumes),
+                                  .marks = std::move(order->marks),
+                                  .goes_on = order->with_notices || order->range.allow_partial},
+                         .max_events = order->max_events,
+                         .lines = std::move(order->lines),
+                         .with_notices = order->with_notices,
+                         .with_cursors = order->with_cursors,
+                         .compresses = compresses,
+                         .trace = request.visit.trace};
+    if (follow.tail.marks && follow.tail.marks->replaces) {
+      response.stream =
+          std::make_unique<CompleteStream>(context, std::move(follow), std::move(permit));
+    } else {
+      response.stream =
+          std::make_unique<FollowStream>(context, std::move(follow), std::move(permit));
+    }
     return reply(std::move(response));
   }
   if (const auto* bucket = state ? state->FindBucket(order->range.bucket) : nullptr) {

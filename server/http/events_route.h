@@ -12,9 +12,8 @@
 #include "ring/state/cluster_state.h"
 #include "server/http/router.h"
 
-// GET /v1/events?bucket&from&to&dc&cell&type&subtype&where&with&limit&follow&notices&cursor&marks
-// &partial&compress: the events of a range as NDJSON, or, with follow=1, new ones until the client
-// goes.
+// GET /v1/events: the events of a range as NDJSON. With follow=1, new ones until the client goes,
+// and with complete=1, each second when it is complete.
 namespace carillon {
 
 inline constexpr std::uint64_t kDefaultRangeSeconds = 300;

@@ -34,6 +34,7 @@ struct HttpLimits {
 std::size_t MaxFollowersFor(std::uint64_t memory_bytes, std::size_t max_connections);
 
 class CatalogService;
+class FollowService;
 class IngestService;
 class MemberReports;
 class QueryService;
@@ -48,6 +49,7 @@ struct HttpServerOptions {
   std::size_t threads = 2;  // 1..16; one decodes while another answers
   HttpLimits limits;
   std::shared_ptr<IngestService> ingest = {};  // stops with the server; null: one of its own
+  std::shared_ptr<FollowService> follow = {};  // null: one of its own
   // HTTPS, beside plain HTTP on the same port. With kRequire a plain request gets 403, unless it
   // comes from this machine. The certificates outlive the server.
   TlsDoor tls;

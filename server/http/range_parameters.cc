@@ -16,6 +16,10 @@ StatusOr<std::string> BucketOf(const QueryString& query) {
   return bucket;
 }
 
+bool Follows(const QueryString& query) {
+  return query.Flag("follow").value_or(false) || query.Flag("complete").value_or(false);
+}
+
 StatusOr<RangeParameters> ParseRange(const QueryString& query, std::uint64_t now_seconds,
                                      const EventFilter* where) {
   RangeParameters out;
@@ -24,12 +28,12 @@ StatusOr<RangeParameters> ParseRange(const QueryString& query, std::uint64_t now
   out.range = {.first = Epoch(now_seconds - back), .limit = Epoch(now_seconds + 1)};
   if (const auto from = query.Find("from")) {
     ASSIGN_OR_RETURN(out.range.first, ParseMoment("from", *from, Epoch(now_seconds)));
-  } else if (where != nullptr && !query.Flag("follow").value_or(false)) {
+  } else if (where != nullptr && !Follows(query)) {
     ASSIGN_OR_RETURN(out.range, where->RangeOr(out.range));
   }
   if (const auto to = query.Find("to")) {
     ASSIGN_OR_RETURN(out.range.limit, ParseMoment("to", *to, Epoch(now_seconds), Edge::kLimit));
-  } else if (query.Flag("follow").value_or(false)) {  // it has no end, and may begin in the future
+  } else if (Follows(query)) {  // it has no end, and may begin in the future
     out.range.limit = std::max(out.range.limit, out.range.first);
   }
   if (out.range.limit < out.range.first) {

@@ -24,5 +24,7 @@ StatusOr<RangeParameters> ParseRange(const QueryString& query, std::uint64_t now
 
 // The parameter `bucket`, or the default one. INVALID_ARGUMENT: not a name.
 StatusOr<std::string> BucketOf(const QueryString& query);
+// Whether the request has follow=1 or complete=1.
+bool Follows(const QueryString& query);
 
 }  // namespace carillon

@@ -71,7 +71,11 @@ RouteHost::RouteHost(RouteContext context, const HttpServerOptions& options, boo
               ? options.ingest
               : std::make_shared<IngestService>(
                     context.core, IngestOptions{.memory_bytes = options.limits.max_bodies_bytes})),
+      follow_(options.follow != nullptr
+                  ? options.follow
+                  : std::make_shared<FollowService>(AskOf(context.core->node()), context.clock)),
       context_([&] {
+        context.follow = follow_.get();
         context.ingest = ingest_.get();
         context.streams = StreamBudget(options.limits.max_streams);
         context.followers = StreamBudget(options.limits.max_followers);

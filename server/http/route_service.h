@@ -12,6 +12,7 @@
 #include "server/http/request_guard.h"
 #include "server/http/router.h"
 #include "server/ingest/ingest_service.h"
+#include "server/local/follow_service.h"
 
 namespace carillon {
 
@@ -37,6 +38,7 @@ class RouteHost final : public ServerHost {
   const Routes routes_;
   DictionaryCache dictionaries_;
   const std::shared_ptr<IngestService> ingest_;
+  const std::shared_ptr<FollowService> follow_;
   const RouteContext context_;  // without a poster
   std::mutex mutex_;            // serializes updates of the metric
 };

@@ -17,6 +17,7 @@
 namespace carillon {
 
 class CatalogService;
+class FollowService;
 class IngestService;
 class LoopPoster;
 class MemberReports;
@@ -31,6 +32,7 @@ struct RouteContext {
   LoopPoster* poster = nullptr;
   DictionaryCache* dictionaries = nullptr;
   IngestService* ingest = nullptr;
+  FollowService* follow = nullptr;
   QueryService* queries = nullptr;    // null: none are answered
   MemberReports* members = nullptr;   // null: nobody is asked
   CatalogService* catalog = nullptr;  // null: there are no definitions

@@ -25,6 +25,16 @@ void CheckedFrames::AddBlob(const ChunkToWrite& chunk) {
   AddIfPortable(IdOf(ToString(chunk.info.key), value, chunk.info.value_crc), value);
 }
 
+std::optional<std::uint64_t> CheckedFrames::FindCount(std::uint64_t id) const {
+  const std::uint64_t slot = counts_[id % kSlots];
+  if ((slot ^ id) > kCountMask) return std::nullopt;
+  return slot & kCountMask;
+}
+
+void CheckedFrames::AddCount(std::uint64_t id, std::uint64_t events) {
+  if (events <= kCountMask) counts_[id % kSlots] = (id & ~kCountMask) | events;
+}
+
 bool CheckedFrames::AddIfPortable(std::uint64_t id, ByteSpan value) {
   if (DictionaryIdOf(value) != 0 || !HasSmallWindow(value)) return false;
   slots_[id % kSlots] = id;

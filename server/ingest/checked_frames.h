@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -15,7 +16,7 @@ namespace carillon {
 // any bytes, so a node decompresses a chunk once: when it gets it as a blob, or else for its first
 // reader. The node's other readers rely on that check.
 //
-// A new chunk replaces an arbitrary older one. Threads: any. Memory: 8 bytes for each of kSlots.
+// A new chunk replaces an arbitrary older one. Threads: any. Memory: 16 bytes for each of kSlots.
 class CheckedFrames {
  public:
   static constexpr std::size_t kSlots = std::size_t{1} << 16;
@@ -30,10 +31,18 @@ class CheckedFrames {
   // The same for a result of ChunkOfBlob, which has checked the lines.
   void AddBlob(const ChunkToWrite& chunk);
 
+  // The number of events of a chunk that AddCount was called for, if this node still knows it.
+  std::optional<std::uint64_t> FindCount(std::uint64_t id) const;
+  // The chunk has `events` lines, which CheckedLines leaves as they are.
+  void AddCount(std::uint64_t id, std::uint64_t events);
+
  private:
+  static constexpr std::uint64_t kCountMask = (std::uint64_t{1} << 24) - 1;
+
   bool AddIfPortable(std::uint64_t id, ByteSpan value);
 
   std::array<std::atomic<std::uint64_t>, kSlots> slots_ = {};
+  std::array<std::atomic<std::uint64_t>, kSlots> counts_ = {};  // in the lowest bits of the id
 };
 
 }  // namespace carillon

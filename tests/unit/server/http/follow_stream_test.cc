@@ -61,14 +61,15 @@ TEST_F(FollowTest, SendsASpaceWhenItHasBeenSilent) {
   const std::uint64_t epoch = now();
   SimulatedClock clock(epoch);
   LoopPoster poster;
-  const RouteContext context{.core = core_.get(), .clock = &clock, .poster = &poster};
-  FollowStream stream(context, {.range = {.bucket = "events", .range = EpochsFrom(epoch, epoch)}},
-                      {});
+  FollowService follow(AskOf(core_->node()), &clock);
+  const RouteContext context{
+      .core = core_.get(), .clock = &clock, .poster = &poster, .follow = &follow};
+  FollowStream stream(context, {.tail = {.bucket = "events", .from = Epoch(epoch)}}, {});
   using Kind = BodyStream::Piece::Kind;
   while (stream.Next([] {}).kind == Kind::kLater) std::this_thread::yield();  // until the head
   EXPECT_EQ(stream.Next([] {}).kind, Kind::kLater);
   clock.Advance(
-      std::chrono::duration_cast<std::chrono::seconds>(FollowStream::kMaxSilence).count());
+      std::chrono::duration_cast<std::chrono::seconds>(FollowRequest::kMaxSilence).count());
   EXPECT_EQ(stream.Next([] {}).bytes.view(), " ");
   EXPECT_EQ(stream.Next([] {}).kind, Kind::kLater);
 }
@@ -78,7 +79,7 @@ TEST_F(FollowTest, SaysWhatIsWrongBeforeItBegins) {
   EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&bucket=none").status, 404);
   EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&where=ms+>").status, 400);
   EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&cell=a/b").status, 400);
-  EXPECT_EQ(client.Ask("GET", "/v1/events?follow=1&notices=1").status, 400);
+  EXPECT_EQ(client.Ask("GET", "/v1/events?notices=1").status, 400);
 }
 
 TEST_F(FollowTest, GivesItsPlaceBackWhenTheClientGoes) {
