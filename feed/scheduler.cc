@@ -158,6 +158,7 @@ Scheduler::Scheduler(SchedulerEnvironment* environment) : environment_(environme
   add(TaskLane::kUpkeep, {.min = 16, .max = 16}, WorkKind::kUpkeep, "upkeep");
   // More than the queries that a node runs at once, for which some calls wait.
   add(TaskLane::kCalls, {.min = 40, .max = 40}, WorkKind::kUpkeep, "catalog");
+  add(TaskLane::kTails, {.min = 2, .max = 2}, WorkKind::kRequests, "tail");
   add(TaskLane::kFollowers, {.min = 2, .max = 64}, WorkKind::kFollowers, "follower");
   // Room for the most calls of the most hooks, so that a slow program delays no other.
   add(TaskLane::kHookCalls, {.min = 4096, .max = 4096}, WorkKind::kFollowers, "hook-call");

@@ -21,6 +21,7 @@ namespace carillon {
 enum class TaskLane {
   kUpkeep,     // the node's permanent tasks; wide enough to run all of them at once
   kCalls,      // requests to the catalog
+  kTails,      // gRPC calls that follow a bucket
   kFollowers,  // turns of views, hooks, consumer groups, and alerts
   kHookCalls,  // calls of the programs of hooks that run on all nodes
   kJobs,       // steps of deletions and bucket removals

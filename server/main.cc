@@ -33,6 +33,7 @@
 #include "server/cluster_network.h"
 #include "server/config.h"
 #include "server/copy_monitor.h"
+#include "server/descriptor_plan.h"
 #include "server/feed/awaited_query.h"
 #include "server/feed/dictionary_keeper.h"
 #include "server/feed/group_service.h"
@@ -214,27 +215,6 @@ Status CheckRunsOnce(const ClusterState& state, const NodeId& self, const std::s
       member->name, member->address);
 }
 
-// Connections, files of segments and of the index, and some for all else. The indexes may also use
-// half of the spare descriptors, so that a large one need not reopen its tables.
-void PlanDescriptors(const ServerConfig& config, ServerCoreOptions* core) {
-  constexpr std::uint64_t kOthers = 128;
-  constexpr std::uint64_t kMaxSpareFiles = 16'384;  // of a disk
-  const std::uint64_t disks = config.data.size();
-  const auto index_files = static_cast<std::uint64_t>(core->index.max_open_files);
-  const std::uint64_t needed = 2 * config.max_connections + Acceptor::kMaxUndecided +
-                               disks * (core->store.max_open_segments + index_files) + kOthers;
-  const std::uint64_t allowed = RaiseDescriptorLimit();
-  if (allowed >= needed) {
-    const std::uint64_t spare = std::min((allowed - needed) / 2 / disks, kMaxSpareFiles);
-    core->index.max_open_files += static_cast<int>(spare);
-    return;
-  }
-  LogWarning(
-      "the limit on open files is {}, but the node may need {}: raise the limit (ulimit -n, "
-      "LimitNOFILE), or lower max_connections",
-      allowed, needed);
-}
-
 Status CheckStart(const ServerConfig& config, const std::string& address, ServerCore* core,
                   ClusterNetwork* network) {
   const SharedState state = core->node()->state();
@@ -261,15 +241,17 @@ void SayReady(const ServerConfig& config, ServerCore* core, const GrpcServer& gr
 StatusOr<std::unique_ptr<HttpServer>> StartHttp(const ServerConfig& config, const TlsDoor& door,
                                                 ServerCore* core, QueryService* queries,
                                                 MemberReports* members, CatalogService* catalog,
-                                                std::shared_ptr<IngestService> ingest) {
+                                                std::shared_ptr<IngestService> ingest,
+                                                const FollowCallOptions& follow) {
   if (config.http.empty()) return nullptr;
   HttpServerOptions options{.address = config.http,
                             .insecure_public = config.insecure_listen_anywhere,
                             .names = {config.http_names, OwnHostNames(config)},
                             .ingest = std::move(ingest),
+                            .follow = follow.service,
                             .tls = door};
   options.limits.max_connections = config.max_connections;
-  options.limits.max_followers = MaxFollowersFor(MemoryBytesOf(config), config.max_connections);
+  options.limits.max_followers = follow.max_calls;
   options.limits.max_bodies_bytes = MemoryPlanOf(config).request_bodies;
   ASSIGN_OR_RETURN(auto http, HttpServer::Start(options, core, queries, members, catalog));
   members->SetHttpAddress(http->address());
@@ -391,10 +373,13 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
       {core.get(), &members, &followers, &network, OtherSeed(config, core_options.address)});
   AbsentMembers absent(core.get(), &network, &runtime.scheduler);
   if (config.expected_nodes <= 1) absent.AwaitCalls(config.listen);
+  const FollowCallOptions follow{
+      .service = std::make_shared<FollowService>(AskOf(core->node()), &core->clock()),
+      .max_calls = MaxFollowersFor(MemoryBytesOf(config), config.max_connections)};
   const auto ingest = std::make_shared<IngestService>(
       core.get(), IngestOptions{MemoryPlanOf(config).request_bodies, config.max_future_seconds});
-  ASSIGN_OR_RETURN(const auto http,
-                   StartHttp(config, door, core.get(), &queries, &members, &catalog, ingest));
+  ASSIGN_OR_RETURN(const auto http, StartHttp(config, door, core.get(), &queries, &members,
+                                              &catalog, ingest, follow));
   calls =
       std::make_unique<FrameCalls>(core->node(), core->metrics(), core->gate(), &queries, &members,
                                    &groups, core->budgets().responses, followers.hook_calls());
@@ -402,7 +387,7 @@ Status Serve(ServerConfig config, const ReadConfig& read_again, NodeCertificates
                             door, core->gate(), absent.OnLeft());
   ASSIGN_OR_RETURN(const auto grpc,
                    GrpcServer::Start(std::move(acceptor), core.get(), peers.get(), &queries,
-                                     &groups, &members, door, &catalog, ingest.get()));
+                                     &groups, &members, door, &catalog, ingest.get(), follow));
   network.LearnAddresses(core->View());
   RecordStart(core.get(), core_options.directories.front());
   core->node()->Start();

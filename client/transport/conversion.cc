@@ -21,16 +21,6 @@ void Fill(const ChunkInfo& chunk, v1::ChunkInfo* message) {
   message->set_value_crc32c(chunk.value_crc);
 }
 
-StatusOr<ChunkInfo> FromMessage(const v1::ChunkInfo& message) {
-  auto key = ParseChunkKey(message.key());
-  if (!key.ok()) return Internal("the node listed a malformed chunk: {}", Message(key.status()));
-  return ChunkInfo{.key = *std::move(key),
-                   .events = message.events(),
-                   .raw_bytes = message.raw_bytes(),
-                   .value_bytes = message.value_bytes(),
-                   .value_crc = message.value_crc32c()};
-}
-
 v1::SyncMode ToMessage(SyncMode mode) {
   switch (mode) {
     case SyncMode::kAlways:
@@ -152,6 +142,7 @@ v1::ListSecondsRequest ToMessage(const ListQuery& query) {
   message.set_separate_lost(query.separate_lost);
   message.set_handles_partial(query.handles_partial);
   message.set_allow_partial(query.allow_partial);
+  if (query.wait_seconds != kWriterWaitSeconds) message.set_wait_seconds(query.wait_seconds);
   return message;
 }
 
@@ -162,6 +153,18 @@ v1::ReadRangeRequest ToMessage(const RangeQuery& query) {
   message.set_to(query.range.limit.value());
   Fill(query.filter, message.mutable_filter());
   message.set_max_events(query.max_events);
+  message.set_allow_partial(query.allow_partial);
+  return message;
+}
+
+v1::FollowRequest ToMessage(const FollowQuery& query) {
+  v1::FollowRequest message;
+  message.set_bucket(query.bucket);
+  message.set_from(query.from.value());
+  Fill(query.filter, message.mutable_filter());
+  message.set_complete(query.complete);
+  message.set_to(query.to.value_or(Epoch()).value());
+  if (query.wait_seconds != kWriterWaitSeconds) message.set_wait_seconds(query.wait_seconds);
   message.set_allow_partial(query.allow_partial);
   return message;
 }
@@ -181,6 +184,16 @@ v1::BucketProperties ToMessage(const BucketChange& change) {
   if (change.pinned_fields) message.set_pinned_fields(*change.pinned_fields);
   message.mutable_log_columns()->insert(change.log_columns.begin(), change.log_columns.end());
   return message;
+}
+
+StatusOr<ChunkInfo> FromMessage(const v1::ChunkInfo& message) {
+  auto key = ParseChunkKey(message.key());
+  if (!key.ok()) return Internal("the node listed a malformed chunk: {}", Message(key.status()));
+  return ChunkInfo{.key = *std::move(key),
+                   .events = message.events(),
+                   .raw_bytes = message.raw_bytes(),
+                   .value_bytes = message.value_bytes(),
+                   .value_crc = message.value_crc32c()};
 }
 
 StatusOr<SecondsPage> FromMessage(const v1::ListSecondsResponse& message) {
@@ -215,6 +228,10 @@ StatusOr<SecondsPage> FromMessage(const v1::ListSecondsResponse& message) {
     page.watermarks.emplace_back(mark.dc(), Epoch(mark.epoch()));
     if (mark.idle()) page.idle_dcs.push_back(mark.dc());
   }
+  for (const v1::MissingWriter& one : message.without()) {
+    page.without.push_back({one.dc(), one.name(), EpochsFrom(one.from(), one.to())});
+  }
+  page.waited_to = Epoch(message.waited_to());
   return page;
 }
 

@@ -4,6 +4,7 @@
 
 #include "carillon/v1/cluster.pb.h"
 #include "carillon/v1/events.pb.h"
+#include "carillon/v1/feed.pb.h"
 
 #include "base/status.h"
 #include "client/client.h"
@@ -17,8 +18,10 @@ v1::CommitSecondRequest ToMessage(const Commit& commit);
 v1::ClaimRequest ToMessage(const ClaimOrder& order);
 v1::ListSecondsRequest ToMessage(const ListQuery& query);
 v1::ReadRangeRequest ToMessage(const RangeQuery& query);
+v1::FollowRequest ToMessage(const FollowQuery& query);
 v1::BucketProperties ToMessage(const BucketChange& change);
 
+StatusOr<ChunkInfo> FromMessage(const v1::ChunkInfo& message);
 StatusOr<SecondsPage> FromMessage(const v1::ListSecondsResponse& message);
 // One verdict for each of `wanted` ids.
 StatusOr<std::vector<ClaimVerdict>> FromMessage(const v1::ClaimResponse& message,

@@ -15,6 +15,7 @@
 #include "client/read/chunk_feed.h"
 #include "client/read/feed_calls.h"
 #include "client/read/group_call.h"
+#include "client/read/grpc_live_stream.h"
 #include "client/read/grpc_range_stream.h"
 #include "client/read/ring_range_stream.h"
 #include "client/read/sql_call.h"
@@ -425,6 +426,10 @@ Status GrpcClient::ReadChunks(const std::string& bucket, const std::vector<Chunk
 
 std::unique_ptr<RangeStream> GrpcClient::ReadRange(const RangeQuery& query) {
   return std::make_unique<LazyRangeStream>(&calls_, options_, query);
+}
+
+std::unique_ptr<LiveStream> GrpcClient::Follow(const FollowQuery& query) {
+  return std::make_unique<GrpcLiveStream>(this, &view_, &options_, query);
 }
 
 StatusOr<std::vector<NamedBucket>> GrpcClient::ListBuckets() {

@@ -41,6 +41,7 @@ class GrpcClient final : public Client {
   Status ReadChunks(const std::string& bucket, const std::vector<ChunkInfo>& chunks,
                     const EachValue& each) override;
   std::unique_ptr<RangeStream> ReadRange(const RangeQuery& query) override;
+  std::unique_ptr<LiveStream> Follow(const FollowQuery& query) override;
   StatusOr<SqlAnswer> Query(const SqlQuestion& question,
                             const SqlProgressCallback& progress) override;
   StatusOr<BatchAnswer> TakeBatches(const BatchOrder& order) override;

@@ -28,6 +28,7 @@ constexpr AccessRule kCalls[] = {
     // FeedService
     {"ListHours", Need::kRead},
     {"ListChanges", Need::kRead},
+    {"Follow", Need::kRead},
 
     {"Query", Need::kReadSome},
     {"TakeBatches", Need::kReadSome},

@@ -26,12 +26,13 @@ class AcceptingServer final : public GrpcServer {
  public:
   AcceptingServer(std::unique_ptr<Acceptor> acceptor, ServerCore* core, PeerServer* peers,
                   QueryService* queries, GroupService* groups, MemberReports* members,
-                  const TlsDoor& door, CatalogService* catalog, IngestService* ingest)
+                  const TlsDoor& door, CatalogService* catalog, IngestService* ingest,
+                  const FollowCallOptions& follow)
       : acceptor_(std::move(acceptor)),
         door_(door),
         readers_(core->budgets().responses),
         events_(core, &readers_, ingest),
-        feed_(core->node(), core->metrics(), core->gate()),
+        feed_(core, follow),
         admin_(MakeAdminServices(core, members, catalog)),
         peers_(peers) {
     if (queries != nullptr) queries_.emplace(queries, core->metrics(), core->gate(), &readers_);
@@ -89,7 +90,8 @@ class AcceptingServer final : public GrpcServer {
   }
 
   void Stop(Duration grace) override {
-    // First, as the acceptor cuts off who holds it up.
+    feed_.EndFollows();
+    // Before the acceptor, which cuts off who holds it up.
     for (const Connection& left : giver_.Stop()) (void)::close(left.fd);
     acceptor_->Stop();
     if (server_ == nullptr) return;
@@ -142,14 +144,12 @@ class AcceptingServer final : public GrpcServer {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(std::unique_ptr<Acceptor> acceptor,
-                                                        ServerCore* core, PeerServer* peers,
-                                                        QueryService* queries, GroupService* groups,
-                                                        MemberReports* members, const TlsDoor& door,
-                                                        CatalogService* catalog,
-                                                        IngestService* ingest) {
+StatusOr<std::unique_ptr<GrpcServer>> GrpcServer::Start(
+    std::unique_ptr<Acceptor> acceptor, ServerCore* core, PeerServer* peers, QueryService* queries,
+    GroupService* groups, MemberReports* members, const TlsDoor& door, CatalogService* catalog,
+    IngestService* ingest, const FollowCallOptions& follow) {
   auto server = std::make_unique<AcceptingServer>(std::move(acceptor), core, peers, queries, groups,
-                                                  members, door, catalog, ingest);
+                                                  members, door, catalog, ingest, follow);
   RETURN_IF_ERROR(server->Begin());
   return server;
 }

@@ -7,6 +7,7 @@
 #include "server/api/acceptor.h"
 #include "server/catalog/catalog_service.h"
 #include "server/feed/group_service.h"
+#include "server/local/follow_service.h"
 #include "server/members/collector_reports.h"
 #include "server/peer/peer_server.h"
 #include "server/query/query_service.h"
@@ -29,7 +30,7 @@ class GrpcServer {
       std::unique_ptr<Acceptor> acceptor, ServerCore* core, PeerServer* peers = nullptr,
       QueryService* queries = nullptr, GroupService* groups = nullptr,
       MemberReports* members = nullptr, const TlsDoor& door = {}, CatalogService* catalog = nullptr,
-      IngestService* ingest = nullptr);
+      IngestService* ingest = nullptr, const FollowCallOptions& follow = {});
   virtual ~GrpcServer() = default;  // Stop
 
   // "HOST:PORT" as bound.

@@ -6,31 +6,10 @@
 #include <zstd.h>
 
 #include "base/chunk/chunk_codec.h"
-#include "feed/tail.h"
 #include "tools/bench/steady_bench.h"
 
 namespace carillon {
 namespace {
-
-Status ReadNextPageOfTail(Client* client, const SteadyFollower& follower, Tail* tail) {
-  ASSIGN_OR_RETURN(const SecondsPage page,
-                   client->ListSeconds({.bucket = kSteadyBucket,
-                                        .range = tail->NextRange(),
-                                        .omit_chunks = tail->is_checking()}));
-  const std::vector<ChunkInfo> chunks = tail->HandlePage({.seconds = page.seconds,
-                                                          .removed = page.removed,
-                                                          .next_from = page.next_from,
-                                                          .partial = page.partial,
-                                                          .answered_at = SystemClock().Now()});
-  Status read;
-  RETURN_IF_ERROR(
-      client->ReadChunks(kSteadyBucket, chunks, [&](std::size_t, const StatusOr<Bytes>& value) {
-        read = value.status();
-        if (read.ok()) follower.on_chunk(value->size());
-        return read.ok();
-      }));
-  return read;
-}
 
 // Cuts a body into zstd frames. Each is a chunk, or the space that an idle stream sends.
 class FrameCounter {
@@ -64,20 +43,10 @@ class FrameCounter {
 }  // namespace
 
 Status FollowByClient(Client* client, const SteadyFollower& follower) {
-  const auto second = [] { return Epoch(WallSeconds(SystemClock().WallNow())); };
-  Tail tail(follower.from, second(), {});
+  const auto stream = client->Follow({.bucket = kSteadyBucket, .from = follower.from});
   while (follower.is_wanted()) {
-    const Instant now = SystemClock().Now();
-    const Tail::Step step = tail.Next(now);
-    if (step == Tail::Step::kWait) {
-      std::this_thread::sleep_for(tail.wake_at() - now);
-    } else if (step == Tail::Step::kPoll) {
-      ASSIGN_OR_RETURN(const BucketChanges changes,
-                       client->ListChanges(kSteadyBucket, tail.cursor()));
-      tail.HandleChanges(changes, SystemClock().Now(), second());
-    } else {
-      RETURN_IF_ERROR(ReadNextPageOfTail(client, follower, &tail));
-    }
+    ASSIGN_OR_RETURN(const std::optional<LiveItem> item, stream->Next());
+    if (item && item->chunk) follower.on_chunk(item->value.size());
   }
   return OkStatus();
 }
