@@ -42,6 +42,7 @@ void Follower::Unload(const Status& why) {
 
 void Follower::Close(const Status& why, bool is_kept) {
   if (state_ && is_kept) (void)sink_->Flush();  // else the next owner repeats a few seconds
+  if (state_ && !is_kept) sink_->End();
   Unload(why);
 }
 

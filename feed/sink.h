@@ -77,6 +77,8 @@ class Sink {
   // Returns since when the sink has had unfinished work, and why that work fails, if it does.
   // `pending`: the seconds that the last call of Follow did not handle.
   virtual Backlog BacklogOf(const EpochSet& pending) const;
+  // The follower was removed or redefined while this node ran it. Unload follows.
+  virtual void End() {}
   // Drops the state that Load has read into memory, if any. Client requests that wait for this sink
   // fail with `why`.
   virtual void Unload(const Status& why) = 0;

@@ -1,5 +1,10 @@
 #include "feed/hooks/hook.h"
 
+#include <algorithm>
+#include <ranges>
+
+#include <fmt/ranges.h>
+
 #include <simdjson.h>
 
 #include <algorithm>
@@ -37,13 +42,32 @@ std::string Hook::RecordCell() const {
   return id == 0 ? "hook" : fmt::format("hook-{:x}", id);
 }
 
-std::string HookQuery(std::uint64_t epoch, HookMark mark, std::uint64_t lost,
+std::string HookQuery(std::uint64_t epoch, HookMark mark, const HookLack& lack,
                       const BucketEdges& edges) {
   std::string query = fmt::format("epoch={}", epoch);
   if (mark != HookMark::kNew) query += mark == HookMark::kLate ? "&late=1" : "&replay=1";
-  if (lost != 0) query += fmt::format("&lost={}", lost);
-  if (!edges.LossesIn(EpochsFrom(epoch, epoch + 1)).empty()) query += "&partial=1";
+  if (lack.lost != 0) query += fmt::format("&lost={}", lack.lost);
+  if (!lack.without.empty()) {
+    query += fmt::format("&without={}",
+                         fmt::join(lack.without | std::views::take(kMaxNamesInQuery), ","));
+  }
+  if (!lack.without.empty() || !edges.LossesIn(EpochsFrom(epoch, epoch + 1)).empty()) {
+    query += "&partial=1";
+  }
   return query;
+}
+
+bool MaySealResults(const Hook& hook, const std::vector<Hook>& hooks) {
+  if (hook.store.empty()) return false;
+  std::vector<std::string> reached = {hook.StoreBucket()};
+  for (std::size_t i = 0; i < reached.size(); ++i) {
+    for (const Hook& next : hooks) {
+      if (next.bucket != reached[i] || next.store.empty()) continue;
+      if (!std::ranges::contains(reached, next.StoreBucket()))
+        reached.push_back(next.StoreBucket());
+    }
+  }
+  return !std::ranges::contains(reached, hook.bucket);
 }
 
 Status Validate(const Hook& hook) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/model/bucket_edges.h"
@@ -19,7 +20,8 @@ inline constexpr char kHookType[] = "hook";
 inline constexpr char kReplayType[] = "replay";
 inline constexpr char kDeliveredType[] = "delivered";
 
-// The cell of the chunks that store a hook's responses. Their subtype is the hook's name.
+// The dc and cell of the chunks that store a hook's responses. Their subtype is the hook's name.
+inline constexpr char kAnswerDc[] = "1";
 inline constexpr char kAnswerCell[] = "hook";
 
 inline constexpr std::size_t kMaxHooks = 32;       // of a ring
@@ -59,10 +61,21 @@ struct Hook {
 
 // Why a second is delivered, as its requests tell the program.
 enum class HookMark : std::uint8_t { kNew, kLate, kReplay };
-// The query parameters of a request for a second: "epoch=1&late=1". `lost`: how many of its
-// chunks are lost. `edges`: of the hook's bucket.
-std::string HookQuery(std::uint64_t epoch, HookMark mark, std::uint64_t lost,
+// What a second lacks.
+struct HookLack {
+  std::uint64_t lost = 0;                 // chunks
+  std::vector<std::string> without = {};  // writers
+  friend bool operator==(const HookLack&, const HookLack&) = default;
+};
+// The query parameters of a request for a second: "epoch=1&late=1". It names at most
+// kMaxNamesInQuery writers. `edges`: of the hook's bucket.
+inline constexpr std::size_t kMaxNamesInQuery = 50;
+std::string HookQuery(std::uint64_t epoch, HookMark mark, const HookLack& lack,
                       const BucketEdges& edges);
+
+// Whether `hook` stores results from which, through any of `hooks`, no events return to its own
+// bucket. Only then may it seal them: it would otherwise wait for itself.
+bool MaySealResults(const Hook& hook, const std::vector<Hook>& hooks);
 
 // The outcome of a request to a hook's program.
 struct HookAnswer {

@@ -15,7 +15,7 @@ namespace {
 
 // Without its number.
 ChunkKey ResultKeyOf(const Hook& hook, std::uint64_t epoch) {
-  return {Epoch(epoch), "1", kAnswerCell, hook.StoreType(), hook.name, 0};
+  return {Epoch(epoch), kAnswerDc, kAnswerCell, hook.StoreType(), hook.name, 0};
 }
 
 // The first number that the response to one revision of a second tries.
@@ -74,6 +74,9 @@ std::map<std::uint64_t, HookSecond> HookSecondsOf(const Hook& hook, const Second
   }
   for (const ChunkInfo& chunk : page.lost) {
     if (hook.Wants(chunk.key)) seconds[chunk.key.epoch.value()].lost.push_back(chunk);
+  }
+  for (auto& [epoch, second] : seconds) {
+    second.without = NamesOfMissing(page.without, EpochsFrom(epoch, epoch + 1));
   }
   return seconds;
 }

@@ -16,6 +16,8 @@ struct HookSecond {
   std::vector<ChunkInfo> chunks;
   std::vector<ChunkInfo> removals;
   std::vector<ChunkInfo> lost;
+  std::vector<std::string> without;  // the writers that it lacks
+  HookLack Lack() const { return {.lost = lost.size(), .without = without}; }
   // With the removals: a deletion may undo a change whose delivery was never recorded.
   std::uint64_t Revision() const { return RevisionOf(chunks) + RevisionOf(removals); }
 };

@@ -30,7 +30,7 @@ Bytes Encode(const ShareRequest& request) {
   PutString(&out, request.node);
   PutVarint(&out, request.epoch);
   PutVarint(&out, static_cast<std::uint64_t>(request.mark));
-  PutVarint(&out, request.lost);
+  PutVarint(&out, request.lack.lost);
   PutVarint(&out, request.chunks.size());
   for (const ChunkInfo& chunk : request.chunks) {
     PutString(&out, ToString(chunk.key));
@@ -39,6 +39,7 @@ Bytes Encode(const ShareRequest& request) {
     PutVarint(&out, chunk.value_bytes);
     PutFixed(&out, chunk.value_crc);
   }
+  for (const std::string& name : request.lack.without) PutString(&out, name);
   return out;
 }
 
@@ -49,7 +50,7 @@ StatusOr<ShareRequest> DecodeShareRequest(ByteSpan bytes) {
   request.node = decoder.String();
   request.epoch = decoder.Varint();
   const std::uint64_t mark = decoder.Varint();
-  request.lost = decoder.Varint();
+  request.lack.lost = decoder.Varint();
   for (std::uint64_t left = decoder.Varint(); left > 0 && !decoder.failed(); --left) {
     ChunkInfo& chunk = request.chunks.emplace_back();
     ASSIGN_OR_RETURN(chunk.key, ParseChunkKey(decoder.String()));
@@ -57,6 +58,9 @@ StatusOr<ShareRequest> DecodeShareRequest(ByteSpan bytes) {
     chunk.raw_bytes = decoder.Varint();
     chunk.value_bytes = static_cast<std::uint32_t>(decoder.Varint());
     chunk.value_crc = decoder.Fixed<std::uint32_t>();
+  }
+  while (!decoder.Done() && !decoder.failed()) {
+    RETURN_IF_ERROR(CheckName("writer", request.lack.without.emplace_back(decoder.String())));
   }
   if (!decoder.Done() || !hook.ok() || !hook->all_nodes() ||
       mark > static_cast<std::uint64_t>(HookMark::kReplay)) {
@@ -129,7 +133,7 @@ std::string ShareQuery(const ShareRequest& request, const std::vector<ChunkInfo>
   std::uint64_t id = 0;
   for (const ChunkInfo& chunk : chunks) id += Hash64(ToString(chunk.key));
   return fmt::format("{}&share={:016x}&node={}",
-                     HookQuery(request.epoch, request.mark, request.lost, edges), id, request.node);
+                     HookQuery(request.epoch, request.mark, request.lack, edges), id, request.node);
 }
 
 }  // namespace carillon

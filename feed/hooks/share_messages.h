@@ -17,7 +17,7 @@ struct ShareRequest {
   std::string node;  // the name of the node that is asked
   std::uint64_t epoch = 0;
   HookMark mark = HookMark::kNew;
-  std::uint64_t lost = 0;         // chunks of the whole second
+  HookLack lack = {};             // of the whole second
   std::vector<ChunkInfo> chunks;  // none: all events of the second are deleted or lost
   friend bool operator==(const ShareRequest&, const ShareRequest&) = default;
 };

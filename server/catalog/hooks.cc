@@ -76,6 +76,25 @@ StatusOr<std::uint64_t> NextSecondOfHook(BucketStore* store, const Hook& hook, s
   return page.next_from.value_or(Epoch(now)).value();
 }
 
+// The writers for whose seals the hook waits at the second `next`, or will once it has caught up.
+StatusOr<std::vector<std::string>> FindAwaitedWriters(BucketStore* store, const Hook& hook,
+                                                      std::uint64_t next, std::uint64_t now) {
+  const EpochRange due = EpochsFrom(next, now - hook.delay);
+  ListFilter filter{.takes_partial = true, .max_chunks = 1};
+  ASSIGN_OR_RETURN(const SecondsAnswer page, store->ListSeconds(hook.bucket, due, filter));
+  const Sealed sealed = SealedOf(page.watermarks, page.idle_dcs);
+  const Epoch held = std::max({sealed.limit, page.waited_to, due.first});
+  if (!sealed.has_live_writer() || held >= due.limit) return std::vector<std::string>();
+  const EpochRange second = EpochsFrom(held.value(), held.value() + 1);
+  filter.wait_seconds = 0;
+  ASSIGN_OR_RETURN(const SecondsAnswer behind, store->ListSeconds(hook.bucket, second, filter));
+  std::vector<std::string> names = NamesOfMissing(behind.without, second);
+  const std::vector<std::string> given_up = NamesOfMissing(page.without, second);
+  std::erase_if(names,
+                [&](const auto& name) { return std::ranges::binary_search(given_up, name); });
+  return names;
+}
+
 // After an error, `status` has what is known.
 Status ReadHookStatus(BucketStore* store, const Hook& hook, v1::HookStatus* status) {
   const std::uint64_t now = store->NowSeconds();
@@ -102,6 +121,10 @@ Status ReadHookStatus(BucketStore* store, const Hook& hook, v1::HookStatus* stat
                    NextSecondOfHook(store, hook, status->delivered_to(), now));
   // A delay that the user has asked for is no lag.
   status->set_behind_seconds(now - std::min(now, next + hook.delay - kMinHookDelay));
+  if (next + hook.delay >= now) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> awaited,
+                   FindAwaitedWriters(store, hook, next, now));
+  status->mutable_waits_for()->Add(awaited.begin(), awaited.end());
   return OkStatus();
 }
 

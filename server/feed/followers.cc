@@ -166,7 +166,7 @@ void Followers::AddJanitor(Shelf* shelf) {
            std::make_shared<RecordJanitor>(parts_.store, shelf->kind, specs));
 }
 
-// The ranges of groups, and the replays of hooks.
+// The ranges of groups, and the replays of hooks and whether they seal.
 void Followers::PassRequests(const Shelf& shelf) {
   if (shelf.kind.request_type.empty()) return;
   std::map<std::string, std::map<ChunkKey, EpochRange>> requests;
@@ -179,11 +179,17 @@ void Followers::PassRequests(const Shelf& shelf) {
       requests[one.key.subtype][one.key] = EpochsFrom(replay->first, replay->limit);
     }
   }
+  std::vector<Hook> hooks;
+  for (const auto& [name, running] : shelf.running) {
+    if (&shelf == &hooks_) hooks.push_back(static_cast<HookSink&>(*running.sink).hook());
+  }
   for (const auto& [name, running] : shelf.running) {
     if (&shelf == &groups_) {
       static_cast<GroupSink&>(*running.sink).SetRanges(requests[name]);
     } else {
-      static_cast<HookSink&>(*running.sink).SetReplays(requests[name]);
+      auto& sink = static_cast<HookSink&>(*running.sink);
+      sink.SetReplays(requests[name]);
+      sink.AllowSeals(MaySealResults(sink.hook(), hooks));
     }
     if (!requests[name].empty()) set_.Wake(running.name);
   }

@@ -30,9 +30,9 @@ HookShares::HookShares(Hook hook, HookPeers peers, const Clock* clock)
       clock_(clock),
       inbox_(std::make_shared<Inbox>()) {}
 
-void HookShares::Start(std::uint64_t epoch, HookMark mark, std::uint64_t lost,
+void HookShares::Start(std::uint64_t epoch, HookMark mark, HookLack lack,
                        std::vector<ChunkInfo> chunks) {
-  deliveries_[epoch] = {.mark = mark, .lost = lost, .memory = Lease(peers_.memory)};
+  deliveries_[epoch] = {.mark = mark, .lack = std::move(lack), .memory = Lease(peers_.memory)};
   Assign(peers_.owners(), {.epoch = epoch, .chunks = std::move(chunks)});
 }
 
@@ -91,7 +91,7 @@ void HookShares::Ask(const Member& member, Work work) {
                                             .node = member.name,
                                             .epoch = work.epoch,
                                             .mark = delivery.mark,
-                                            .lost = delivery.lost,
+                                            .lack = delivery.lack,
                                             .chunks = work.chunks});
   ++delivery.requests;
   work.node = member.name;

@@ -42,8 +42,8 @@ class HookShares {
   // `clock` outlives it.
   HookShares(Hook hook, HookPeers peers, const Clock* clock);
 
-  // Begins to deliver a second. `lost`: as of HookQuery. Requires: it is not being delivered.
-  void Start(std::uint64_t epoch, HookMark mark, std::uint64_t lost, std::vector<ChunkInfo> chunks);
+  // Begins to deliver a second. Requires: it is not being delivered.
+  void Start(std::uint64_t epoch, HookMark mark, HookLack lack, std::vector<ChunkInfo> chunks);
   // Takes in the replies that have come, and passes the chunks of failed requests to other nodes.
   void Poll();
   // Ends the delivery of a second, and returns its outcome: all responses, or else a failure that
@@ -67,7 +67,7 @@ class HookShares {
   };
   struct Delivery {
     HookMark mark = HookMark::kNew;
-    std::uint64_t lost = 0;
+    HookLack lack = {};
     std::size_t requests = 0;  // without a reply
     Bytes events = {};
     Lease memory = {};  // for `events`

@@ -57,7 +57,8 @@ HookSink::HookSink(BucketStore* store, SharedFeed* feed, Hook hook, HookPost pos
       post_(std::move(post)),
       peers_(std::move(peers)),
       opener_(store),
-      versions_(store, kHooksBucket) {}
+      versions_(store, kHooksBucket),
+      pace_(store, feed, &hook_) {}
 
 FollowerSpec HookSink::SpecOf(const Hook& hook) {
   return {.name = "hook " + hook.name,
@@ -100,6 +101,7 @@ StatusOr<std::uint64_t> HookSink::Load(const Checkpoint& checkpoint) {
 
 void HookSink::Unload(const Status& /*why*/) {
   state_ = {};
+  pace_.Reset();
 }
 
 StatusOr<HookSink::Hour*> HookSink::HourOf(std::uint64_t epoch) {
@@ -289,17 +291,19 @@ StatusOr<Duration> HookSink::Follow(const Turn& turn) {
   ASSIGN_OR_RETURN(const Duration save_after, SaveIfDue());
   RETURN_IF_ERROR(more.status());
   const Duration collect_after = state_.started.empty() ? kNoTurn : kCollectEvery;
-  return std::min({*more, save_after, collect_after, UntilSecond(retry_at, store_->clock())});
+  const Duration seal_after = pace_.SealResults(DoneEnd(), may_seal_);
+  return std::min(
+      {*more, save_after, collect_after, seal_after, UntilSecond(retry_at, store_->clock())});
 }
 
 StatusOr<Duration> HookSink::DeliverSome(const Turn& turn) {
-  const std::uint64_t limit = turn.known_until - std::min(turn.known_until, hook_.delay);
+  ASSIGN_OR_RETURN(const std::uint64_t limit, pace_.FindLimit(state_.end, turn.known_until));
   const Instant until = store_->clock().Now() + kTimeSlice;
   for (Instant now = store_->clock().Now();; now = store_->clock().Now()) {
     if (now < state_.paused_until) return state_.paused_until - now;
     if (now >= until) return Duration(0);
     ASSIGN_OR_RETURN(const std::optional<Work> work, NextWork(*turn.pending, limit));
-    if (!work) return UntilDue(*turn.pending, store_->clock(), hook_.delay);
+    if (!work) return pace_.UntilDue(*turn.pending);
     if (!HasRoomFor(work->range.first.value(), work->reason, /*needs_list=*/true)) return kNoTurn;
     state_.failed.reset();
     ASSIGN_OR_RETURN(const Epoch reached, Deliver(*work, until));
@@ -416,8 +420,7 @@ StatusOr<HookAnswer> HookSink::PostSecond(std::uint64_t epoch, const HookSecond&
   const std::vector<ChunkInfo>& chunks = listed.chunks;
   ASSIGN_OR_RETURN(const Bytes body, ReadHookBody(&opener_, hook_, chunks));
   HookAnswer answer = post_(
-      hook_,
-      HookQuery(epoch, MarkOf(epoch, reason), listed.lost.size(), store_->Edges(hook_.bucket)),
+      hook_, HookQuery(epoch, MarkOf(epoch, reason), listed.Lack(), store_->Edges(hook_.bucket)),
       body);
   if (!answer.is_done()) return answer;
   const Status stored = StoreHookResult(store_, hook_, epoch, RevisionOf(chunks), answer.body, {});
@@ -445,7 +448,7 @@ void HookSink::StartSecond(std::uint64_t epoch, const HookSecond& listed, Reason
   started.revision = listed.Revision();
   started.failures = state_.backoff.failures();
   started.is_running = true;
-  state_.shares->Start(epoch, started.mark, listed.lost.size(), listed.chunks);
+  state_.shares->Start(epoch, started.mark, listed.Lack(), listed.chunks);
 }
 
 Status HookSink::CollectResults(EpochSet* pending) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -13,14 +14,16 @@
 #include "feed/hooks/delivered.h"
 #include "feed/hooks/hook.h"
 #include "feed/hooks/hook_results.h"
+#include "server/feed/hook_pace.h"
 #include "server/feed/hook_post.h"
 #include "server/feed/hook_shares.h"
 
 namespace carillon {
 
-// Delivers one hook's seconds: the new ones in their order, and others again when they change. What
-// was delivered is written to kHooksBucket every few seconds, so that another node goes on from
-// there: each second is delivered at least once. Design: docs/design/0018-hooks.md.
+// Delivers one hook's seconds: the new ones in their order when they are complete (HookPace), and
+// others again when they change. What was delivered is written to kHooksBucket every few seconds,
+// so that another node goes on from there: each second is delivered at least once. Design:
+// docs/design/0018-hooks.md.
 //
 // A hook on one node calls its program during a turn. A hook on all nodes only starts seconds in a
 // turn (HookShares), several at a time, and a later turn stores and records their results.
@@ -30,17 +33,21 @@ class HookSink final : public Sink {
   HookSink(BucketStore* store, SharedFeed* feed, Hook hook, HookPost post, HookPeers peers);
 
   static FollowerSpec SpecOf(const Hook& hook);
+  const Hook& hook() const { return hook_; }
 
   // Sets the time ranges that users have asked to deliver again. Each such request is stored as a
   // chunk, whose key is the key in `replays`. Any thread may call it. It takes effect in the next
   // call of Follow.
   void SetReplays(std::map<ChunkKey, EpochRange> replays);
+  // Passes MaySealResults. Any thread may call it.
+  void AllowSeals(bool may_seal) { may_seal_ = may_seal; }
 
   StatusOr<std::uint64_t> Load(const Checkpoint& checkpoint) override;
   StatusOr<Duration> Follow(const Turn& turn) override;
   Status Flush() override;
   std::optional<std::uint64_t> NoteIfDone(std::uint64_t hour) const override;
   Backlog BacklogOf(const EpochSet& pending) const override;
+  void End() override { pace_.Leave(); }
   void Unload(const Status& why) override;
 
  private:
@@ -122,7 +129,9 @@ class HookSink final : public Sink {
   const HookPeers peers_;
   ChunkOpener opener_;
   VersionedDocument versions_;
+  HookPace pace_;
   State state_;
+  std::atomic<bool> may_seal_ = false;
 
   std::mutex mutex_;  // guards what follows
   std::map<ChunkKey, EpochRange> replays_;

@@ -18,7 +18,7 @@ const VerbText kHookText = {
     .group = kForDelivering,
     .description = "Send each second's events to a program over HTTP",
     .examples =
-        "A node POSTs each second of a bucket to a program, in order, two seconds after it ends.\n"
+        "A node POSTs each second of a bucket to a program, in order, when it is complete.\n"
         "Each second is delivered at least once, and again when late events arrive. If the node\n"
         "fails, another node takes over, so run a program at 127.0.0.1 on every node's machine.\n"
         "A program on another machine must be in allowed_hosts of every node.\n\n"
@@ -101,6 +101,11 @@ Outcome RunHookList(Session* session) {
   return session->out().Write(table.Render());
 }
 
+std::string AwaitedText(const v1::HookStatus& status) {
+  if (status.waits_for_size() <= 1) return status.waits_for().empty() ? "" : status.waits_for(0);
+  return fmt::format("{} and {} more", status.waits_for(0), status.waits_for_size() - 1);
+}
+
 Outcome RunHookStatus(Session* session) {
   ASSIGN_OR_RETURN(Catalog* const catalog, session->catalog());
   v1::ListHooksRequest request;
@@ -114,6 +119,7 @@ Outcome RunHookStatus(Session* session) {
                {"delivered to"},
                {"behind", Table::Align::kRight},
                {"postponed", Table::Align::kRight},
+               {"waits for"},
                {"trouble"}});
   for (const v1::Hook& hook : all) {
     const v1::HookStatus& status = hook.status();
@@ -125,10 +131,12 @@ Outcome RunHookStatus(Session* session) {
           fmt::format("warning: hook {} was created by version 0.2, and misses changes before {}\n",
                       hook.name(), FormatTime(Epoch(hook.follows_from())));
     }
-    json.Field("trouble", status.trouble()).EndObject();
+    json.Key("waits_for").BeginArray();
+    for (const std::string& writer : status.waits_for()) json.Text(writer);
+    json.EndArray().Field("trouble", status.trouble()).EndObject();
     table.Add({hook.name(), FormatTime(Epoch(status.delivered_to())),
                FormatSeconds(static_cast<double>(status.behind_seconds())),
-               FormatCount(status.postponed()), status.trouble()});
+               FormatCount(status.postponed()), AwaitedText(status), status.trouble()});
   }
   if (session->json()) return session->out().Write(json.EndArray().Take() + "\n");
   return session->out().Write(all.empty() ? "no hooks\n" : table.Render() + warnings);
