@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -402,19 +403,22 @@ StatusOr<Duration> GroupSink::CompareNextWindows(EpochSet* pending, std::uint64_
   return Duration(0);
 }
 
-// Every live writer has said that it is done with `range`.
+// Every live writer has sealed `range`, or is waited for no longer.
 StatusOr<bool> GroupSink::IsComplete(const EpochRange& range) {
   bool is_complete = true;
   RETURN_IF_ERROR(ForEachPage(
       store_, group_.bucket, range, {.takes_partial = true}, [&](const SecondsAnswer& page) {
-        const auto is_idle = [&](const std::string& dc) {
-          return !page.partial && std::ranges::find(page.idle_dcs, dc) != page.idle_dcs.end();
+        const Sealed sealed = SealedOf(page.watermarks, page.idle_dcs);
+        const bool waits = sealed.has_live_writer() && sealed.limit < range.limit;
+        // The writers of a dc without a watermark have yet to seal their first second.
+        const auto has_new_writers = [&](const Second& second) {
+          return !std::ranges::contains(page.idle_dcs, second.dc) &&
+                 !std::ranges::contains(page.watermarks | std::views::keys, second.dc);
         };
-        for (const auto& [dc, sealed] : page.watermarks) {
-          if (sealed.value() + 1 < range.limit.value() && !is_idle(dc)) is_complete = false;
-        }
-        for (const Second& second : page.seconds) {
-          if (!second.complete && !is_idle(second.dc)) is_complete = false;
+        const bool is_overdue = page.waited_to >= range.limit;
+        if (page.partial ||
+            (!is_overdue && (waits || std::ranges::any_of(page.seconds, has_new_writers)))) {
+          is_complete = false;
         }
         return OkStatus();
       }));

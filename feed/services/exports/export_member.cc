@@ -131,6 +131,15 @@ StatusOr<bool> ExportMember::HasLossIn(const EpochRange& range, Epoch now) {
   return !edges.LossesIn(range).empty();
 }
 
+StatusOr<std::vector<std::string>> ExportMember::FindMissingWriters(const EpochRange& range) {
+  ASSIGN_OR_RETURN(const SecondsPage page, client_->ListSeconds({.bucket = group_.bucket,
+                                                                 .range = range,
+                                                                 .max_chunks = 1,
+                                                                 .omit_chunks = true,
+                                                                 .handles_partial = true}));
+  return NamesOfMissing(page.without, range);
+}
+
 StatusOr<Epoch> FirstWholeSecond(Client* client, const std::string& bucket, Epoch now) {
   constexpr std::uint64_t kMargin = 2;
   ASSIGN_OR_RETURN(const BucketEdges edges, FindEdges(client, bucket, now));

@@ -51,6 +51,8 @@ class ExportMember {
   StatusOr<bool> HasGroup(const std::string& name);
   // Whether an open loss of the bucket may have taken events of `range` by the second `now`.
   StatusOr<bool> HasLossIn(const EpochRange& range, Epoch now);
+  // The names of the writers that seconds of `range` lack.
+  StatusOr<std::vector<std::string>> FindMissingWriters(const EpochRange& range);
   // Asks the group for a new revision of the file `number` of the time window that begins at the
   // second `window`. False: the group does not know that file.
   StatusOr<bool> RequestRevision(std::uint64_t window, std::uint32_t number);

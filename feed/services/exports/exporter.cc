@@ -302,6 +302,7 @@ StatusOr<std::string> Exporter::MakeManifest(const TakenBatch& batch,
   ASSIGN_OR_RETURN(names.covered, FindCovered(names, requested, clock));
   ASSIGN_OR_RETURN(names.is_partial,
                    source_->HasLossIn(names.window, Epoch(WallSeconds(clock.WallNow()))));
+  ASSIGN_OR_RETURN(names.without, source_->FindMissingWriters(names.window));
   std::vector<ExportedFile> files;
   for (const auto& [id, result] : batch.results) {
     ASSIGN_OR_RETURN(ExportedFile file, DecodeExportedFile(result));

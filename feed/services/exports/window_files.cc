@@ -11,6 +11,7 @@
 #include <simdjson.h>
 
 #include "base/hash.h"
+#include "base/model/manifest_text.h"
 #include "base/text/json_writer.h"
 #include "base/time/event_time.h"
 #include "feed/json_fields.h"
@@ -198,6 +199,10 @@ StatusOr<ExportManifest> DecodeWholeManifest(std::string_view text) {
                      .with_key = fields.GetOr("with_key", false)};
   ASSIGN_OR_RETURN(window.window, DecodeTimeRange(fields));
   window.is_partial = fields.GetOr("partial", false);
+  for (const simdjson::dom::element one : fields.Elements("without")) {  // most have none
+    if (std::string_view name; one.get(name) == simdjson::SUCCESS)
+      window.without.emplace_back(name);
+  }
   window.covered.Add(window.window);
   for (const simdjson::dom::element one : fields.Elements("gaps")) {  // most have none
     ASSIGN_OR_RETURN(const EpochRange gap, DecodeTimeRange(JsonFields(one)));
@@ -220,6 +225,7 @@ std::string EncodeManifest(const WindowFiles& window, const std::vector<Exported
   if (window.with_key) json.Key("with_key").Bool(true);
   AppendCovered(window, &json);
   if (window.is_partial) json.Key("partial").Bool(true);
+  AddWithout(window.without, &json);
   json.Field("events", events).Field("bytes", bytes).Key("files").BeginArray();
   for (const ExportedFile& file : files) {
     if ((file.events > 0 || !file.erased_from.empty()) && !file.is_missing) AppendFile(file, &json);

@@ -27,6 +27,7 @@ struct WindowFiles {
   bool is_table = false;
   EpochSet covered = {};    // the seconds of `window` that are exported; empty: all
   bool is_partial = false;  // the bucket had an open loss in `window` when it was exported
+  std::vector<std::string> without = {};  // the writers that `window` lacked then
 
   // The path of the window's file `number`:
   // "2026/12/24/10/events-20261224T101000Z-10m-3.ndjson.zst". With `types` it has
