@@ -457,6 +457,11 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   if (SelectReader::ReturnsRows(name)) return ReadRowFunction(name, node);
   ASSIGN_OR_RETURN(std::vector<Expression> arguments, ReadAll(node.List("args")));
   if (name == "now" && arguments.empty()) return Expression::Constant(Value::Time(options_.now_us));
+  if (name == "complete_to") {  // a query's own calls are parameters by now
+    return Refuse(location,
+                  "complete_to takes the name of a table, as in complete_to('events'), and works "
+                  "only in a query");
+  }
   if (name == "random" && arguments.empty()) {
     if (scope_->tables().empty())
       return Refuse(location, "FROM is missing: SELECT ... FROM events");

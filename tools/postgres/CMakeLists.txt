@@ -63,7 +63,9 @@ foreach(major ${majors})
   set_target_properties(${module} PROPERTIES PREFIX "" OUTPUT_NAME carillon
     LIBRARY_OUTPUT_DIRECTORY ${folder}/${major})
   install(TARGETS ${module} LIBRARY DESTINATION ${libraries_${major}} ${of_package})
-  install(FILES carillon.control carillon--1.0.sql carillon--1.0--1.1.sql
+  install(FILES carillon.control carillon--1.0.sql carillon--1.0--1.2.sql
+    DESTINATION ${shared_${major}}/extension ${of_package})
+  install(FILES carillon--1.0--1.2.sql RENAME carillon--1.1--1.2.sql
     DESTINATION ${shared_${major}}/extension ${of_package})
   list(APPEND modules ${module})
   string(APPEND versions "${major}:${programs_${major}}:${libraries_${major}}\n")
@@ -73,7 +75,7 @@ add_custom_target(carillon_fdw DEPENDS ${modules})
 set_target_properties(carillon_fdw PROPERTIES POSTGRES_VERSIONS "${majors}")
 
 set(scripts private-server admit-user)
-set(files carillon--1.0.sql carillon--1.0--1.1.sql private.sql service.sh service.sql user.sql)
+set(files carillon--1.0.sql carillon--1.0--1.2.sql private.sql service.sh service.sql user.sql)
 install(PROGRAMS ${scripts} DESTINATION share/carillon-postgresql ${of_package})
 install(FILES ${files} ${folder}/versions DESTINATION share/carillon-postgresql ${of_package})
 

@@ -1,5 +1,5 @@
 -- Events of a Carillon store as tables (docs/using/POSTGRESQL.md). An empty line ends each statement, and
--- stands in none (private-server). carillon--1.0--1.1.sql always follows this file.
+-- stands in none (private-server). carillon--1.0--1.2.sql always follows this file.
 
 CREATE FUNCTION carillon_handler() RETURNS fdw_handler
   AS 'MODULE_PATHNAME' LANGUAGE C STRICT;

@@ -17,6 +17,7 @@ extern "C" {
 #include <access/htup_details.h>
 #include <access/reloptions.h>
 #include <access/table.h>
+#include <access/xact.h>
 #include <catalog/pg_aggregate.h>
 #include <catalog/pg_collation.h>
 #include <catalog/pg_foreign_server.h>
@@ -47,6 +48,7 @@ extern "C" {
 #include <parser/parsetree.h>
 #include <pgtime.h>
 #include <storage/latch.h>
+#include <utils/acl.h>
 #include <utils/builtins.h>
 #include <utils/date.h>
 #include <utils/datetime.h>

@@ -67,7 +67,7 @@ serve() {
   aim_at_server
   install -m 755 "$module" "$folder/carillon.so"
   install -m 755 "$here/admit-user" "$folder/"
-  print_sql carillon--1.0--1.1.sql user.sql | keep_private "$folder/user.sql"
+  print_sql carillon--1.0--1.2.sql user.sql | keep_private "$folder/user.sql"
   await_server_end
   make_service_data
   chmod 700 "$folder/data"  # Kubernetes may have opened the volume to its group

@@ -1,5 +1,5 @@
 // carillon_survey(server, seconds): the tables and columns that the events of a server need, for
-// carillon_refresh (carillon--1.0--1.1.sql).
+// carillon_refresh (carillon--1.0--1.2.sql).
 #include <algorithm>
 #include <functional>
 #include <iterator>

@@ -1,5 +1,5 @@
 // carillon_views(server) and carillon_survey_view(server, view): the views of a ring, and the
-// columns of one, for carillon_refresh (carillon--1.0--1.1.sql).
+// columns of one, for carillon_refresh (carillon--1.0--1.2.sql).
 #include <algorithm>
 #include <string>
 #include <vector>

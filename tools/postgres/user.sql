@@ -1,4 +1,4 @@
--- Completes the database of a user of the service, after carillon--1.0--1.1.sql (admit-user). Both
+-- Completes the database of a user of the service, after carillon--1.0--1.2.sql (admit-user). Both
 -- files run again when one of them has changed.
 DROP FUNCTION IF EXISTS carillon_refresh_all_views;  -- of release 0.6.0
 ALTER FUNCTION carillon_refresh_types SECURITY DEFINER;

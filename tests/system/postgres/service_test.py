@@ -158,6 +158,9 @@ class ServiceTest(support.NodeTest):
         first, second = self.minute, self.minute + 60
         panel = block("sql", "$__timeGroupAlias")
         self.assertEqual(rows(panel), [(first, "home", 2), (second, "cart", 1)])
+        (complete_to,), = rows("SELECT complete_to('web')")
+        self.assertEqual(complete_to.microsecond, 999_999)
+        self.assertTrue(second < complete_to.timestamp() < time.time(), complete_to)
         self.assertRegex(str(rows("EXPLAIN VERBOSE " + panel)), "Node Query: .*count.*GROUP BY")
         for sql in ("SELECT $__timeGroup(time, '1m'), max(ms) FROM web "
                     "WHERE time >= $__timeFrom() AND time < $__timeTo() GROUP BY 1 ORDER BY 1",

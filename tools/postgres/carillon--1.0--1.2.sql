@@ -1,5 +1,6 @@
--- carillon_refresh and its parts. This file replaces the functions of earlier releases, keeps all
--- tables and views, and can run repeatedly. An empty line ends each statement, and stands in none.
+-- complete_to, carillon_refresh, and its parts. This file replaces the functions of earlier releases,
+-- keeps all tables and views, and can run repeatedly. So it also updates version 1.1. An empty line
+-- ends each statement, and stands in none.
 
 -- The columns that the events of the last `seconds` need (TableColumn in rows/table_column.h), for
 -- the table of each type, and for the table of all events, whose type is empty.
@@ -8,6 +9,10 @@ CREATE FUNCTION carillon_survey(server text, seconds bigint, OUT event_type text
     OUT table_name text, OUT column_name text, OUT column_type text, OUT field text,
     OUT bigint_becomes text, OUT date_becomes text, OUT is_map_key boolean)
   RETURNS SETOF record AS 'MODULE_PATHNAME' LANGUAGE C STRICT;
+
+-- The last microsecond of the newest complete second of the table's bucket.
+CREATE OR REPLACE FUNCTION complete_to(events regclass) RETURNS timestamptz
+  AS 'MODULE_PATHNAME', 'carillon_complete_to' LANGUAGE C STABLE STRICT;
 
 -- `wanted`, or with a number behind it if that is in `taken`. The result has at most 63 bytes.
 CREATE OR REPLACE FUNCTION carillon_free_name(wanted text, taken text[]) RETURNS text
