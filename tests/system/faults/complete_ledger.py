@@ -141,9 +141,8 @@ class CompleteLedger(cluster.ClusterTest):
             return [line for line in lines if line["second"] >= first]
 
         def differences():
-            sums = collections.Counter()
-            for line in fed():
-                sums[line["second"]] += len(line["events"])
+            sums = collections.Counter({second: len(events) for second, events
+                                        in ledger.events_by_second(fed()).items()})
             return [f"second {second}: the feeder has {sums[second]} events, SQL {counts[second]}"
                     for second in sorted({*sums, *counts}) if sums[second] != counts[second]]
 
@@ -154,7 +153,8 @@ class CompleteLedger(cluster.ClusterTest):
         counts = collections.Counter(dict(answer["rows"]))
         errors = support.poll(differences, lambda found: not found)[:9]
         at_mark = {(line["second"], json.dumps(event))
-                   for line in fed() if not line.get("late") for event in line["events"]}
+                   for line in fed() if not line.get("late") and not line.get("replaces")
+                   for event in line["events"]}
         missed = collections.defaultdict(list)
         for name, key, event in punctual:
             _, second = complete_seconds.second_of(key)

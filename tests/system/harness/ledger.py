@@ -17,6 +17,19 @@ LOGGER = pathlib.Path(programs.REPOSITORY, "docs/examples/logger.py")
 FEEDER = LOGGER.with_name("feeder.py")
 
 
+def events_by_second(lines):
+    """What a reader has after lines of the form {"second":E,"events":[...]}."""
+    seconds = collections.defaultdict(list)
+    for line in lines:
+        earlier = seconds[line["second"]] if line.get("late") else []
+        seconds[line["second"]] = earlier + line["events"]
+    return seconds
+
+
+def events_of(lines):
+    return [event for events in events_by_second(lines).values() for event in events]
+
+
 class Ledger:
     """Sends within its `with` block. `nodes` and `collectors` are HTTP addresses."""
 
@@ -83,14 +96,14 @@ class Ledger:
         self.twice(self.collectors, "POST", "/v1/events", event)
 
     def fed(self):
-        return [event["id"] for line in self.output.read_bytes().split(b"\n")[:-1]
-                for event in json.loads(line)["events"]]
+        lines = map(json.loads, self.output.read_bytes().split(b"\n")[:-1])
+        return [event["id"] for event in events_of(lines)]
 
     def await_progress(self):
         """Waits until the feeder has printed a further event of each sender."""
-        known = len(self.fed())
+        known = set(self.fed())
         self.test.wait_until(
-            lambda: len({name.split("-")[0] for name in self.fed()[known:]}) == len(self.ways),
+            lambda: len({name.split("-")[0] for name in set(self.fed()) - known}) == len(self.ways),
             "each sender gets through")
         self.watcher = self.watcher or complete_seconds.Watcher(self.test, self.nodes)
 

@@ -174,7 +174,7 @@ def delete_preview_where(reading):
     return of_preview(reading, "--where", "n >= 0")
 
 
-@way("tail", "ListChanges", "GET /v1/changes")
+@way("tail", "Follow", "ListChanges", "GET /v1/changes")
 def tail(reading):
     return follow_command(reading, "tail", "tail", "--from", reading.first)
 
@@ -375,6 +375,15 @@ def http_tail_with_marks(reading):
         return [line["event"]["n"] for line in lines if "event" in line]
     url = f"http://{reading.node.http}/v1/events?from={reading.first}&follow=1&with=key&marks=1"
     return follow_program(reading, "http_marks", *CURL, url, numbers_of=numbers_of,
+                          mark='"partial":true')
+
+
+@way()
+def http_complete_seconds(reading):
+    def numbers_of(text):
+        return [line["n"] for line in map(json.loads, text.splitlines()) if "n" in line]
+    url = f"http://{reading.node.http}/v1/events?from={reading.first}&complete=1"
+    return follow_program(reading, "http_complete", *CURL, url, numbers_of=numbers_of,
                           mark='"partial":true')
 
 

@@ -136,6 +136,7 @@ class FeederTest(support.NodeTest):
         put(0, 1, b'{"user":4}')
         assert_next(0, 4, late=True)
         node.output("delete", "--from", "-1h", "--to", "now", "--where", '"user" = 1', "--yes")
+        assert_next(0, 4, 2, replaces=True)
         node.kill()
         node = self.start(http_listen=node.http)
         put(1, 1, b'{"user":5}', seal=7)
@@ -153,8 +154,8 @@ class FeederTest(support.NodeTest):
                                       commit=1, seal=7)
         self.assertEqual(response.status, 200)
         feeder = self.spawn(sys.executable, ledger.FEEDER, node.http, stdout=subprocess.PIPE)
-        self.assertIn(b'[%s,{"a":"%s","b":2}]' % (deep, digits.encode()),
-                      next(line for line in feeder.stdout if b'"a"' in line))
+        self.assertIn(b'[%s,{"a":%s,"b":2}]' % (deep, digits.encode()),
+                      next(line for line in feeder.stdout if b'"a"' in line).replace(b" ", b""))
         with carillon.Client(node.grpc) as client:
             value, long = client.read("-1h")
         for _ in range(1000):

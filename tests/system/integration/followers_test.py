@@ -1,188 +1,250 @@
-"""Views, hooks, and consumer groups beside deletions, late events of any age, and failures."""
+"""One table of scenarios for all followers (harness/followers.py).
 
-import base64
+Each gets every event once. One of complete seconds gets each punctual event with its second, or the
+second says what it lacks.
+"""
+
+import itertools
 import json
 import os
-import subprocess
+import pathlib
 import time
 
-from harness import hook_program, support
+from harness import debian_python, followers, moved_clock, support  # noqa: F401
+from harness.node import commit_ring
 
-HOUR = 3600
-DAY = 24 * HOUR
-VISITS = "SELECT date_bin('1 h', time) AS t, visitor, count(*) AS n FROM shop GROUP BY 1, 2"
+CONFIG = support.SMALL_SEGMENTS + "partitions = 8\n"
 
 
 class FollowersTest(support.NodeTest):
     def setUp(self):
         super().setUp()
-        self.node = self.start()
-        self.now = int(time.time())
-        self.cli("bucket", "create", "shop", "--ttl", "forever")
+        self.time = moved_clock.MovedClock.for_test(self)
+        self.first = int(time.time()) - 30
+        self.numbers = itertools.count(1)
+        self.stored = []
+        self.nodes, self.followers = [], []
 
-    def cli(self, *arguments, **options):
-        result = self.node.cli("--bucket", "shop", *arguments, **options)
-        return self.assert_done(result).stdout.decode()
+    def begin(self, nodes, follows=True):
+        """The writers `fast` and `slow` have sealed the first second."""
+        self.nodes = nodes
+        for writer in ("fast", "slow"):
+            self.put(writer, 0)
+        if follows:
+            self.follow()
+            self.await_all()
 
-    def load(self, second, numbers, visitor=lambda n: f"u{n % 5}"):
-        self.cli("load", "-", stdin="".join(
-            json.dumps({"timestamp": second, "type": "WEB", "n": n, "visitor": visitor(n)}) + "\n"
-            for n in numbers).encode())
+    def follow(self):
+        self.followers = followers.start_all(self, self.nodes, self.first)
 
-    def erase(self, visitor):
-        self.cli("delete", "--from", 0, "--to", "now", "--where", f"visitor = '{visitor}'", "--yes")
+    def put(self, writer, second, count=1, **fields):
+        """Seals a second that counts from self.first. Returns the numbers of its events."""
+        numbers = list(itertools.islice(self.numbers, count))
+        body = "".join(json.dumps({"n": n, **fields}) + "\n" for n in numbers)
 
-    def ask(self, sql):
-        with self.node.client() as client:
-            answer = client.request("POST", "/v1/query", json.dumps({"sql": sql, "all": True}))
-        self.assertEqual(answer.status, 200, answer)
-        return answer.json()
+        def is_stored():
+            with self.nodes[-1].client() as client:
+                return client.request("PUT", f"/v1/writers/{writer}/{self.first + second}",
+                                      body).status == 200
 
-    def count_in_view(self):
-        """Returns the count, and whether it came from stored hours alone."""
-        answer = self.ask("SELECT coalesce(sum(n), 0) FROM visits")
-        return answer["rows"][0][0], answer["read"]["events"] == 0
+        self.wait_until(is_stored, f"{writer} stores second {second}")
+        self.stored += numbers
+        return numbers
 
-    def open_batches(self):
-        return json.loads(self.cli("--format", "json", "group", "show", "all"))["open_batches"]
+    def seal_now(self, *writers):
+        for writer in writers:
+            self.put(writer, int(self.time.now()) - 1 - self.first)
 
-    def consume(self, *options):
-        """All that is open, and the lines that were printed."""
-        lines = []
+    def await_all(self, some=None, wanted=None):
+        for one in self.followers if some is None else some:
+            self.wait_until(lambda one=one: one.numbers() == sorted(wanted or self.stored),
+                            lambda one=one: f"{wanted or self.stored} come to {one}")
 
-        def is_done():
-            lines.extend(self.cli("consume", "all", "--for", 1, *options).splitlines())
-            return self.open_batches() == 0
-        self.wait_until(is_done, "all batches are done")
-        return lines
+    def complete(self):
+        return [one for one in self.followers if one.is_complete]
 
-    def numbers(self):
-        return sorted(json.loads(line)["n"] for line in self.consume())
+    def first_line(self, follower, second):
+        return next(line for line in follower.lines() if line["second"] == self.first + second)
 
-    def test_changes_of_any_age_reach_every_follower(self):
-        program = hook_program.Program()
-        self.addCleanup(program.stop)
-        old = self.now - 500 * DAY
-        self.cli("view", "create", "visits", VISITS, "--ttl", "forever")
-        self.cli("hook", "create", "mine", program.url, "--events", "--since", 0)
-        self.cli("group", "create", "all", "--from", 0)
-        for restarts, numbers in enumerate((range(10), range(10, 20))):
-            self.load(old, numbers)
-            self.assertEqual(self.count_in_view()[0], numbers.stop)
-            self.wait_until(lambda n=numbers.stop: self.count_in_view() == (n, True), "it is kept")
-            self.wait_until(lambda n=numbers.stop: len(program.numbers()) == n, "the hook has them")
-            self.assertEqual(self.numbers(), list(numbers))
-            if not restarts:
-                self.stop(self.node)
-                self.node = self.start()
-        program.events.clear()
-        self.erase("u1")
-        self.assertEqual(self.count_in_view()[0], 16)
-        self.wait_until(lambda: self.count_in_view() == (16, True), "the deletion is stored")
-        self.wait_until(lambda: len(program.numbers()) == 16, "the hook has the deletion")
-        self.assertEqual(self.numbers(), [])
+    def assert_whole_at_first(self, second, numbers):
+        for one in self.complete():
+            line = self.first_line(one, second)
+            self.assertCountEqual([event["n"] for event in line["events"]], numbers, one)
+            self.assertFalse(any(line.get(flag) for flag in ("late", "replaces", "partial")), one)
 
-    def test_a_consumer_that_is_behind_gets_what_a_deletion_leaves_once(self):
-        for second in range(4):
-            self.load(self.now - 300 + 60 * second, range(10 * second, 10 * second + 10))
-        self.cli("group", "create", "all", "--from", self.now - HOUR)
-        self.wait_until(lambda: self.open_batches() == 4, "the batches are made")
-        self.erase("u1")
-        self.erase("u2")
-        self.assertEqual(self.numbers(), [n for n in range(40) if n % 5 not in (1, 2)])
-        self.erase("u3")
-        self.wait_until(self.open_batches, "the first deletion is seen")
-        self.erase("u4")
-        self.assertEqual(self.numbers(), [])
+    def assert_lacks(self, second, writer):
+        for one in self.complete():
+            line = self.first_line(one, second)
+            self.assertEqual((line["without"], line["partial"]), ([writer], True), one)
 
-    def test_a_batch_that_is_repeated_after_a_deletion_keeps_its_name(self):
-        out = os.path.join(self.root, "out")
-        command = f"echo $CARILLON_BATCH $(wc -l) >> {out}"
-        self.load(self.now - 300, range(10))
-        self.cli("group", "create", "all", "--from", self.now - HOUR)
-        self.wait_until(lambda: self.node.cli("consume", "all", "--for", 1, "--exec",
-                                              command + "; false").returncode == 1, "it fails")
-        self.erase("u1")
-        self.consume("--exec", command)
-        with open(out, encoding="utf-8") as file:
-            calls = [line.split() for line in file]
-        self.assertEqual({name for name, _ in calls}, {calls[0][0]})
-        self.assertEqual((calls[0][1], calls[-1][1]), ("10", "8"))
+    def test_a_slow_writer_is_waited_for(self):
+        self.begin([self.start()])
+        numbers = self.put("fast", 1)
+        self.put("fast", 2)
+        self.await_all([one for one in self.followers if not one.is_complete])
 
-    def test_an_hour_that_grows_too_large_is_read_from_its_events(self):
-        old = self.now - 3 * HOUR
-        self.load(old, range(5))
-        self.cli("view", "create", "visits", VISITS)
-        self.wait_until(lambda: self.count_in_view() == (5, True), "the hour is stored")
-        self.cli("bucket", "set", "visits", "--max-chunk-bytes", 4096)
-        self.load(old, range(5, 205), lambda _: base64.b64encode(os.urandom(90)).decode())
-        self.assertEqual(self.count_in_view()[0], 205)
-        self.wait_until(lambda: json.loads(self.cli("--format", "json", "view", "show", "visits"))
-                        ["kept"]["hours"] == 0, "the outdated hour is removed")
-        self.assertEqual(self.count_in_view()[0], 205)
+        def status():
+            return json.loads(self.nodes[0].output("hook", "status", "--format", "json"))[0]
 
-    def test_a_view_follows_a_deletion_on_a_full_disk(self):
-        old = self.now // HOUR * HOUR - 3 * HOUR
-        self.load(old, range(5))
-        self.load(old + 1, range(5))
-        self.cli("view", "create", "visits", VISITS)
-        self.wait_until(lambda: self.count_in_view() == (10, True), "the hour is stored")
-        self.stop(self.node)
-        self.node = self.start(config=support.SMALL_SEGMENTS + "min_free_percent = 90\n")
-        self.cli("delete", "--from", old, "--to", old + 1, "--yes")
-        self.assertEqual(self.count_in_view()[0], 5)
+        self.wait_until(lambda: status()["waits_for"] == ["slow"], status)
+        self.assertGreater(status()["behind_seconds"], 20)
+        numbers += self.put("slow", 1)
+        self.put("slow", 2)
+        self.await_all()
+        self.assert_whole_at_first(1, numbers)
 
-    def test_idle_followers_have_no_threads_and_leave_no_records(self):
-        def threads():
-            return len(os.listdir(f"/proc/{self.node.process.pid}/task"))
+    def test_a_restarted_writer_is_waited_for_again(self):
+        self.begin([self.start()])
+        with self.nodes[0].client() as client:
+            self.assertEqual(client.request("DELETE", "/v1/writers/slow").status, 200)
+        alone = self.put("fast", 1)
+        self.await_all()
+        self.put("slow", 1, count=0)
+        both = self.put("fast", 2)
+        self.await_all([one for one in self.followers if not one.is_complete])
+        both += self.put("slow", 2)
+        self.await_all()
+        self.assert_whole_at_first(1, alone)
+        self.assert_whole_at_first(2, both)
 
-        def records():
-            listed = self.node.output("--bucket", "groups", "--format", "json", "seconds",
-                                      "--from", 1, "--to", "now")
-            return json.loads(listed)["total"]["chunks"]
+    def test_a_second_names_a_writer_that_was_given_up_and_gets_its_events_late(self):
+        self.begin([self.start()])
+        self.put("fast", 1)
+        for _ in range(2):
+            self.time.shift_wall_clock(65)
+            self.seal_now("fast")
+        self.await_all()
+        self.assert_lacks(1, "slow")
+        with self.nodes[0].client() as client:
+            def listed():
+                seconds = client.get("/v1/seconds", from_=self.first, to=self.first + 2).json()
+                return [(one["complete"], one.get("without")) for one in seconds["seconds"]]
 
-        self.load(self.now - 2 * HOUR, range(5))
-        self.cli("group", "create", "g", "--from", 0)
-        before = threads()
-        url = f"http://127.0.0.1:{support.free_port()}/"
-        for number in range(20):
-            self.cli("group", "create", f"g{number}")
-            self.cli("hook", "create", f"h{number}", url)
-        self.wait_until(lambda: threads() < before + 10, "the followers share their threads")
-        self.wait_until(lambda: records() > 21, "there are checkpoints, and a window")
-        for name in ("g", *(f"g{number}" for number in range(20))):
-            self.cli("group", "remove", name)
-        self.wait_until(lambda: records() == 0, "the node removes the records")
+            self.assertEqual(listed(), [(True, None), (False, ["slow"])])
+            self.put("slow", 0, count=0)
+            self.assertEqual(listed(), [(True, None), (False, ["slow"])])
+            self.put("slow", 1)
+            self.assertEqual(listed(), [(True, None), (True, None)])
+        self.await_all()
 
+    def test_a_writer_whose_clock_is_behind_holds_a_second_for_two_minutes(self):
+        self.begin([self.start()])
+        self.put("behind", -7200, count=0)
+        self.put("fast", 1)
+        self.put("slow", 1)
+        for step in range(1, 4):
+            self.time.shift_wall_clock(45)
+            self.put("behind", 45 * step - 7200, count=0)
+            for writer in ("fast", "slow"):
+                self.put(writer, 45 * step, count=0)
+        self.await_all()
+        self.assert_lacks(1, "behind")
 
-class PartialTest(support.NodeTest):
-    def test_a_partial_query_needs_no_majority_for_the_views(self):
-        nodes = self.start_ring(3)
-        nodes[0].output("load", "--time", "now", "-", stdin=b'{"type":"WEB"}\n')
-        nodes[0].output("view", "create", "visits", VISITS.replace("shop", "events"))
-        for node in nodes[1:]:
-            self.stop(node)
-        for sql in ("SELECT count(*) FROM events", "SELECT sum(n) FROM visits"):
-            result = nodes[0].cli("sql", "--partial", "--all", sql)
-            self.assert_done(result, 3)
+    def test_late_events_come_once(self):
+        self.begin([self.start()])
+        for _ in range(3):
+            self.put("slow", 0, count=2)
+            self.await_all()
 
-    def test_each_way_to_read_a_range_marks_a_partial_one(self):
-        nodes = self.start_ring(3)
-        nodes[0].output("load", "--time", "now", "-", stdin=b'{"type":"WEB"}\n')
+    def test_a_deletion_takes_back_only_what_a_follower_can_replace(self):
+        self.begin([self.start()])
+        sent = self.put("fast", 1, count=2)
+        self.put("slow", 1)
+        self.await_all()
+        held = self.put("fast", 2, count=2)
+        self.await_all([one for one in self.followers if not one.is_complete])
+        self.nodes[0].output("delete", "--from", "-1h", "--to", "now", "--where",
+                             f"n IN ({sent[0]}, {held[0]})", "--yes")
+        self.put("slow", 2)
+        for one in self.followers:
+            gone = [held[0]] * one.is_complete + [sent[0]] * one.mirrors
+            self.await_all([one], [n for n in self.stored if n not in gone])
 
-        def marks():
-            by_http = subprocess.run(
-                ["curl", "--silent", "--include", "--noproxy", "*",
-                 f"http://{nodes[0].http}/v1/events?from=-1h&partial=1"],
-                check=True, stdout=subprocess.PIPE).stdout
-            read = nodes[0].cli("read", "--from", "-1h", "--partial")
-            return [b"x-carillon-partial: true" in by_http.lower(),
-                    b"may be missing" in read.stderr and read.returncode == 3]
+    def test_a_follower_that_expiry_overtakes_says_so(self):
+        node = self.start()
+        node.output("bucket", "set", "events", "--ttl", "90s", "--yes")
+        self.begin([node])
+        self.followers.pop()  # a problem reports it for a hook
+        for one in self.followers:
+            one.pause()
+        expired = self.put("fast", 1) + self.put("slow", 1)
+        self.time.shift_wall_clock(100)
+        self.seal_now("fast", "slow")
+        for one in self.followers:
+            one.resume()
+        for one in self.followers:
+            self.wait_until(lambda one=one: self.stored[-1] in one.numbers(), one.__repr__)
+            self.assertTrue(one.reports() or set(expired) <= set(one.numbers()), one)
 
-        self.assertEqual(marks(), [False, False])
-        for node in nodes[1:]:
-            self.stop(node)
-        self.assertEqual(marks(), [True, True])
+    def test_a_loss_is_reported_and_its_refill_comes_once(self):
+        node = self.start()
+        self.begin([node], follows=False)
+        lost = self.put("fast", 1, mark="q5Zk")
+        self.put("slow", 1)
+        backup = os.path.join(self.root, "backup")
+        node.output("backup", backup, "--once")
+        self.stop(node)
+        for path in pathlib.Path(self.directory).glob("segments/*.seg"):
+            path.write_bytes(path.read_bytes().replace(b"q5Zk", b"XXXX"))
+        self.nodes = [node := self.start()]
+        self.wait_until(lambda: node.cli("read", "--from", self.first).returncode == 3
+                        and b"may be missing" in node.output("bucket", "show", "events"),
+                        "the loss is recorded")
+        self.follow()
+        self.await_all(wanted=[n for n in self.stored if n not in lost])
+        for one in self.followers:
+            self.assertTrue(one.reports(), one)
+        node.output("restore", backup, "--yes")
+        self.await_all()
+
+    def test_the_restart_of_the_only_node_loses_no_late_event(self):
+        self.begin([self.start(http_listen=support.free_address())])
+        for one in self.followers:
+            one.pause()
+        self.put("slow", 0)
+        self.nodes[0].kill()
+        self.nodes = [self.start(http_listen=self.nodes[0].http)]
+        numbers = self.put("fast", 1) + self.put("slow", 1)
+        for one in self.followers:
+            one.resume()
+        self.await_all()
+        self.followers.pop()  # a hook's new owner may repeat seconds
+        self.assert_whole_at_first(1, numbers)
+
+    def test_a_kill_of_their_node_and_a_rebalance_change_nothing(self):
+        self.begin(self.start_ring(3, CONFIG))
+        killed = self.nodes.pop(0)
+        killed.kill()
+        self.put("slow", 0)
+        numbers = self.put("fast", 1) + self.put("slow", 1)
+        self.await_all()
+        self.nodes.append(self.start(killed.directory, CONFIG, arguments=["--name", "node1"]))
+        self.put("slow", 0)
+        self.add_member(self.nodes, CONFIG)
+        commit_ring(self.nodes)
+        self.put("slow", 1)
+        self.put("fast", 2)
+        self.put("slow", 2)
+        self.await_all()
+        for one in self.followers:
+            self.assertFalse(one.reports(), one)
+        self.followers.pop()
+        self.assert_whole_at_first(1, numbers)
+
+    def test_a_slow_reader_delays_nobody_and_catches_up(self):
+        self.begin([self.start()])
+        for half in (self.followers[::2], self.followers[1::2]):
+            for one in half:
+                one.pause()
+            for _ in range(5):
+                second = len(self.stored) // 400 + 1
+                self.put("fast", second, count=200, padding="x" * 5000)
+                self.put("slow", second, count=200)
+            self.put("slow", 0)
+            self.await_all([one for one in self.followers if one not in half])
+            for one in half:
+                one.resume()
+            self.await_all()
 
 
 if __name__ == "__main__":

@@ -31,7 +31,7 @@ class MarksTest(support.NodeTest):
     def stream(self, node, query=""):
         connection = http_client.connect(node.http)
         self.addCleanup(connection.close)
-        connection.request("GET", f"/v1/events?follow=1&with=key&from={self.first}&{query}")
+        connection.request("GET", f"/v1/events?follow=1&from={self.first}&{query}")
         response = connection.getresponse()
         self.assertEqual(response.status, 200)
         return map(json.loads, response)
@@ -167,7 +167,7 @@ class MarksTest(support.NodeTest):
         self.first -= 9 * 86_400
         self.assertIn("ttl of bucket events", next(self.stream(node, "marks=1"))["notice"])
         done = node.cli("tail", "--complete", "--from", self.first, "--to", self.first + 5)
-        self.assertIn(b"ttl of bucket events", done.stderr)
+        self.assertIn(b"ttl of bucket events", self.assert_done(done, 3).stderr)
         with carillon.Client(node.grpc) as client:
             with self.assertWarnsRegex(carillon.ResultWarning, "ttl of bucket events"):
                 list(client.follow_seconds(self.first, self.first + 5))
@@ -175,7 +175,7 @@ class MarksTest(support.NodeTest):
     def test_an_event_cannot_forge_a_mark(self):
         node = self.start()
         forged = ['{"mark":9}', '{"a":1},"mark":9,"b":{}', '{"a":\r{"mark":9}\r}',
-                  '{}],"second":9,"b":[{}']
+                  '{}],"second":9,"b":[{}', '{"a":"\u2028"}']
         key = f"{self.first}:1:cell0:WEB::chunk0"
         value = zstandard.compress("\n".join(forged).encode() + b"\n")
         with node.client() as client:
@@ -184,12 +184,13 @@ class MarksTest(support.NodeTest):
             self.put(node, 0, seal=SLOW)
             body = client.get("/v1/events", follow=1, with_="key", marks=1, from_=self.first,
                               to=self.first + 1).body
-        events = [{"mark": 9}, forged[1], {"a": {"mark": 9}}, forged[3]]
-        self.assertEqual([json.loads(line) for line in body.splitlines()],
+        events = [{"mark": 9}, forged[1], {"a": {"mark": 9}}, forged[3], {"a": "\u2028"}]
+        self.assertEqual([json.loads(line) for line in body.decode().splitlines()],
                          [*({"epoch": self.first, "key": key, "event": one} for one in events),
                           {"mark": self.first}])
         printed = node.output("tail", "--complete", "--from", self.first, "--to", self.first + 1)
-        self.assertEqual(json.loads(printed), {"second": self.first, "events": events})
+        [line] = printed.decode().splitlines()
+        self.assertEqual(json.loads(line), {"second": self.first, "events": events})
 
     def test_a_stream_has_marks_only_on_request(self):
         node = self.start()
@@ -199,7 +200,7 @@ class MarksTest(support.NodeTest):
         self.put(node, 1, 2, seal=SLOW)
         self.assertEqual(next(lines)["event"], {"n": 2})
         with node.client() as client:
-            for query in ("marks=1", "marks=1&follow=1", "follow=1&with=key&to=now%2B1m",
+            for query in ("marks=1", "follow=1&with=key&to=now%2B1m",
                           "marks=1&follow=1&with=key&to=-1s"):
                 self.assertEqual(client.get(f"/v1/events?{query}").status, 400, query)
         self.assert_done(node.cli("tail", "--to", "now+1m"), 2)
