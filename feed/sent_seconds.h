@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <set>
 
@@ -39,6 +40,9 @@ class SentSeconds {
   void HandleSent(Epoch epoch, bool is_partial);
   void HandleDropped(Epoch epoch);
 
+  // Whether a change of a second that the reader has got still waits for one of these.
+  bool has_unsent_changes() const { return !unsent_.empty(); }
+
   // Of the last few seconds that were sent. The change log may name their chunks once more.
   const TailPosition::Digests& newest() const { return newest_; }
 
@@ -47,7 +51,9 @@ class SentSeconds {
   EpochSet known_again_;           // of `earlier_`: this stream knows what the reader has
   std::set<Epoch> owed_;           // dropped after the decision to send them
   TailPosition::Digests decided_;  // and not yet sent
+  std::set<Epoch> unsent_;
   TailPosition::Digests newest_;
+  std::deque<Epoch> order_;  // in which those were sent
 };
 
 }  // namespace carillon

@@ -474,6 +474,11 @@ void Tail::HandleRemoved(const ChunkKey& chunk) {
   if (marks_) marks_->Reopen(chunk.epoch);
 }
 
+void Tail::HandleSent(Epoch epoch, bool is_partial) {
+  sent_->HandleSent(epoch, is_partial);
+  if (!sent_->has_unsent_changes()) Settle();
+}
+
 void Tail::HandleDropped(Epoch epoch, std::span<const ChunkInfo> chunks) {
   for (const ChunkInfo& chunk : chunks) HandleRemoved(chunk.key);
   again_.Add(OnlySecond(epoch));

@@ -122,7 +122,7 @@ class Tail {
   std::set<Epoch> TakeReplaced() { return std::exchange(replaced_, {}); }
   // Call one of these for each such second, and for each other one with returned chunks. If one of
   // its chunks was removed before it could be read, drop them all. They come again.
-  void HandleSent(Epoch epoch, bool is_partial) { sent_->HandleSent(epoch, is_partial); }
+  void HandleSent(Epoch epoch, bool is_partial);
   void HandleDropped(Epoch epoch, std::span<const ChunkInfo> chunks);
   // Once after a gap that may have hidden late events: the second before which it may have.
   std::optional<Epoch> TakeGap() { return std::exchange(gap_before_, std::nullopt); }

@@ -78,6 +78,18 @@ class CompleteSecondsTest(support.NodeTest):
         self.node.output("delete", "--from", "-1h", "--to", "now", "--where", "n = 2", "--yes")
         self.assertEqual(next(parts), (1, [], {"replaces": True}))
 
+    def test_a_cursor_after_replacements_gets_none_of_them_again(self):
+        self.put("a", 19)
+        parts = self.stream()
+        self.assertEqual([next(parts)[0] for _ in range(20)], list(range(20)))
+        for second in range(20):
+            self.put("a", second, second)
+        parts = self.stream(f"cursor={self.cursor}")
+        self.assertEqual([next(parts) for _ in range(20)],
+                         [(second, [second], {"replaces": True}) for second in range(20)])
+        self.put("a", 20)
+        self.assertEqual(next(self.stream(f"cursor={self.cursor}")), (20, [], {}))
+
     def test_old_seconds_get_late_events_and_a_gap_before_them_is_reported(self):
         self.first -= 7200
         self.put("a", 0, 1)
