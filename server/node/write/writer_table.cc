@@ -59,8 +59,10 @@ void WriterTable::NoteProcess(const HeardSealLine& line, Writer* writer) {
   const Seal& seal = line.seal;
   if ((seal.process & kRepeats) != 0) return;
   const bool is_other = std::exchange(writer->process, seal.process) != seal.process;
+  // One logger may well send late events again and again.
+  const bool is_of_old_second = seal.epoch.value() + kSharedSeconds < writer->heard.sealed.value();
   const bool clashes = is_other && seal.process != 0 && seal.epoch <= writer->heard.sealed &&
-                       !writer->heard.has_left;
+                       !writer->heard.has_left && !is_of_old_second;
   if (!clashes || line.heard_at == writer->clash_at) return;
   if (line.heard_at > writer->clash_at + kClashSeconds) writer->clashes = 0;
   writer->clash_at = line.heard_at;
