@@ -199,10 +199,7 @@ StatusOr<ExportManifest> DecodeWholeManifest(std::string_view text) {
                      .with_key = fields.GetOr("with_key", false)};
   ASSIGN_OR_RETURN(window.window, DecodeTimeRange(fields));
   window.is_partial = fields.GetOr("partial", false);
-  for (const simdjson::dom::element one : fields.Elements("without")) {  // most have none
-    if (std::string_view name; one.get(name) == simdjson::SUCCESS)
-      window.without.emplace_back(name);
-  }
+  if (fields.Has("without")) window.without = fields.Texts("without");
   window.covered.Add(window.window);
   for (const simdjson::dom::element one : fields.Elements("gaps")) {  // most have none
     ASSIGN_OR_RETURN(const EpochRange gap, DecodeTimeRange(JsonFields(one)));
