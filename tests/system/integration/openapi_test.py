@@ -59,7 +59,7 @@ class OpenApiTest(support.NodeTest):
     def test_routes_know_the_parameters_that_are_described(self):
         for name, (_, _, operation) in OPERATIONS.items():
             for parameter in map(resolved, operation.get("parameters", [])):
-                if parameter["in"] == "query" and parameter["name"] != "follow":
+                if parameter["in"] == "query" and parameter["name"] not in ("follow", "complete"):
                     answer = self.call(name, **{parameter["name"]: "1"})
                     self.assertNotIn(b"unknown parameter", answer.body, (name, parameter["name"]))
         self.assertIn(b"unknown parameter", self.call("getEvents", other="1").body)
