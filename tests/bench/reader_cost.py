@@ -3,8 +3,9 @@
 
     tests/bench/reader_cost.py [--writers 5000] [--readers 100] [--seconds 10]
 
-The writers have sealed ahead, and one more seals each second. One of three nodes serves the readers,
-which begin at random times. The figure is the CPU of all nodes, and the best of two rounds counts.
+The writers have sealed ahead, and one more seals each second. One of three nodes serves the
+readers, which begin at random times. The figure is the CPU of all nodes, and the best of two rounds
+counts.
 """
 
 import argparse
@@ -59,8 +60,8 @@ def main() -> None:
             list(pool.map(lambda k: seal(nodes[k % 3], range(k + 1, options.writers, CONNECTIONS),
                                          ahead), range(CONNECTIONS)))
         tick(nodes[1])
-        rounds = [[cores_with(nodes, readers, options.seconds) for readers in (0, 1, options.readers)]
-                  for _ in range(2)]
+        rounds = [[cores_with(nodes, readers, options.seconds)
+                   for readers in (0, 1, options.readers)] for _ in range(2)]
     none, one, many = (min(costs) for costs in zip(*rounds))
     print(f"cores with no reader: {none:.4f}; one: {one:.4f}; {options.readers}: {many:.4f} "
           f"({many / one:.2f} x)")
