@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "base/process/log.h"
-#include "base/process/resource_limits.h"
+#include "base/process/process_tuning.h"
 #include "server/api/acceptor.h"
 
 namespace carillon {

@@ -4,10 +4,7 @@
 #include <ranges>
 
 #include <fmt/ranges.h>
-
 #include <simdjson.h>
-
-#include <algorithm>
 
 #include "base/model/epoch_set.h"
 #include "base/text/json_writer.h"

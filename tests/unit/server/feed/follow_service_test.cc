@@ -9,6 +9,10 @@ namespace {
 
 // A node whose log names the second N as its Nth change. It answers when the test says so.
 class FollowServiceTest : public testing::Test, public Clock {
+ public:
+  Instant Now() const override { return now_; }
+  WallTime WallNow() const override { return {}; }
+
  protected:
   struct Follower {
     FollowService::Reader reader;
@@ -16,9 +20,6 @@ class FollowServiceTest : public testing::Test, public Clock {
     EpochSet changed = {};
     std::shared_ptr<const FollowService::Page> page = {};
   };
-
-  Instant Now() const override { return now_; }
-  WallTime WallNow() const override { return {}; }
 
   Follower* Join() { return &followers_.emplace_back(service_.Join("events")); }
   static void Poll(Follower* one) {
