@@ -128,7 +128,10 @@ TailDriver::Step TailDriver::Take(std::shared_ptr<const FollowService::Page> pag
   if (list.partial && !request_.goes_on) {
     return {.status = ShortfallOfReplicas(request_.bucket, tail_.NextRange()).Refusal()};
   }
-  if (list.begins_expired) CheckEdges();  // perhaps since the last poll
+  // Seconds may have expired since the last poll. A new tail of bare chunks has missed none yet.
+  const bool is_new =
+      !request_.marks && !request_.resumes && tail_.NextRange().first == request_.from;
+  if (list.begins_expired && !is_new) CheckEdges();
   std::vector<ChunkInfo> chunks = tail_.HandlePage(
       {.seconds = list.seconds,
        .removed = list.removed,
