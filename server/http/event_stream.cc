@@ -120,7 +120,7 @@ BodyStream::Piece PieceOfBytes(SharedBytes bytes) {
 }
 
 std::uint64_t CountLines(ByteSpan lines) {
-  return static_cast<std::uint64_t>(std::ranges::count(lines, '\n'));
+  return ForEachEvent(lines, [](std::string_view) { return true; });
 }
 
 BodyStream::Piece FailedPiece(const StreamItem& item, const Status& status) {
