@@ -40,10 +40,11 @@ class Process:
     def lines(self):
         return [json.loads(line) for line in self._output.read_bytes().split(b"\n")[:-1]]
 
+    def events(self):
+        return ledger.events_of(self.lines()) if self.is_complete else self.lines()
+
     def numbers(self):
-        lines = self.lines()
-        events = ledger.events_of(lines) if self.is_complete else lines
-        return sorted(event["n"] for event in events)
+        return sorted(event["n"] for event in self.events())
 
     def reports(self):
         """Whether it has said that events may be missing."""
@@ -76,7 +77,7 @@ class Hook:
     def lines(self):
         return list(self._lines)
 
-    numbers = Process.numbers
+    events, numbers = Process.events, Process.numbers
 
     def reports(self):
         return any(line["partial"] for line in self.lines())
@@ -92,7 +93,7 @@ class Hook:
 
 
 def start_all(test, nodes, first):
-    """`first` must be less than a minute ago, where the manual's feeder begins."""
+    """The first is the manual's feeder, which begins a minute ago whatever `first` says."""
     endpoints = ",".join(node.grpc for node in nodes)
     tail = (programs.CLI, "--endpoint", endpoints, "tail", "--from", first)
     python = (sys.executable, "-c", PYTHON, endpoints, first)
