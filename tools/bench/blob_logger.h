@@ -10,17 +10,20 @@
 
 namespace carillon {
 
-// Writes seconds as loggers without a client library do: each chunk is one
-// PUT /v1/chunks/KEY?commit=1 to any node. Threads: one caller at a time.
+// Writes seconds as loggers without a client library do: each chunk is one PUT to any node.
+// Threads: one caller at a time.
 class BlobLogger {
  public:
-  // With `is_spread`, each chunk of a second comes from a logger of its own.
-  BlobLogger(HttpNodes nodes, bool is_spread);
+  // With `is_spread`, each chunk of a second comes from a logger of its own. With `is_named`, it
+  // does so too, and goes to /v1/writers/NAME/EPOCH instead of /v1/chunks/KEY.
+  BlobLogger(HttpNodes nodes, bool is_spread, bool is_named);
 
   // Sends `values` under the keys of `second`, with a large chunk number, and waits for all
   // answers. One blob seals the second before. Spread loggers send at equal distances during their
-  // second, and each of them seals the second before.
+  // second, and each of them seals the second before. A named logger seals its own second.
   Status Write(const Commit& second, const std::vector<SharedBytes>& values);
+  // The named loggers of the last Write leave, so that later readers do not wait for them.
+  Status Leave();
   // The requests that were sent again so far.
   std::uint64_t repeats() const { return repeats_; }
 
@@ -28,10 +31,13 @@ class BlobLogger {
   static constexpr std::size_t kConnections = 50;
   static constexpr std::size_t kSpreadConnections = 250;  // the loggers share them
 
-  Status Put(std::size_t connection, const std::string& path, ByteSpan value);
+  Status Send(std::size_t connection, const char* method, const std::string& path, ByteSpan value);
+  std::string PathOf(const Commit& second, std::size_t chunk) const;
 
   const HttpNodes nodes_;
   const bool is_spread_;
+  const bool is_named_;
+  Commit last_;
   std::vector<CurlClient> connections_;
   std::atomic<std::uint64_t> repeats_ = 0;
 };

@@ -1,7 +1,6 @@
 #include "tools/bench/steady_followers.h"
 
 #include <memory>
-#include <thread>
 
 #include <zstd.h>
 
@@ -11,7 +10,7 @@
 namespace carillon {
 namespace {
 
-// Cuts a body into zstd frames. Each is a chunk, or the space that an idle stream sends.
+// Cuts a body into zstd frames. Each is a chunk, heads, or the space that an idle stream sends.
 class FrameCounter {
  public:
   explicit FrameCounter(const SteadyFollower& follower) : follower_(follower) {}
@@ -24,13 +23,20 @@ class FrameCounter {
   const Bytes& rest() const { return rest_; }
 
  private:
+  static bool IsChunk(ByteSpan frame) {
+    constexpr std::size_t kMaxHeadsBytes = 32 << 10;
+    if (DecodedBytesOf(frame) > kMaxHeadsBytes) return true;
+    const Bytes text = DecodeChunkValue(frame).value_or("");
+    return text != " " && !text.starts_with(R"({"second":)");
+  }
+
   void Add(ByteSpan bytes) {
     rest_ += bytes;
     ByteSpan unread = rest_;
     while (true) {
       const std::size_t size = ZSTD_findFrameCompressedSize(unread.data(), unread.size());
       if (ZSTD_isError(size) != 0) break;
-      if (DecodedBytesOf(unread) > 1) follower_.on_chunk(size);
+      if (IsChunk(unread.substr(0, size))) follower_.on_chunk(size);
       unread.remove_prefix(size);
     }
     rest_.erase(0, rest_.size() - unread.size());
@@ -52,13 +58,14 @@ Status FollowByClient(Client* client, const SteadyFollower& follower) {
 }
 
 // With a multi handle, the follower ends soon enough not to lengthen the measured time.
-Status FollowByHttp(const HttpNodes& nodes, std::size_t turn, const SteadyFollower& follower) {
+Status FollowByHttp(const HttpNodes& nodes, std::size_t turn, const SteadyFollower& follower,
+                    bool is_complete) {
   constexpr int kPollMs = 100;
   CurlClient client;
   FrameCounter counter(follower);
   nodes.Prepare(&client, turn,
-                {.url = fmt::format("/v1/events?bucket={}&follow=1&compress=1&from={}",
-                                    kSteadyBucket, follower.from),
+                {.url = fmt::format("/v1/events?bucket={}&{}=1&compress=1&from={}", kSteadyBucket,
+                                    is_complete ? "complete" : "follow", follower.from),
                  .headers = MakeCurlHeaders({"Accept-Encoding: zstd"})});
   curl_easy_setopt(client.handle(), CURLOPT_WRITEFUNCTION, &FrameCounter::Receive);
   curl_easy_setopt(client.handle(), CURLOPT_WRITEDATA, &counter);

@@ -7,7 +7,7 @@
 #include "tools/bench/http_nodes.h"
 
 // The readers of `carillon bench steady --follow`. They learn of new chunks only from the nodes,
-// and decompress none. Each blocks its thread, and ends at its first error.
+// and decompress no large one. Each blocks its thread, and ends at its first error.
 namespace carillon {
 
 struct SteadyFollower {
@@ -16,9 +16,10 @@ struct SteadyFollower {
   std::function<bool()> is_wanted;  // asked several times a second; false ends the follower
 };
 
-// Polls the change log, lists, and gets chunks, as `carillon tail` does.
+// Reads Client::Follow, as `carillon tail` does.
 Status FollowByClient(Client* client, const SteadyFollower& follower);
-// Reads GET /v1/events?follow=1&compress=1 from the node `turn`.
-Status FollowByHttp(const HttpNodes& nodes, std::size_t turn, const SteadyFollower& follower);
+// Reads GET /v1/events?follow=1&compress=1 from the node `turn`, or the same with complete=1.
+Status FollowByHttp(const HttpNodes& nodes, std::size_t turn, const SteadyFollower& follower,
+                    bool is_complete);
 
 }  // namespace carillon

@@ -451,7 +451,8 @@ StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks
   // Spread loggers write during their second, which must not have begun.
   const bool is_spread = options.loggers > 0;
   const std::uint64_t first = WallSeconds(SystemClock().WallNow() + kLead) + (is_spread ? 1 : 0);
-  BlobLogger blobs(http, is_spread);
+  const bool is_complete = options.follow == SteadyReaders::kComplete;
+  BlobLogger blobs(http, is_spread, /*is_named=*/is_complete);
   SteadyActors actors(options, Epoch(first));
   std::vector<std::jthread> threads;
   threads.emplace_back(
@@ -460,9 +461,9 @@ StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks
     threads.emplace_back([&, i] {
       if (options.follow == SteadyReaders::kWokenByLogger) return actors.Read(clients[i].get(), i);
       actors.Follow([&](const SteadyFollower& follower) {
-        return options.follow == SteadyReaders::kHttpTails
-                   ? FollowByHttp(http, i, follower)
-                   : FollowByClient(clients[i].get(), follower);
+        return options.follow == SteadyReaders::kClientTails
+                   ? FollowByClient(clients[i].get(), follower)
+                   : FollowByHttp(http, i, follower, is_complete);
       });
     });
   }
@@ -475,7 +476,9 @@ StatusOr<SteadyLoad> RunMainJob(const SteadyOptions& options, const SteadyChunks
   threads.clear();
   clients.clear();  // their callbacks use `actors`
   RETURN_IF_ERROR(status);
-  return actors.Finish();
+  SteadyLoad load = actors.Finish();
+  RETURN_IF_ERROR(blobs.Leave());
+  return load;
 }
 
 StatusOr<SteadyLoad> RunDashboard(const SteadyOptions& options, const ClientOptions& connection) {

@@ -62,7 +62,8 @@ class BenchSteadyTest(unittest.TestCase):
         self.assertEqual(figures["dashboard_count_failed"], 0)
 
     def test_followers_get_every_second_in_its_stored_bytes(self):
-        for flags in (("--follow", "http", "--tls"), ("--follow", "client", "--loggers", 300)):
+        for flags in (("--follow", "http", "--tls"), ("--follow", "client", "--loggers", 300),
+                      ("--follow", "complete")):
             with tempfile.TemporaryDirectory() as root:
                 figures = self.run_beside("blobs", *flags, "--chunks", 0, "--dir", root)
             self.assertEqual(figures["blobs_failed_calls"], 0, flags)

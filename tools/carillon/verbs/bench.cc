@@ -231,9 +231,11 @@ const VerbText kBenchSteadyText = {
         "  dashboard a count every 2 s, and the last minute's top users every 10 s, for --seconds\n"
         "  bare      the nodes rest, and a bare program does the main job, for --seconds\n\n"
         "With --seconds below 10, the stored data shrinks in proportion.\n\n"
-        "By default the logger wakes the readers. With --follow they poll the change log, or read\n"
-        "follow=1&compress=1. Such a reader has a second when it has as many chunks as were sent\n"
-        "up to that second. With --loggers, the events have 1 KB, and the blobs are spread over\n"
+        "By default the logger wakes the readers. With --follow they use the C++ client, or HTTP\n"
+        "with compress=1 and follow=1 or complete=1. With the last, each blob comes from a named\n"
+        "logger, which seals its second. A follower has a second when it has as many chunks as\n"
+        "were sent up to that second.\n\n"
+        "With --loggers, the events have 1 KB, and the blobs are spread over\n"
         "their second and over 250 connections.",
 };
 
@@ -314,7 +316,8 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
   verb.Flag("--cross-hour", &options->crosses_hour,
             "wait up to an hour, so that an hour ends after a third of the first load");
   auto follow = std::make_shared<std::optional<std::string>>();
-  verb.Value("--follow", follow.get(), "the readers of the main job are tails: client or http");
+  verb.Value("--follow", follow.get(),
+             "the readers of the main job follow: client, http, or complete");
   verb.Value("--loggers", &options->loggers,
              "with --beside blobs: this many sealing loggers share the rate; 0: one logger");
   verb.OnRun([=]() -> Outcome {
@@ -322,8 +325,10 @@ void AddBenchSteady(Command* bench, const BenchRunner& run) {
       options->follow = SteadyReaders::kClientTails;
     } else if (*follow == "http") {
       options->follow = SteadyReaders::kHttpTails;
+    } else if (*follow == "complete") {
+      options->follow = SteadyReaders::kComplete;
     } else if (*follow) {
-      return UsageError(InvalidArgument("--follow must be client or http"));
+      return UsageError(InvalidArgument("--follow must be client, http, or complete"));
     }
     if (*beside) {
       const auto loads = ParseSideLoads(**beside);

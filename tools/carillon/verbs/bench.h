@@ -98,7 +98,7 @@ inline constexpr std::array<std::string_view, 11> kSideLoadNames = {
     "join",    "overload", "blobs",   "dashboard", "bare"};
 
 // How the readers of the main job learn of a new second.
-enum class SteadyReaders : std::uint8_t { kWokenByLogger, kClientTails, kHttpTails };
+enum class SteadyReaders : std::uint8_t { kWokenByLogger, kClientTails, kHttpTails, kComplete };
 
 struct SteadyOptions {
   std::uint64_t nodes = 3;  // 1 to 3: each has all data
