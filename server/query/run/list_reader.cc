@@ -167,6 +167,10 @@ Status NewestReader::ReadWindows(EpochRange* left) {
     RETURN_IF_ERROR(lists_->ReadFromEnd(std::move(page), window.limit));
     limit = window.first.value();
     left->limit = window.first;
+    // What is rare in the first chunks of a past hour is found sooner by the hour's filters.
+    const bool has_no_match = state_->explanation.chunks > 0 && state_->partial->rows() == 0;
+    if (max_chunks_ != UINT64_MAX && has_no_match && limit <= now / kHourSeconds * kHourSeconds)
+      break;
     if (state_->explanation.chunks - listed < most / 4) {
       size *= 4;
     } else {

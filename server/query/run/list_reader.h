@@ -42,7 +42,7 @@ class ListReader final : public SecondsReader {
 class NewestReader final : public SecondsReader {
  public:
   // Once the query has listed `max_chunks` chunks, Read stops, and returns the seconds that another
-  // reader must still read.
+  // reader must still read. With such a limit, it also stops at a past hour without a match.
   NewestReader(QueryState* state, ListReader* lists, std::uint64_t max_chunks = UINT64_MAX)
       : state_(state), lists_(lists), max_chunks_(max_chunks) {}
 
