@@ -97,14 +97,16 @@ StatusOr<HoursAnswer> SharedFeed::Tokens(const std::string& bucket, const EpochR
   return answer;
 }
 
-StatusOr<Feed::Page> SharedFeed::List(const std::string& bucket, const EpochRange& range) {
+StatusOr<Feed::Page> SharedFeed::List(const std::string& bucket, const EpochRange& range,
+                                      std::uint32_t max_chunks) {
   std::unique_lock lock(mutex_);
   if (Feed::Page page = feed_.FindPage(bucket, range)) return page;
   const Feed::Version version = feed_.version();
   NoteTtl(bucket);
   lock.unlock();
-  ASSIGN_OR_RETURN(SecondsAnswer answer,
-                   store_->ListSeconds(bucket, range, {.takes_partial = true}));
+  ASSIGN_OR_RETURN(
+      SecondsAnswer answer,
+      store_->ListSeconds(bucket, range, {.takes_partial = true, .max_chunks = max_chunks}));
   Feed::Page page = std::make_shared<const SecondsAnswer>(std::move(answer));
   lock.lock();
   feed_.KeepPage(bucket, range, page, version, store_->clock().Now());

@@ -53,8 +53,10 @@ class SharedFeed {
 
   // Lists one page of the seconds of `range`, unfiltered. It reflects every change that the
   // listeners have received. The page is cached for other followers that ask for the same range, so
-  // its watermarks and marks of completeness may be old.
-  StatusOr<Feed::Page> List(const std::string& bucket, const EpochRange& range);
+  // its watermarks and marks of completeness may be old. `max_chunks`: as of ListFilter, for a new
+  // page; a caller that uses only the start of a page keeps it small.
+  StatusOr<Feed::Page> List(const std::string& bucket, const EpochRange& range,
+                            std::uint32_t max_chunks = 0);
 
  private:
   // NoteTtl remembers the bucket's ttl. TakeLongerTtls returns whether any remembered ttl has been

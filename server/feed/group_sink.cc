@@ -15,6 +15,8 @@ namespace {
 constexpr std::uint64_t kSealPatience = 600;        // seconds, for writers that do not seal
 constexpr std::size_t kMaxOpen = 64;                // batches; more are made when these are done
 constexpr std::size_t kMaxPostponedBatches = 1000;  // further ones count for kMaxOpen
+// A full group takes only one window of a page. A larger window takes several pages.
+constexpr std::uint32_t kChunksInGroupPage = 1000;
 constexpr auto kLookAtSealsEvery = std::chrono::seconds(1);
 constexpr auto kCompareAgainAfter = std::chrono::seconds(1);  // a failure
 
@@ -451,8 +453,9 @@ StatusOr<GroupSink::ListedWindows> GroupSink::ListWindows(const EpochRange& rang
   std::map<std::uint64_t, Listed> windows;
   Epoch end = range.first;
   for (Epoch from = range.first; end == range.first;) {
-    ASSIGN_OR_RETURN(const Feed::Page page,
-                     feed_->List(group_.bucket, {.first = from, .limit = range.limit}));
+    ASSIGN_OR_RETURN(
+        const Feed::Page page,
+        feed_->List(group_.bucket, {.first = from, .limit = range.limit}, kChunksInGroupPage));
     if (page->partial) return ListIsPartial();  // it may lack events and deletions
     for (const Second& second : page->seconds) {
       for (const ChunkInfo& chunk : second.chunks) {

@@ -16,6 +16,7 @@ constexpr std::uint64_t kNoteEvery = 60;  // seconds of progress in which nothin
 // whose calls take kHookTimeout.
 constexpr std::size_t kMaxStartedNew = 64;
 constexpr std::size_t kMaxStartedOld = 32;
+constexpr std::uint32_t kMinListedChunks = 64;
 constexpr Duration kCollectEvery = std::chrono::milliseconds(100);
 
 HookBackoff::Failure FailureOf(const HookAnswer& answer) {
@@ -318,21 +319,30 @@ StatusOr<Duration> HookSink::DeliverSome(const Turn& turn) {
 
 StatusOr<Epoch> HookSink::Deliver(const Work& work, Instant until) {
   if (work.reason != Reason::kChange) RETURN_IF_ERROR(feed_->Poll());  // for a list of now
-  ASSIGN_OR_RETURN(const Feed::Page page, feed_->List(hook_.bucket, work.range));
+  const std::uint32_t max_chunks = kMinListedChunks + (2 * std::exchange(state_.used_chunks, 0));
+  ASSIGN_OR_RETURN(const Feed::Page page, feed_->List(hook_.bucket, work.range, max_chunks));
+  const auto stop_at = [&](std::uint64_t limit) {
+    for (const Second& second : page->seconds) {
+      if (second.epoch.value() >= limit) break;
+      state_.used_chunks += static_cast<std::uint32_t>(second.chunks.size());
+    }
+    return Epoch(limit);
+  };
   const std::map<std::uint64_t, HookSecond> seconds = HookSecondsOf(hook_, *page);
   // A second that has failed can expire before its next try.
   if (seconds.empty()) state_.started.erase(work.range.first.value());
   for (const auto& [epoch, listed] : seconds) {
-    if (!HasRoomFor(epoch, work.reason, /*needs_list=*/false)) return Epoch(epoch);
+    if (!HasRoomFor(epoch, work.reason, /*needs_list=*/false)) return stop_at(epoch);
     ASSIGN_OR_RETURN(const bool is_over, DeliverIfNeeded(epoch, listed, work.reason));
     if (!is_over) {
       state_.failed = Work{EpochsFrom(epoch, epoch + 1), work.reason};
       return Epoch(epoch);
     }
     const Instant now = store_->clock().Now();
-    if (now >= until || now < state_.paused_until) return Epoch(epoch + 1);
+    if (now >= until || now < state_.paused_until) return stop_at(epoch + 1);
   }
-  const Epoch reached = std::min(page->next_from.value_or(work.range.limit), work.range.limit);
+  const Epoch reached =
+      stop_at(std::min(page->next_from.value_or(work.range.limit), work.range.limit).value());
   if (work.reason != Reason::kPostponed || !store_->clock().SettledNow()) return reached;
   for (std::uint64_t epoch = work.range.first.value(); epoch < reached.value(); ++epoch) {
     if (seconds.contains(epoch) || page->partial) continue;

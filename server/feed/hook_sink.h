@@ -87,7 +87,8 @@ class HookSink final : public Sink {
     EpochSet retries;            // postponed seconds that are due
     std::optional<ChunkKey> replay;
     EpochSet replay_left;
-    std::set<ChunkKey> replayed;  // finished replays that replays_ still lists
+    std::set<ChunkKey> replayed;    // finished replays that replays_ still lists
+    std::uint32_t used_chunks = 0;  // of the last page, which sizes the next one
     // These are of a hook on all nodes.
     std::unique_ptr<HookShares> shares;
     std::map<std::uint64_t, Started> started;
