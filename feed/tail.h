@@ -117,8 +117,8 @@ class Tail {
   // The same for a chunk that may have been read after all. Its mark is not partial for that.
   void RetryAtChange(const ChunkKey& chunk);
 
-  // The next four are for MarkOptions::replaces. The seconds that have had their mark, and of which
-  // the last HandlePage returned all chunks. Some may have none left.
+  // The next three are for MarkOptions::replaces. The seconds that have had their mark, and of
+  // which the last HandlePage returned all chunks. Some may have none left.
   std::set<Epoch> TakeReplaced() { return std::exchange(replaced_, {}); }
   // Call one of these for each such second, and for each other one with returned chunks. If one of
   // its chunks was removed before it could be read, drop them all. They come again.

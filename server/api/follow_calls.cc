@@ -159,7 +159,7 @@ class FollowCalls::Call final : public grpc::ServerWriteReactor<v1::FollowRespon
       AddItems();
     }
     for (std::string& notice : tail.TakeNotices()) message_.add_notices(std::move(notice));
-    message_.set_partial(tail.shortfall().has_value());
+    message_.set_partial(tail.TakeGap() || tail.shortfall());
     if (next_ == step_.chunks.size()) {
       step_ = {};
       next_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/ranges.h>
+
 #include "base/process/log.h"
 #include "base/text/json_writer.h"
 
@@ -134,6 +136,9 @@ BodyStream::Piece FollowStream::Advance(const std::function<void()>& wake) {
     const std::optional<TailDriver::Step> step = driver_.Advance(wake);
     if (!step) return Plain(Kind::kLater);
     if (!step->status.ok()) return Plain(Kind::kFailed, step->status);
+    if (tail_.TakeGap() && !request_.tail.goes_on) {
+      return Plain(Kind::kFailed, Unavailable("{}", fmt::join(tail_.TakeNotices(), "; ")));
+    }
     Take(*step);
     // The error of the first list must come before the head.
     if (!sent_at_ && step->page != nullptr)

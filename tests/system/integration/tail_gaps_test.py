@@ -1,5 +1,6 @@
 """Each kind of tail, after a restart has taken the change log away."""
 
+import http.client
 import itertools
 import json
 import signal
@@ -57,6 +58,23 @@ class TailGapsTest(support.NodeTest):
         self.put_and_lose_the_log()
         tail.send_signal(signal.SIGCONT)
         self.assertCountEqual([next(names), next(names)], ["live", "late"])
+        tail.terminate()
+        self.assertEqual(tail.wait(), 3)
+
+    def test_bare_events_break_off_only_where_no_other_log_has_the_commits(self):
+        ring = self.start_ring(3)
+        ring[0].output("bucket", "create", "single", "--n-val", 1)
+        streams = {}
+        for bucket in ("events", "single"):
+            link = self.enterContext(ring[0].client()).connection
+            link.request("GET", f"/v1/events?follow=1&bucket={bucket}")
+            streams[bucket] = link.getresponse()
+        self.stop(ring[2])
+        self.start(ring[2].directory, arguments=["--name", "node3"])
+        self.assertRaises(http.client.IncompleteRead, streams["single"].read)
+        with ring[0].client() as client:
+            self.assertEqual(client.request("POST", "/v1/events", b'{"name":"new"}').status, 200)
+        self.assertEqual(json.loads(streams["events"].readline())["name"], "new")
 
     def test_a_resumed_stream_catches_up_in_the_order_of_earlier_releases(self):
         def read(**query):
