@@ -27,13 +27,12 @@ function(carillon_precompiled name flag)
   target_link_libraries(${name} PRIVATE carillon_options absl::statusor fmt::fmt Threads::Threads)
   target_compile_options(${name} PRIVATE ${flag})
   target_precompile_headers(${name} PRIVATE ${CARILLON_COMMON_HEADERS} ${ARGN})
-  if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-    # Clang writes the checkout's path into a precompiled header, so ccache hashes this file instead.
-    # The headers that a source includes itself are hashed with that source.
-    set(sum ${CARILLON_COMMON_HEADERS} ${ARGN} ${absl_VERSION} ${fmt_VERSION} ${gRPC_VERSION}
-      ${GTest_VERSION} ${Protobuf_VERSION} ${simdjson_VERSION})
-    file(CONFIGURE OUTPUT CMakeFiles/${name}.dir/cmake_pch.hxx.pch.sum CONTENT "${sum}")
-  endif()
+  # A precompiled header differs between checkouts, so ccache hashes this file instead. The headers
+  # that a source includes itself are hashed with that source.
+  set(sum ${CARILLON_COMMON_HEADERS} ${ARGN} ${absl_VERSION} ${fmt_VERSION} ${gRPC_VERSION}
+    ${GTest_VERSION} ${Protobuf_VERSION} ${simdjson_VERSION})
+  file(CONFIGURE OUTPUT CMakeFiles/${name}.dir/cmake_pch.hxx${CMAKE_PCH_EXTENSION}.sum
+    CONTENT "${sum}")
 endfunction()
 
 # carillon_use_precompiled(TARGET NAME): only in the quick build, and with GCC in a unity build, so
