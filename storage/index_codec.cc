@@ -51,7 +51,7 @@ Bytes EncodeManifestEntry(const ManifestEntry& entry) {
   PutVarint(&value, entry.expire_at);
   PutVarint(&value, entry.info.events);
   PutVarint(&value, entry.info.raw_bytes);
-  PutVarint(&value, entry.info.value_bytes);
+  PutVarint(&value, PackSize(entry.info));
   PutFixed(&value, entry.info.value_crc);
   return value;
 }
@@ -64,7 +64,7 @@ StatusOr<ManifestEntry> DecodeManifestEntry(const ChunkKey& key, std::string_vie
   entry.expire_at = decoder.Varint();
   entry.info.events = decoder.Varint();
   entry.info.raw_bytes = decoder.Varint();
-  entry.info.value_bytes = static_cast<std::uint32_t>(decoder.Varint());
+  UnpackSize(decoder.Varint(), &entry.info);
   entry.info.value_crc = decoder.Fixed<std::uint32_t>();
   if (!decoder.Done()) return DataLoss("index: manifest entry is malformed");
   return entry;

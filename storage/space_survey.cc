@@ -18,8 +18,7 @@ std::uint64_t BytesOfLine(const ChunkInfo& line) {
   const ChunkKey& key = line.key;
   std::uint64_t bytes =
       key.cell.size() + key.type.size() + key.subtype.size() + 3 + sizeof line.value_crc;
-  for (const std::uint64_t number :
-       {key.number, line.events, line.raw_bytes, std::uint64_t{line.value_bytes}}) {
+  for (const std::uint64_t number : {key.number, line.events, line.raw_bytes, PackSize(line)}) {
     bytes += (std::bit_width(number | 1U) + 6) / 7;
   }
   return bytes;

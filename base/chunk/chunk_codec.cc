@@ -192,6 +192,11 @@ std::size_t ForEachEvent(ByteSpan ndjson, const std::function<bool(std::string_v
   return visited;
 }
 
+// Node.js ends a line at the last two, which valid JSON has only in strings.
+bool EndsLinesOnlyAtNewlines(ByteSpan text) {
+  return !text.contains('\r') && !text.contains("\u2028") && !text.contains("\u2029");
+}
+
 Status CheckEvent(std::string_view event, std::size_t max_chunk_bytes) {
   if (event.empty()) return InvalidArgument("event is empty");
   if (event.size() > kMaxEventBytes) {

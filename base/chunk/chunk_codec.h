@@ -49,6 +49,9 @@ StatusOr<Bytes> DecodeChunkValue(ByteSpan value, const Dictionary* dictionary = 
 // `visit` returns false to stop. Returns the number of events visited.
 std::size_t ForEachEvent(ByteSpan ndjson, const std::function<bool(std::string_view)>& visit);
 
+// False if `text` has a character at which some readers end a line: CR, U+2028, or U+2029.
+bool EndsLinesOnlyAtNewlines(ByteSpan text);
+
 // Whether `event` can be a line of a chunk of at most `max_chunk_bytes`.
 // INVALID_ARGUMENT: empty, or has a newline. RESOURCE_EXHAUSTED: alone, compressed, it is larger
 // than a chunk may be, or it is above kMaxEventBytes.

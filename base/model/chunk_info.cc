@@ -99,7 +99,7 @@ Bytes EncodeCommitValue(const Commit& commit) {
     PutVarint(&value, chunk.key.number);
     PutVarint(&value, chunk.events);
     PutVarint(&value, chunk.raw_bytes);
-    PutVarint(&value, chunk.value_bytes);
+    PutVarint(&value, PackSize(chunk));
     PutFixed<std::uint32_t>(&value, chunk.value_crc);
   }
   return value;
@@ -117,7 +117,7 @@ ChunkInfo DecodeChunkInfo(const Commit& commit, Decoder* decoder) {
   chunk.key.number = decoder->Varint();
   chunk.events = decoder->Varint();
   chunk.raw_bytes = decoder->Varint();
-  chunk.value_bytes = static_cast<std::uint32_t>(decoder->Varint());
+  UnpackSize(decoder->Varint(), &chunk);
   chunk.value_crc = decoder->Fixed<std::uint32_t>();
   return chunk;
 }

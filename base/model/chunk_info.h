@@ -21,8 +21,26 @@ struct ChunkInfo {
   std::uint64_t raw_bytes = 0;  // of the events before compression
   std::uint32_t value_bytes = 0;
   std::uint32_t value_crc = 0;  // CRC32C
-  friend bool operator==(const ChunkInfo&, const ChunkInfo&) = default;
+  // A node has made this entry from the events. The value has `events` lines, each is a JSON
+  // object, and EndsLinesOnlyAtNewlines holds. Clients neither set nor see it. Replicas may differ
+  // in it, so == ignores it.
+  bool is_checked = false;
+
+  friend bool operator==(const ChunkInfo& a, const ChunkInfo& b) {
+    return a.key == b.key && a.events == b.events && a.raw_bytes == b.raw_bytes &&
+           a.value_bytes == b.value_bytes && a.value_crc == b.value_crc;
+  }
 };
+
+// `value_bytes` and `is_checked` in one number, as disks and nodes encode them.
+inline constexpr std::uint64_t kCheckedBit = std::uint64_t{1} << 32;
+inline std::uint64_t PackSize(const ChunkInfo& chunk) {
+  return chunk.value_bytes | (chunk.is_checked ? kCheckedBit : 0);
+}
+inline void UnpackSize(std::uint64_t number, ChunkInfo* chunk) {
+  chunk->value_bytes = static_cast<std::uint32_t>(number);
+  chunk->is_checked = (number & kCheckedBit) != 0;
+}
 
 // The line that removes a chunk (IsRemoval): it has a key, and nothing else.
 inline ChunkInfo RemovalLine(ChunkKey chunk) {

@@ -9,17 +9,6 @@
 #include "base/text/json_writer.h"
 
 namespace carillon {
-namespace {
-
-// Node.js ends a line at these two, which valid JSON has only in strings.
-constexpr const char* kLineSeparator = "\u2028";
-constexpr const char* kParagraphSeparator = "\u2029";
-
-bool HasSeparator(std::string_view text) {
-  return text.contains(kLineSeparator) || text.contains(kParagraphSeparator);
-}
-
-}  // namespace
 
 void AppendCheckedEvent(std::string_view event, JsonDocument* scratch, Bytes* out) {
   const std::size_t begin = out->size();
@@ -28,11 +17,10 @@ void AppendCheckedEvent(std::string_view event, JsonDocument* scratch, Bytes* ou
   } else {
     AppendJsonString(event, out);
   }
-  if (!HasSeparator(event)) return;
+  if (EndsLinesOnlyAtNewlines(event)) return;
   const Bytes line = out->substr(begin);
   out->resize(begin);
-  *out += absl::StrReplaceAll(line,
-                              {{kLineSeparator, R"(\u2028)"}, {kParagraphSeparator, R"(\u2029)"}});
+  *out += absl::StrReplaceAll(line, {{"\u2028", R"(\u2028)"}, {"\u2029", R"(\u2029)"}});
 }
 
 std::optional<Bytes> CheckedLines(ByteSpan events) {
@@ -43,8 +31,7 @@ std::optional<Bytes> CheckedLines(ByteSpan events) {
     checked += event.size() + 1;
     return true;
   });
-  if (checked == events.size() && events.ends_with('\n') && !events.contains('\r') &&
-      !HasSeparator(events)) {
+  if (checked == events.size() && events.ends_with('\n') && EndsLinesOnlyAtNewlines(events)) {
     return std::nullopt;
   }
   Bytes lines;

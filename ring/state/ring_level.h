@@ -28,6 +28,8 @@ inline constexpr RingLevel kLevel8 = 8;
 inline constexpr RingLevel kLevel9 = 9;
 // Seals have names, stamps, and generations, and lists carry only the changes of the writers.
 inline constexpr RingLevel kLevelOfNamedWriters = 10;
+// Manifests may have ChunkInfo::is_checked, which a node of 0.9.0 refuses in a list.
+inline constexpr RingLevel kLevelOfCheckedChunks = 10;
 
 inline constexpr RingLevel kLowestServedLevel = kLevel9;
 // The highest level that this program supports, and that of a new cluster.

@@ -153,6 +153,7 @@ EventStream::EventStream(const RouteContext& context, RequestId request, Input i
       on_unreadable_(std::move(wishes.on_unreadable)),
       on_counted_(std::move(wishes.on_counted)),
       only_counts_(wishes.only_counts),
+      checked_(std::move(wishes.checked)),
       warnings_(std::move(wishes.warnings)) {
   const auto* range = std::get_if<ReadRangeInput>(&input);
   allows_partial_ = range != nullptr && range->allow_partial;
@@ -283,11 +284,22 @@ void EventStream::ReportCount(const StreamItem& item, std::uint64_t events) cons
   if (const auto key = ParseChunkKey(item.key); key.ok()) on_counted_(*key, events);
 }
 
+// Passes on what the manifest says of the chunk, and returns its CheckedFrames::IdOf.
+std::uint64_t EventStream::LearnCheck(const StreamItem& item) {
+  const ByteSpan value = item.value.view();
+  const std::uint64_t id = CheckedFrames::IdOf(item.key, value, item.value_crc);
+  if (item.info.is_checked) {
+    checked_frames_->AddChecked(id, value, item.info.events);
+  } else if (const auto listed = checked_.find(item.key); listed != checked_.end()) {
+    checked_frames_->AddChecked(id, value, listed->second);
+  }
+  return id;
+}
+
 BodyStream::Piece EventStream::Decode(const StreamItem& item, const Dictionary* dictionary) {
   const ByteSpan value = item.value.view();
   bool may_send_stored = compresses_ && lines_.changes_nothing();
-  const std::uint64_t id =
-      may_send_stored || on_counted_ ? CheckedFrames::IdOf(item.key, value, item.value_crc) : 0;
+  const std::uint64_t id = may_send_stored || on_counted_ ? LearnCheck(item) : 0;
   const std::optional<std::uint64_t> count =
       on_counted_ ? checked_frames_->FindCount(id) : std::nullopt;
   const bool is_known = count && lines_.where == nullptr;

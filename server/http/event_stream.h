@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -59,6 +60,8 @@ class EventStream final : public BodyStream {
     // If set, the events are CheckedLines, and it hears their number before each chunk's piece.
     std::function<void(const ChunkKey&, std::uint64_t)> on_counted = {};
     bool only_counts = false;  // with that: there are no pieces
+    // For a GetChunksInput: the events of those chunks whose entries are checked, by their keys.
+    std::unordered_map<std::string, std::uint64_t> checked = {};
     // If set, the warnings that it holds at the end become trailers.
     std::shared_ptr<const std::vector<std::string>> warnings = {};
   };
@@ -82,6 +85,7 @@ class EventStream final : public BodyStream {
   std::optional<Piece> Look(StreamItem item);
   Piece Resume(StatusOr<Bytes> fetched);
   Piece Decode(const StreamItem& item, const Dictionary* dictionary);
+  std::uint64_t LearnCheck(const StreamItem& item);
   void ReportCount(const StreamItem& item, std::uint64_t events) const;
   using ShortfallOf = Shortfall (*)(std::string_view, const ChunkKey&, const Status&);
   Piece PassOver(const StreamItem& item, const Status& status,
@@ -112,6 +116,7 @@ class EventStream final : public BodyStream {
   const std::function<void(const ChunkKey&)> on_unreadable_;
   const std::function<void(const ChunkKey&, std::uint64_t)> on_counted_;
   const bool only_counts_;
+  const std::unordered_map<std::string, std::uint64_t> checked_;
   const std::shared_ptr<const std::vector<std::string>> warnings_;
   std::uint64_t unreadable_ = 0;
   std::string first_unreadable_;

@@ -15,6 +15,7 @@ std::unique_ptr<EventStream> FollowRequest::Read(const RouteContext& context,
   for (const ChunkInfo& chunk : chunks) {
     input.keys.push_back(ToString(chunk.key));
     input.listed_crcs.push_back(chunk.value_crc);
+    if (chunk.is_checked) wishes.checked.emplace(input.keys.back(), chunk.events);
   }
   wishes.lines = lines;
   wishes.passes_over_unreadable = tail.goes_on;

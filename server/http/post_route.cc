@@ -166,7 +166,6 @@ HttpResponse PostResponse(const PostCounts& counts, bool has_sealed) {
 void StoreEvents(const RouteContext& context, StatusOr<PostRequest> post, Reply reply) {
   if (!post.ok()) return reply(PostProblem(post.status()));
   const bool is_blob = post->blob.has_value();
-  post->checked_frames = context.checked_frames;
   const bool seals = post->seal.has_value();
   context.ingest->Post(*std::move(post), [is_blob, seals, reply = std::move(reply)](
                                              const StatusOr<PostCounts>& counts) {

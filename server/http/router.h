@@ -9,9 +9,9 @@
 #include "base/chunk/dictionary_cache.h"
 #include "base/process/budget.h"
 #include "base/time/clock.h"
+#include "server/http/checked_frames.h"
 #include "server/http/http_message.h"
 #include "server/http/running_queries.h"
-#include "server/ingest/checked_frames.h"
 #include "server/shell/server_core.h"
 
 namespace carillon {

@@ -90,7 +90,7 @@ StatusOr<ChunkToWrite> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedB
         "under your next chunk numbers, as chunk1 follows chunk0",
         value.size(), max_chunk_bytes);
   }
-  return MakeChunkToWrite(key, std::move(value), info.events, info.raw_bytes);
+  return MakeCheckedChunk(key, std::move(value), info.events, events);
 }
 
 }  // namespace carillon

@@ -181,8 +181,8 @@ class EventCutter {
     Bytes value = EncodeChunkValue(lines);
     value.shrink_to_fit();
     held_bytes_ = held_bytes_ - lines.size() + value.size();
-    cut_.chunks.push_back(MakeChunkToWrite(std::move(key), SharedBytes(std::move(value)),
-                                           std::exchange(group->events, 0), lines.size()));
+    cut_.chunks.push_back(MakeCheckedChunk(std::move(key), SharedBytes(std::move(value)),
+                                           std::exchange(group->events, 0), lines));
   }
 
   const CutRules* const rules_;
@@ -206,6 +206,13 @@ class EventCutter {
 };
 
 }  // namespace
+
+ChunkToWrite MakeCheckedChunk(ChunkKey key, SharedBytes value, std::uint64_t events,
+                              ByteSpan lines) {
+  ChunkToWrite chunk = MakeChunkToWrite(std::move(key), std::move(value), events, lines.size());
+  chunk.info.is_checked = EndsLinesOnlyAtNewlines(lines);
+  return chunk;
+}
 
 StatusOr<CutBody> CutIntoChunks(std::string_view body, const CutRules& rules, Lease* memory) {
   if (body.find_first_not_of(" \t\r\n") == std::string_view::npos) {

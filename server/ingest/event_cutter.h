@@ -15,6 +15,11 @@ namespace carillon {
 inline constexpr std::size_t kMaxPostedChunks = 10'000;
 inline constexpr std::size_t kMaxPostErrors = 100;
 
+// The chunk whose `value` holds `lines`, which the caller has parsed as `events` JSON objects. Only
+// this function sets ChunkInfo::is_checked.
+ChunkToWrite MakeCheckedChunk(ChunkKey key, SharedBytes value, std::uint64_t events,
+                              ByteSpan lines);
+
 struct CutRules {
   PostTarget target = {};
   PostTerms terms = {};

@@ -17,7 +17,6 @@
 
 namespace carillon {
 
-class CheckedFrames;
 class LostRepeats;
 class RequestTrace;
 class ServerCore;
@@ -36,9 +35,8 @@ struct PostRequest {
   std::shared_ptr<RequestTrace> trace = {};
   // If set, the body is a blob (blob.h) with this key, whose dc and cell are those of `target`.
   std::optional<ChunkKey> blob = {};
-  std::optional<WriterSecond> second = {};             // if set, the body is that second
-  std::optional<Seal> seal = {};                       // of either
-  std::shared_ptr<CheckedFrames> checked_frames = {};  // if set, it learns the chunks of either
+  std::optional<WriterSecond> second = {};  // if set, the body is that second
+  std::optional<Seal> seal = {};            // of either
 };
 
 // The request of a writer. An empty `target.cell` is the writer's name. Without a `coding`, the

@@ -8,7 +8,6 @@
 #include "base/process/log.h"
 #include "base/time/backoff.h"
 #include "server/ingest/blob.h"
-#include "server/ingest/checked_frames.h"
 #include "server/ingest/ingest_job.h"
 
 namespace carillon {
@@ -91,9 +90,6 @@ class LoggerJob final : public IngestJob {
     RETURN_IF_ERROR(CheckEpoch());
     RETURN_IF_ERROR(memory().Cover(2 * request().body.size()));
     RETURN_IF_ERROR(request().blob ? CutBlob(std::move(frame), &order) : CutSecond(frame, &order));
-    if (request().checked_frames) {
-      for (const ChunkToWrite& chunk : order.chunks) request().checked_frames->AddBlob(chunk);
-    }
     return Write(std::move(order), PutTurns::kIfTieLasts);
   }
 

@@ -38,14 +38,13 @@ struct WriterKeys {
 
   std::vector<ChunkToWrite> Cut(ChunkKey key, std::uint64_t place, ByteSpan lines) const {
     std::vector<ChunkToWrite> chunks;
-    std::size_t rest_bytes = lines.size();
     for (EncodedChunk& piece : EncodeLines(lines, max_chunk_bytes)) {
-      key.number = Number(place, place == FirstPlace() ? 0 : rest_bytes);
+      key.number = Number(place, place == FirstPlace() ? 0 : lines.size());
       ++place;
-      rest_bytes -= piece.raw_bytes;
       piece.value.shrink_to_fit();
-      chunks.push_back(MakeChunkToWrite(key, SharedBytes(std::move(piece.value)), piece.events,
-                                        piece.raw_bytes));
+      chunks.push_back(MakeCheckedChunk(key, SharedBytes(std::move(piece.value)), piece.events,
+                                        lines.substr(0, piece.raw_bytes)));
+      lines.remove_prefix(piece.raw_bytes);
     }
     return chunks;
   }
@@ -157,7 +156,7 @@ StatusOr<WriterChunks> CutWriterSecond(ByteSpan body, SharedBytes frame, const W
                        .subtype = name.second,
                        .number = keys.Number(keys.FirstPlace(), 0)};
     if (!frame.view().empty() && frame.size() <= rules.max_chunk_bytes && run.lines == body) {
-      cut.chunks.push_back(MakeChunkToWrite(key, frame, run.events, body.size()));
+      cut.chunks.push_back(MakeCheckedChunk(key, frame, run.events, body));
     } else {
       cut.chunks.append_range(keys.Cut(key, keys.FirstPlace(), run.lines));
     }

@@ -200,14 +200,14 @@ void TakeOldForm(HeardSealLine line, WriterNews* news) {
 void PutChunkLine(Bytes* out, const ChunkInfo& info) {
   PutVarint(out, info.events);
   PutVarint(out, info.raw_bytes);
-  PutVarint(out, info.value_bytes);
+  PutVarint(out, PackSize(info));
   PutFixed(out, info.value_crc);
 }
 
 void TakeChunkLine(FieldReader* reader, ChunkInfo* info) {
   info->events = reader->Number();
   info->raw_bytes = reader->Number();
-  info->value_bytes = reader->Number32();
+  UnpackSize(reader->Number(2 * kCheckedBit - 1), info);
   info->value_crc = reader->Fixed<std::uint32_t>();
 }
 

@@ -50,6 +50,19 @@ TEST(PeerCodecTest, BringsTheTotalOfADigestRequestBack) {
   EXPECT_EQ(std::get<SyncDigests>(decoded->message).unless_total, total);
 }
 
+TEST(PeerCodecTest, BringsTheCheckOfAChunkBack) {
+  for (const bool is_checked : {false, true}) {
+    const ChunkInfo chunk{.key = *ParseChunkKey("7:1:c:WEB::chunk0"),
+                          .value_bytes = UINT32_MAX,
+                          .is_checked = is_checked};
+    const ScanReply reply{.seconds = {{.epoch = Epoch(7), .dc = "1", .chunks = {chunk}}}};
+    const auto back =
+        std::get<ScanReply>(DecodePeerReply(EncodePeerReply({.value = reply}))->value);
+    EXPECT_EQ(back.seconds.at(0).chunks.at(0), chunk);
+    EXPECT_EQ(back.seconds.at(0).chunks.at(0).is_checked, is_checked);
+  }
+}
+
 TEST(PeerCodecTest, BringsWritersAndGapsBackInBothForms) {
   const HeardSealLine line{"1", {.writer = 5, .epoch = Epoch(6), .name = "web7", .stamp = 7}, 8, 9};
   ScanReply reply{

@@ -1,4 +1,4 @@
-#include "server/ingest/checked_frames.h"
+#include "server/http/checked_frames.h"
 
 #include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
@@ -19,10 +19,9 @@ bool CheckedFrames::Check(std::uint64_t id, ByteSpan value, ByteSpan decoded) {
   return decoded.ends_with('\n') && AddIfPortable(id, value);
 }
 
-void CheckedFrames::AddBlob(const ChunkToWrite& chunk) {
-  if (chunk.info.events == 0) return;
-  const ByteSpan value = chunk.value.view();
-  AddIfPortable(IdOf(ToString(chunk.info.key), value, chunk.info.value_crc), value);
+void CheckedFrames::AddChecked(std::uint64_t id, ByteSpan value, std::uint64_t events) {
+  AddIfPortable(id, value);
+  AddCount(id, events);
 }
 
 std::optional<std::uint64_t> CheckedFrames::FindCount(std::uint64_t id) const {

@@ -8,13 +8,12 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "server/ingest/event_cutter.h"
 
 namespace carillon {
 
 // Remembers the chunks whose stored frames may go into an HTTP response unopened. A client can put
-// any bytes, so a node decompresses a chunk once: when it gets it as a blob, or else for its first
-// reader. The node's other readers rely on that check.
+// any bytes, so a node decompresses a chunk for its first reader, unless the manifest says that
+// a node has done so (ChunkInfo::is_checked). The node's other readers rely on that check.
 //
 // A new chunk replaces an arbitrary older one. Threads: any. Memory: 16 bytes for each of kSlots.
 class CheckedFrames {
@@ -28,8 +27,8 @@ class CheckedFrames {
   // Remembers `id` and returns true if every HTTP client can decompress `value`, and its last line
   // is complete. Requires: DecodeChunkValue made `decoded` from `value`.
   bool Check(std::uint64_t id, ByteSpan value, ByteSpan decoded);
-  // The same for a result of ChunkOfBlob, which has checked the lines.
-  void AddBlob(const ChunkToWrite& chunk);
+  // Check and AddCount for a chunk whose entry is checked, and has this many `events`.
+  void AddChecked(std::uint64_t id, ByteSpan value, std::uint64_t events);
 
   // The number of events of a chunk that AddCount was called for, if this node still knows it.
   std::optional<std::uint64_t> FindCount(std::uint64_t id) const;
