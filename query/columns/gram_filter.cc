@@ -17,12 +17,14 @@ constexpr std::size_t kByteSetAt = 2;
 constexpr std::size_t kGramHeaderBytes = kByteSetAt + 256 / 8;
 constexpr std::uint8_t kCoversNonStrings = 1;
 constexpr std::uint8_t kOmitsLetters = 2;
+constexpr std::uint8_t kHasAllOfDigits = 4;
 constexpr std::size_t kAnyWordSize = 255;
 constexpr unsigned kCaseBit = 0x20;
 
 // The grams of some texts, with kCaseBit set in each byte. They may repeat.
 struct Grams {
   std::vector<std::uint64_t> of_ids;
+  std::vector<std::uint64_t> of_digits;  // those that the sample of `of_ids` leaves out
   std::vector<std::uint64_t> of_letters;
 };
 
@@ -40,24 +42,30 @@ void AppendGrams(std::string_view text, Grams* grams) {
   }();
   constexpr std::size_t kStep = 1024;
   std::array<std::uint64_t, kStep> ids;
+  std::array<std::uint64_t, kStep> digits;
   std::array<std::uint64_t, kStep> letters;
   std::uint64_t window = 0;
   std::uint32_t recent = 0;  // for each class, a bit for each of the last eight bytes
   for (; !text.empty(); text.remove_prefix(std::min(kStep, text.size()))) {
     std::size_t id_count = 0;
+    std::size_t digit_count = 0;
     std::size_t letter_count = 0;
     for (const char c : text.substr(0, kStep)) {
       const auto byte = static_cast<unsigned char>(c);
       window = window << 8 | byte | kCaseBit;
       recent = (recent << 1 & 0xfe * (kOfId | kDigit | kLetter)) | kClasses[byte];
+      const auto is_sampled = static_cast<std::size_t>(window * 0x9e3779b97f4a7c15 >> 62 == 0);
       ids[id_count] = window;
       id_count += static_cast<std::size_t>((recent & 0xff * kOfId) == 0xff * kOfId) &
-                  static_cast<std::size_t>((recent & 0xff * kDigit) != 0) &
-                  static_cast<std::size_t>(window * 0x9e3779b97f4a7c15 >> 62 == 0);
+                  static_cast<std::size_t>((recent & 0xff * kDigit) != 0) & is_sampled;
+      digits[digit_count] = window;
+      digit_count +=
+          static_cast<std::size_t>((recent & 0xff * kDigit) == 0xff * kDigit) & ~is_sampled;
       letters[letter_count] = window & 0xffffffff;
       letter_count += static_cast<std::size_t>((recent & 0xf * kLetter) == 0xf * kLetter);
     }
     grams->of_ids.insert(grams->of_ids.end(), ids.data(), ids.data() + id_count);
+    grams->of_digits.insert(grams->of_digits.end(), digits.data(), digits.data() + digit_count);
     grams->of_letters.insert(grams->of_letters.end(), letters.data(),
                              letters.data() + letter_count);
   }
@@ -135,8 +143,8 @@ struct CoveredText {
 
 Bytes EncodeGramFilter(std::span<const Word> words) {
   constexpr std::size_t kMaxTextBytes = 1 << 20;  // each takes up to 16 bytes of memory
-  // More grams of letters are those of random text, such as Base64.
-  constexpr std::size_t kBytesPerLetterGram = 8;
+  // More grams of one kind are those of random text, such as Base64, or of long numbers.
+  constexpr std::size_t kBytesPerGram = 8;
   CoveredText covered;
   for (const Word& word : words) {
     if (covered.text.size() + word.bytes.size() > kMaxTextBytes || !covered.Add(word)) return {};
@@ -145,12 +153,16 @@ Bytes EncodeGramFilter(std::span<const Word> words) {
   Grams grams;
   AppendGrams(covered.text, &grams);
   DropRepeatedLetters(&grams.of_letters);
-  if (grams.of_letters.size() * kBytesPerLetterGram > covered.text.size()) {
+  if (grams.of_letters.size() * kBytesPerGram > covered.text.size()) {
     covered.flags |= kOmitsLetters;
     grams.of_letters.clear();
   }
   std::vector<std::uint64_t>& all = grams.of_ids;
   all.insert(all.end(), grams.of_letters.begin(), grams.of_letters.end());
+  if (grams.of_digits.size() * kBytesPerGram <= covered.text.size()) {
+    covered.flags |= kHasAllOfDigits;
+    all.append_range(grams.of_digits);
+  }
   HashGrams(&all);
   std::size_t distinct = 0;  // an estimate; each gets a byte of the Bloom filter
   GramSet met;
@@ -188,8 +200,10 @@ GramProbe::GramProbe(std::string_view part) : part_(part.substr(0, kAnyWordSize)
   Grams grams;
   AppendGrams(part_, &grams);
   of_ids_ = std::move(grams.of_ids);
+  of_digits_ = std::move(grams.of_digits);
   of_letters_ = std::move(grams.of_letters);
   HashGrams(&of_ids_);
+  HashGrams(&of_digits_);
   HashGrams(&of_letters_);
 }
 
@@ -205,6 +219,7 @@ bool GramProbe::MayBeIn(ByteSpan filter) const {
   };
   return part_.size() <= byte_at(1) && std::ranges::all_of(part_, has_byte) &&
          std::ranges::all_of(of_ids_, has_gram) &&
+         ((byte_at(0) & kHasAllOfDigits) == 0 || std::ranges::all_of(of_digits_, has_gram)) &&
          ((byte_at(0) & kOmitsLetters) != 0 || std::ranges::all_of(of_letters_, has_gram));
 }
 

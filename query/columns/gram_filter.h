@@ -11,9 +11,10 @@
 #include "query/columns/word_page.h"
 
 // A filter that shows which substrings a dictionary page lacks, in any case. It has the page's set
-// of bytes, the size of its longest word, and a Bloom filter of two kinds of *grams*: every four
-// consecutive letters, and a sample of every eight consecutive bytes of an id. Only its own bytes
-// decide whether a gram is taken, so a substring has no gram that its word lacks.
+// of bytes, the size of its longest word, and a Bloom filter of three kinds of *grams*: every four
+// consecutive letters, every eight consecutive digits, and a sample of every eight consecutive
+// bytes of an id. Only its own bytes decide whether a gram is in the sample, so a substring has no
+// gram that its word lacks. A page with too many grams of letters or digits leaves that kind out.
 //
 // The filter covers a string by its decoded bytes, a number both as it is spelled and as SQL prints
 // it, and an array by its JSON with decoded strings. docs/FORMATS.md, "Column file", has the bytes.
@@ -39,6 +40,7 @@ class GramProbe {
  private:
   std::string part_;                   // its start, if it is long
   std::vector<std::uint64_t> of_ids_;  // the hashes of its grams
+  std::vector<std::uint64_t> of_digits_;
   std::vector<std::uint64_t> of_letters_;
 };
 
