@@ -43,6 +43,14 @@ StatusOr<SqlAnswer> Client::Query(const SqlQuestion& /*question*/,
   return Unimplemented("this client implementation does not support SQL queries");
 }
 
+StatusOr<std::optional<NamedBucket>> Client::FindBucket(const std::string& name) {
+  ASSIGN_OR_RETURN(std::vector<NamedBucket> buckets, ListBuckets());
+  for (NamedBucket& bucket : buckets) {
+    if (bucket.name == name) return std::move(bucket);
+  }
+  return std::nullopt;
+}
+
 StatusOr<BatchAnswer> Client::TakeBatches(const BatchOrder& /*order*/) {
   return Unimplemented("this client implementation does not support consumer groups");
 }
@@ -439,6 +447,17 @@ StatusOr<std::vector<NamedBucket>> GrpcClient::ListBuckets() {
   std::vector<NamedBucket> buckets;
   for (const v1::Bucket& bucket : response.buckets()) buckets.push_back(FromMessage(bucket));
   return buckets;
+}
+
+StatusOr<std::optional<NamedBucket>> GrpcClient::FindBucket(const std::string& name) {
+  v1::ListBucketsRequest request;
+  request.set_name(name);
+  ASSIGN_OR_RETURN(
+      const auto response,
+      Invoke<v1::ListBucketsResponse>(&calls_, "/carillon.v1.ClusterService/ListBuckets", request));
+  const auto found = std::ranges::find(response.buckets(), name, &v1::Bucket::name);
+  if (found == response.buckets().end()) return std::nullopt;
+  return FromMessage(*found);
 }
 
 // A write that follows carries the version that has the bucket, and no node takes it before it

@@ -46,6 +46,7 @@ class GrpcClient final : public Client {
                             const SqlProgressCallback& progress) override;
   StatusOr<BatchAnswer> TakeBatches(const BatchOrder& order) override;
   StatusOr<std::vector<NamedBucket>> ListBuckets() override;
+  StatusOr<std::optional<NamedBucket>> FindBucket(const std::string& name) override;
   StatusOr<NamedBucket> CreateBucket(const std::string& name,
                                      const BucketChange& properties) override;
   StatusOr<NamedBucket> SetBucket(const std::string& name, const BucketChange& change) override;

@@ -43,11 +43,12 @@ void GetClusterState(const AdminCall& call, const v1::GetClusterStateRequest& re
   call.Finish(OkStatus());
 }
 
-void ListBuckets(const AdminCall& call, const v1::ListBucketsRequest& /*request*/,
+void ListBuckets(const AdminCall& call, const v1::ListBucketsRequest& request,
                  v1::ListBucketsResponse* response) {
   const SharedState state = call.state();
   const std::uint64_t now = WallSeconds(call.admin.clock->WallNow());
   for (const auto& [name, properties] : state->buckets) {
+    if (!request.name().empty() && name != request.name()) continue;
     if (!call.core->gate()->MaySee(call.rpc.caller(), name)) continue;
     v1::Bucket* const bucket = response->add_buckets();
     ToProto(name, properties, bucket);

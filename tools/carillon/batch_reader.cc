@@ -27,9 +27,8 @@ Status BatchReader::Read(const TakenBatch& batch, const Visitor& each, SkippedCh
 // Inside a loss, such a chunk was lost together with its manifest.
 Status BatchReader::FindLostAmongVanished(Skipped* skipped) {
   if (skipped->vanished.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client_->ListBuckets());
-  const auto bucket = std::ranges::find(buckets, bucket_, &NamedBucket::name);
-  if (bucket == buckets.end()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::optional<NamedBucket> bucket, client_->FindBucket(bucket_));
+  if (!bucket) return OkStatus();
   const BucketEdges edges = bucket->EdgesOrUnknown(Now().value());
   for (const ChunkKey& key : skipped->vanished) {
     if (!edges.HasOpenLossAt(key.epoch)) continue;
@@ -44,11 +43,10 @@ Status BatchReader::NoteMissed(const TakenBatch& batch, const Skipped& skipped) 
   const bool is_repeat =
       !batch.removed.empty() || ParseBatchId(batch.id).value_or(BatchId()).revision > 0;
   if (!skipped.oldest_gone || is_repeat) return OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client_->ListBuckets());
-  const auto bucket = std::ranges::find(buckets, bucket_, &NamedBucket::name);
+  ASSIGN_OR_RETURN(const std::optional<NamedBucket> bucket, client_->FindBucket(bucket_));
   const std::uint64_t now = Now().value();
   const std::lock_guard lock(mutex_);
-  if (bucket != buckets.end()) {
+  if (bucket) {
     missed_.Observe(*skipped.oldest_gone, bucket->properties.ttl_seconds, now);
   }
   if (skipped.newest_expired) {  // also if the ttl has been raised since

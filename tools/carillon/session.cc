@@ -199,10 +199,8 @@ StatusOr<NamedBucket> Session::FindBucket() {
 
 StatusOr<NamedBucket> Session::FindBucket(const std::string& name) {
   ASSIGN_OR_RETURN(Client* const node, client());
-  ASSIGN_OR_RETURN(std::vector<NamedBucket> buckets, node->ListBuckets());
-  for (NamedBucket& bucket : buckets) {
-    if (bucket.name == name) return std::move(bucket);
-  }
+  ASSIGN_OR_RETURN(std::optional<NamedBucket> bucket, node->FindBucket(name));
+  if (bucket) return *std::move(bucket);
   if (!CheckName("bucket", name).ok()) return NotFound("no bucket '{}' that you may use", name);
   return NotFound("no bucket '{0}' that you may use (make it: carillon bucket create {0})", name);
 }

@@ -38,9 +38,8 @@ StatusOr<BucketProperties> ClusterSide::GetProperties() {
 }
 
 StatusOr<NamedBucket> ClusterSide::GetBucket() {
-  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, Labelled(client_->ListBuckets()));
-  const auto found = std::ranges::find(buckets, bucket_, &NamedBucket::name);
-  if (found != buckets.end()) {
+  ASSIGN_OR_RETURN(const std::optional<NamedBucket> found, Labelled(client_->FindBucket(bucket_)));
+  if (found) {
     const std::uint64_t quota = found->properties.quota_bytes_per_second;
     if (quota != quota_.bytes_per_second()) quota_ = Bandwidth(quota);
     edges_ = found->edges.value_or(BucketEdges());

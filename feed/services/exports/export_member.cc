@@ -18,9 +18,8 @@ namespace {
 
 // A bucket that is gone has neither a ttl nor a loss.
 StatusOr<BucketEdges> FindEdges(Client* client, const std::string& bucket, Epoch now) {
-  ASSIGN_OR_RETURN(const std::vector<NamedBucket> buckets, client->ListBuckets());
-  const auto found = std::ranges::find(buckets, bucket, &NamedBucket::name);
-  return found == buckets.end() ? BucketEdges() : found->EdgesOrUnknown(now.value());
+  ASSIGN_OR_RETURN(const std::optional<NamedBucket> found, client->FindBucket(bucket));
+  return found ? found->EdgesOrUnknown(now.value()) : BucketEdges();
 }
 
 ListedDeletion ListedDeletionOf(const v1::Job& job) {

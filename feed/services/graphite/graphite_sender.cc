@@ -293,9 +293,9 @@ Status GraphiteSender::SendPending(const EpochRange& range) {
   if (sent.ok()) pending_.Erase(range);
   if (sent.code() != StatusCode::kDataLoss) return sent;
   EpochRange rest = range;
-  for (const NamedBucket& bucket : client_->ListBuckets().value_or(std::vector<NamedBucket>())) {
-    if (bucket.name != series_.bucket || !bucket.edges) continue;
-    for (const BucketLoss& loss : bucket.edges->LossesIn(BinsOver(range))) {
+  const auto bucket = client_->FindBucket(series_.bucket).value_or(std::nullopt);
+  if (bucket && bucket->edges) {
+    for (const BucketLoss& loss : bucket->edges->LossesIn(BinsOver(range))) {
       const std::uint64_t after = loss.seconds.limit.value() + series_.bin_seconds - 1;
       rest.first = std::max(rest.first, Epoch(std::min(after, range.limit.value())));
     }

@@ -210,10 +210,9 @@ class LoadRun {
   // If the bucket is gone or cannot be listed, the next write reports why.
   Status FollowBucket() {
     if (SystemClock().Now() - bucket_read_at_ < kBucketRefresh) return OkStatus();
-    const auto buckets = client_->ListBuckets().value_or(std::vector<NamedBucket>());
+    const std::optional<NamedBucket> found = client_->FindBucket(bucket_).value_or(std::nullopt);
     bucket_read_at_ = SystemClock().Now();
-    const auto found = std::ranges::find(buckets, bucket_, &NamedBucket::name);
-    if (found == buckets.end() || IsClosed(found->properties)) return OkStatus();
+    if (!found || IsClosed(found->properties)) return OkStatus();
     const BucketProperties before = std::exchange(properties_, found->properties);
     const bool is_same = before.max_chunk_bytes == properties_.max_chunk_bytes &&
                          before.quota_bytes_per_second == properties_.quota_bytes_per_second;
