@@ -8,16 +8,32 @@ import sys
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
+
+import zstandard  # type: ignore[import]
+
+
+def lines_of(response: http.client.HTTPResponse) -> Iterator[bytes]:
+    decompressor, rest = zstandard.ZstdDecompressor(), b""
+    frame = decompressor.decompressobj()
+    while piece := frame.unused_data or response.read1():
+        if frame.eof:  # each chunk is a frame
+            frame = decompressor.decompressobj()
+        *lines, rest = (rest + frame.decompress(piece)).split(b"\n")
+        yield from lines
+
 
 sys.setrecursionlimit(2000)  # an event can have 1,000 levels,
 sys.set_int_max_str_digits(0)  # and integers of any length
 first, cursor = int(time.time()) - 60, ""
 for node in itertools.cycle(sys.argv[1:]):
-    url = f"http://{node}/v1/events?complete=1&from={first}&cursor={cursor}"
+    url = f"http://{node}/v1/events?complete=1&compress=1&from={first}&cursor={cursor}"
+    request = urllib.request.Request(url, headers={"Accept-Encoding": "zstd"})
     try:
-        with urllib.request.urlopen(url, timeout=30) as lines:
+        with urllib.request.urlopen(request, timeout=30) as response:
+            lines = lines_of(response)
             for head in map(json.loads, lines):
-                events = [json.loads(lines.readline()) for _ in range(head.pop("count"))]
+                events = [json.loads(next(lines, b"")) for _ in range(head.pop("count"))]
                 cursor = head.pop("cursor")  # only now, when all its events are here
                 # With "late", add the events to their second. Otherwise they are all that it has.
                 print(json.dumps({**head, "events": events}), flush=True)

@@ -9,10 +9,9 @@ import json
 import os
 import pathlib
 import signal
-import sys
 import time
 
-from harness import cluster, complete_seconds, ledger, loggers, process, support, writers
+from harness import cluster, complete_seconds, ledger, loggers, process, programs, support, writers
 
 STALL_SECONDS = 5
 GIVE_UP_SECONDS = 120
@@ -46,7 +45,7 @@ class CompleteLedger(cluster.ClusterTest):
         self.fleet = loggers.Fleet(self, nodes[0].node, self.addresses, self.LOGGERS)
         self.fed = pathlib.Path(self.root, "fed")
         with self.fed.open("wb") as file:
-            self.feeder = process.Process([sys.executable, ledger.FEEDER, *self.addresses],
+            self.feeder = process.Process([programs.PYTHON, ledger.FEEDER, *self.addresses],
                                           os.path.join(self.root, "feeder.log"), stdout=file)
         self.addCleanup(self.feeder.kill)
 

@@ -40,7 +40,7 @@ class Ledger:
         test.addCleanup(self.abandoned.set)
         self.output = pathlib.Path(test.root, "fed")
         with self.output.open("wb") as file:
-            test.spawn(sys.executable, FEEDER, *nodes, stdout=file)
+            test.spawn(programs.PYTHON, FEEDER, *nodes, stdout=file)
         self.logger = test.spawn(sys.executable, LOGGER, *nodes, stdin=subprocess.PIPE, text=True)
         self.ways = [self.line, self.blob, self.post, *([self.with_id] if collectors else [])]
         self.senders = []
