@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """The main job on three servers of NATS JetStream, to compare with `carillon bench steady`.
 
-    tests/bench/nats_job.py [--program nats-server] [--seconds 30] [--megabytes 28]
+    tests/bench/nats_job.py [--program nats-server] [--seconds 30] [--megabytes 28] [--tls]
 
-Its readers follow the stream, so compare it with `--beside nothing --follow client --chunks 0`.
+Its readers follow the stream, so compare it with `--beside blobs --follow complete --chunks 0`.
 
 One stream has file storage and three replicas. Each choice is the cheap one for NATS:
 
@@ -12,6 +12,7 @@ One stream has file storage and three replicas. Each choice is the cheap one for
   the server that runs it. So no message takes an extra hop.
 * The servers keep their default of a sync every two minutes, unless --sync is given. Carillon
   syncs before it acknowledges.
+* The servers do not look into a message. Carillon parses each event.
 """
 
 import argparse
@@ -20,6 +21,7 @@ import json
 import os
 import shutil
 import socket
+import ssl
 import statistics
 import subprocess
 import sys
@@ -38,10 +40,15 @@ PATIENCE_SECONDS = 60
 class Connection:
     """A client that is subscribed to one subject, to which its answers go too."""
 
+    tls: ssl.SSLContext | None = None  # of all connections
+
     def __init__(self, port: int, subject: str) -> None:
         self.subject = subject
         self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE_SECONDS)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if self.tls:
+            self.socket.recv(1 << 16)  # the server greets before the handshake
+            self.socket = self.tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.file = self.socket.makefile("rb")
         self.socket.sendall(f'CONNECT {{"verbose":false}}\r\nSUB {subject} 1\r\n'.encode())
 
@@ -80,7 +87,19 @@ def create(port: int, what: str, definition: dict[str, Any]) -> int:
             time.sleep(0.5)
 
 
-def start_server(options: argparse.Namespace, root: str, port: int, all_ports: list[int]) -> Any:
+def make_certificate(root: str) -> str:
+    """Returns the setting that uses it. It serves the clients and the links between the servers."""
+    key, certificate = f"{root}/key.pem", f"{root}/certificate.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                    "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=nats", "-addext",
+                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
+                   check=True, capture_output=True)
+    Connection.tls = ssl.create_default_context(cafile=certificate)
+    return f'tls {{ cert_file: "{certificate}", key_file: "{key}", ca_file: "{certificate}" }}'
+
+
+def start_server(options: argparse.Namespace, root: str, port: int, all_ports: list[int],
+                 tls: str) -> Any:
     """The server's name is its port for clients. The next port is for the other servers."""
     routes = ", ".join(f'"nats://127.0.0.1:{one + 1}"' for one in all_ports)
     with open(f"{root}/{port}.conf", "w", encoding="ascii") as file:
@@ -92,7 +111,11 @@ def start_server(options: argparse.Namespace, root: str, port: int, all_ports: l
               store_dir: "{root}/{port}"
               {"sync_interval: always" if options.sync else ""}
             }}
-            cluster {{ name: job, listen: "127.0.0.1:{port + 1}", routes: [{routes}] }}
+            {tls}
+            cluster {{
+              name: job, listen: "127.0.0.1:{port + 1}", routes: [{routes}]
+              {tls}
+            }}
             """)
     command = [options.program, "-c", file.name]
     subprocess.run([*command, "-t"], check=True, capture_output=True)
@@ -146,6 +169,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=30)
     parser.add_argument("--megabytes", type=int, default=28, help="written each second")
     parser.add_argument("--sync", action="store_true", help="sync each message; needs NATS 2.10")
+    parser.add_argument("--tls", action="store_true")
     parser.add_argument("--dir", default="/var/tmp")
     options = parser.parse_args()
     needed = 6 * options.seconds * options.megabytes  # each replica also has Raft's log
@@ -155,7 +179,8 @@ def main() -> None:
     all_ports = [ports.free_port(2) for _ in range(3)]
     with contextlib.ExitStack() as stack:
         root = stack.enter_context(tempfile.TemporaryDirectory(dir=options.dir))
-        servers = [stack.enter_context(start_server(options, root, port, all_ports))
+        tls = make_certificate(root) if options.tls else ""
+        servers = [stack.enter_context(start_server(options, root, port, all_ports, tls))
                    for port in all_ports]
         measure(options, all_ports[0], servers)
 
