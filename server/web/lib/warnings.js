@@ -37,6 +37,10 @@ export function distinctWarnings(warnings) {
   return warnings.filter((_, at) => subjects.indexOf(subjects[at]) === at);
 }
 
+/** All that an answer says about itself. @param {{partial?: boolean, warnings?: string[]}} answer */
+export const noticesOf = ({ partial, warnings = [] }) =>
+  partial ? ['some events cannot be read now, and are missing here', ...warnings] : warnings;
+
 /** A list that is hidden while it is empty. @param {string} [lead] precedes each warning */
 export function warningList(lead = 'Warning') {
   const element = h('ul', {
