@@ -7,7 +7,7 @@ import { addLogColumns } from './log-columns.js';
 import { of } from './numbers.js';
 import { epochOf } from './progress.js';
 import { now, second } from './time.js';
-import { link } from './view.js';
+import { link, view } from './view.js';
 
 /** What is older goes, so that a page that is left open stays small. */
 const mostBeats = 120;
@@ -24,7 +24,8 @@ const openSeconds = 2;
 /** @typedef {{read: import('./events.js').Read, row: HTMLElement | null}} Entry `row`: once it is drawn */
 /**
  * A second: `all` events came, and these are shown. Or a time that was left out. `order`: in which they came.
- * @typedef {{time: number, order: number, all: number, entries: Entry[], leftOut?: number, section: HTMLElement | null}} Beat
+ * `drawn`: `all` when it was last drawn.
+ * @typedef {{time: number, order: number, all: number, drawn: number, entries: Entry[], leftOut?: number, section: HTMLElement | null}} Beat
  */
 
 /** @param {string} bucket @param {() => void} changed called when the list is held or resumed */
@@ -142,11 +143,13 @@ function holdableList(changed) {
   return { list, hold, follow, isHeld: () => held };
 }
 
-/** Keeps a limited number of seconds and events. @param {string} bucket */
-function beatStore(bucket) {
+/** Keeps a limited number of seconds and events. What goes before it was drawn is counted in a gap. @param {string} bucket */
+export function beatStore(bucket) {
   /** By their time, the oldest first. @type {Beat[]} */
   const beats = [];
   let made = 0;
+  /** @type {Beat | undefined} */
+  let gap;
 
   /** Sorts events into their seconds. @param {Line[]} came */
   function add(came) {
@@ -169,19 +172,30 @@ function beatStore(bucket) {
       beat.all += lines.length;
     }
     let rows = beats.reduce((sum, { entries }) => sum + entries.length, 0);
+    const gone = [];
     // Not by their time: a late event would go before it is drawn.
     while (beats.length > mostBeats || (rows > mostRows && beats.length > 1)) {
       const oldest = beats.reduce((one, other) => (other.order < one.order ? other : one));
       rows -= oldest.entries.length;
-      beats.splice(beats.indexOf(oldest), 1);
+      gone.push(...beats.splice(beats.indexOf(oldest), 1));
     }
+    addToGap(gone.filter(({ all, drawn }) => all > drawn));
+  }
+
+  /** @param {Beat[]} gone */
+  function addToGap(gone) {
+    if (gone.length === 0) return;
+    if (gap && !gap.drawn && beats.includes(gap)) gone.push(...beats.splice(beats.indexOf(gap), 1));
+    gap = beatAt(Math.min(...gone.map(({ time }) => Math.ceil(time))) - 0.5);
+    gap.all += gone.reduce((sum, { all, drawn }) => sum + all - drawn, 0);
+    gap.leftOut = Math.max(gap.leftOut ?? 0, ...gone.map(({ time, leftOut }) => leftOut ?? time + 1));
   }
 
   /** @param {number} time @returns {Beat} */
   function beatAt(time) {
     const after = beats.findLastIndex((one) => one.time <= time) + 1;
     if (beats[after - 1]?.time === time) return beats[after - 1];
-    const beat = { time, order: ++made, all: 0, entries: [], section: null };
+    const beat = { time, order: ++made, all: 0, drawn: 0, entries: [], section: null };
     beats.splice(after, 0, beat);
     return beat;
   }
@@ -208,22 +222,20 @@ function drawBeats(list, beats, rowsOf) {
       .flatMap(({ row }) => row ?? [])
       .forEach((row, place) => row.parentNode || rows.insertBefore(row, rows.children[place] ?? null));
     patch(more, moreOf(beat));
+    beat.drawn = beat.all;
   });
   list.scrollTop = list.scrollHeight;
 }
 
-/** What of a second is not shown. @param {Beat} beat */
-const moreOf = ({ time, all, entries, leftOut }) =>
-  leftOut
-    ? h(
-        'a',
-        { href: link('now', { from: Math.ceil(time), to: leftOut }) },
-        `${of(all, 'event')} until ${second(leftOut)} not shown`,
-      )
-    : all > entries.length
-      ? h(
-          'a',
-          { href: link('time', { second: time }) },
-          `${of(all - entries.length, 'more event')} in this second`,
-        )
-      : null;
+/** A link to what of a second is not shown. @param {Beat} beat */
+function moreOf({ time, all, entries, leftOut }) {
+  if (!leftOut && all <= entries.length) return null;
+  const range = { from: Math.ceil(time), to: leftOut ?? time + 1 };
+  return h(
+    'a',
+    { href: link('search', { ...range, q: view().params.get('q') }) },
+    leftOut
+      ? `${of(all, 'event')} until ${second(leftOut)} not shown`
+      : `${of(all - entries.length, 'more event')} in this second`,
+  );
+}

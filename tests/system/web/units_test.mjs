@@ -38,6 +38,7 @@ import { seriesOf } from '../../../server/web/lib/series.js';
 import { count, digits } from '../../../server/web/lib/numbers.js';
 import { among, name, question, sql } from '../../../server/web/lib/sql.js';
 import { panelsOf } from '../../../server/web/lib/saved.js';
+import { beatStore } from '../../../server/web/lib/tail-list.js';
 import { thresholdOf } from '../../../server/web/lib/threshold.js';
 import { timeOf } from '../../../server/web/lib/time-text.js';
 import { dayStart, full, now, precise, setClock, setUtc, zoneName } from '../../../server/web/lib/time.js';
@@ -229,6 +230,19 @@ test('the link of an alert is the whole address of its page, and keeps its chart
     segment: '',
     by: '',
   });
+});
+
+test('what leaves a paused tail unseen is counted in one row', () => {
+  const store = beatStore('events');
+  const lineOf = (second) => ({ key: `${second}:1:c:web::chunk0`, text: '{}' });
+  for (let second = 1000; second < 1300; ++second) {
+    store.add(Array.from({ length: 12 }, () => lineOf(second)));
+    if (second < 1010) store.beats.at(-1).drawn = 12;
+  }
+  const [gap, ...kept] = store.beats;
+  assert.deepEqual([Math.ceil(gap.time), gap.leftOut], [1010, kept[0].time]);
+  assert.ok(kept.every(({ leftOut }) => !leftOut));
+  assert.equal(gap.all + 12 * kept.length, 12 * 290);
 });
 
 test('a chart becomes the query of an alert', () => {
