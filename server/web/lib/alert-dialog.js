@@ -11,7 +11,8 @@ import { choice, labelled, openDialog, textInput } from './dialog.js';
 import { h, patch } from './dom.js';
 import { whereOf } from './filter-sql.js';
 import { exactNumber } from './json.js';
-import { of } from './numbers.js';
+import { lasting, of } from './numbers.js';
+import { ownBinSecondsOf, shapeOf } from './query-shape.js';
 import { bucketsOfPanel } from './save-dialog.js';
 import { nameOf } from './saved.js';
 import { isTime } from './series.js';
@@ -26,10 +27,11 @@ import { address, bucketOf, rangeOf, view } from './view.js';
  * @property {(column: string, limit: import('./alert-sql.js').Limit) => string} sqlOf
  * @property {(limit: import('./alert-sql.js').Limit) => string} meaningOf what the threshold is compared with
  * @property {(condition: string, limit: import('./alert-sql.js').Limit) => string} summaryOf what a notification says of it
- * @property {object} [anomalies]
+ * @property {object} [anomalies] @property {boolean} [hasOwnWindow] the limit's minutes do not count
  */
 
 const longestSubject = 200;
+const lastNumber = /(?<=[<>]=?\s*)-?\d[\d.]*(e[-+]?\d+)?(?=\s*$)/;
 /** Only so much of the end of a range is read to see whether its events have messages. */
 const probedSeconds = 900;
 
@@ -79,8 +81,16 @@ function offerOfQuery(params, answer) {
   const having = (/** @type {(value: any) => boolean} */ test) =>
     answer?.columns.filter((name, at) => name !== 'epoch' && answer.rows.some((row) => test(row[at]))) ?? [];
   const strings = having((value) => ['string', 'bigint'].includes(typeof value) && !isTime(value));
-  const [labels, samples] = [strings.filter((one) => !isSample(one)), strings.filter(isSample)];
-  const limits = having((value) => typeof value === 'number').flatMap(
+  // The node takes only strings as labels. A number or a flag names a row if the query groups by it.
+  const keys = answer ? (shapeOf(sql, answer, 0).keys ?? []).map((at) => answer.columns[at]) : [];
+  const own = ownBinSecondsOf(sql);
+  const isBin = (/** @type {string} */ one) => own > 0 && /\bepoch\b/i.test(sql) && one === keys[0];
+  const others = having((value) => ['number', 'boolean'].includes(typeof value));
+  const casts = others.filter((one) => keys.includes(one) && !isBin(one));
+  const labels = [...new Set([...strings.filter((one) => !isSample(one)), ...casts])];
+  const samples = strings.filter(isSample);
+  const values = having((value) => typeof value === 'number').filter((one) => !keys.includes(one));
+  const limits = values.flatMap(
     (column) =>
       /** @type {[string, string][]} */ ([
         [`>${column}`, `${column} is above`],
@@ -91,16 +101,18 @@ function offerOfQuery(params, answer) {
     name: '',
     link: address('query', null, { sql }),
     conditions: [...limits, ['any', 'the query returns a row']],
-    sqlOf: (column, limit) => queryAlert({ sql, labels, samples, column }, limit),
+    hasOwnWindow: own > 0,
+    sqlOf: (column, limit) => queryAlert({ sql, labels, casts, samples, column }, limit),
     summaryOf: (condition, { above, threshold }) =>
       condition === 'any' ? '' : `${condition.slice(1)} is ${above ? 'above' : 'below'} ${threshold}`,
     meaningOf: ({ above, minutes }) => {
       const time = of(minutes, 'minute');
-      const span = hasParameter(sql, '$3')
-        ? `The value for the last complete step of ${time}. The chart has steps of ${parametersOf(rangeOf(params))[2]}, so its sums and counts can differ.`
-        : hasParameter(sql, '$1')
-          ? `The value for the last ${time}, not for the time range of the page.`
-          : '';
+      let span = '';
+      if (own) span = `The value for the last complete bin of ${lasting(own)}.`;
+      else if (hasParameter(sql, '$3'))
+        span = `The value for the last complete step of ${time}. The chart has steps of ${parametersOf(rangeOf(params), sql)[2]}, so its sums and counts can differ.`;
+      else if (hasParameter(sql, '$1'))
+        span = `The value for the last ${time}, not for the time range of the page.`;
       const missing = labels.length
         ? `A row of the last ${rememberedHours} hours that is missing`
         : 'An empty result';
@@ -119,7 +131,8 @@ function openAlertDialog(offer, mayNotify) {
     { onchange: update },
   );
   minutes.value = '5';
-  const query = h('textarea', { rows: 5, spellcheck: 'false' });
+  let isQueryTyped = false;
+  const query = h('textarea', { rows: 5, spellcheck: 'false', oninput: keepQuery });
   const notice = noticeFields({ for_seconds: 0, resolve_after_seconds: 300, url: '' }, mayNotify);
   let isSummaryTyped = false;
   const summary = textInput('', { oninput: () => (isSummaryTyped = true) });
@@ -131,18 +144,29 @@ function openAlertDialog(offer, mayNotify) {
   ];
   const tried = h('p', { role: 'status' });
 
-  const lacksThreshold = () => threshold.required && threshold.value === '';
+  const lacksThreshold = () => threshold.required && !threshold.disabled && threshold.value === '';
+
+  /** These controls would write the query anew. The threshold changes only its last number. */
+  function keepQuery() {
+    isQueryTyped = condition.disabled = minutes.disabled = query.value !== '';
+    const typed = lastNumber.exec(query.value)?.[0];
+    threshold.disabled = isQueryTyped && typed === undefined;
+    threshold.value = typed ?? threshold.value;
+  }
 
   function update() {
     const { value } = condition;
     threshold.required = /^[<>]/.test(value);
     rows.forEach((row, at) => (row.hidden = at === 0 ? !threshold.required : value === 'unusual'));
+    rows[1].hidden ||= Boolean(offer.hasOwnWindow);
     const limit = {
       above: value[0] === '>',
       threshold: exactNumber(threshold.value),
       minutes: Number(minutes.value),
     };
-    query.value = lacksThreshold() ? '' : offer.sqlOf(threshold.required ? value.slice(1) : '', limit);
+    if (!isQueryTyped)
+      query.value = lacksThreshold() ? '' : offer.sqlOf(threshold.required ? value.slice(1) : '', limit);
+    else if (!lacksThreshold()) query.value = query.value.replace(lastNumber, String(limit.threshold));
     if (!isSummaryTyped) summary.value = lacksThreshold() ? '' : offer.summaryOf(value, limit);
     patch(meaning, offer.meaningOf(limit));
     patch(tried);
@@ -153,14 +177,12 @@ function openAlertDialog(offer, mayNotify) {
     summary: summary.value,
     link: alertLink(location.origin + location.pathname, name.value.trim(), offer.link),
   });
+  const evaluate = () => post(`${alertPath(name.value.trim() || 'new')}/test`, definition());
   async function test() {
     if (lacksThreshold()) return patch(tried, h('span', { class: 'wrong' }, 'Enter a threshold first.'));
     patch(tried, 'Reading…');
     try {
-      const { instances, trouble, warnings } = await post(
-        `${alertPath(name.value.trim() || 'new')}/test`,
-        definition(),
-      );
+      const { instances, trouble, warnings } = await evaluate();
       const firing = `It would fire now: ${instances.slice(0, 5).map(instanceText).join('; ')}${instances.length > 5 ? '; …' : '.'}`;
       patch(
         tried,
@@ -172,6 +194,8 @@ function openAlertDialog(offer, mayNotify) {
     }
   }
   async function submit() {
+    const { trouble } = condition.value === 'unusual' ? { trouble: '' } : await evaluate();
+    if (trouble) throw new Error(`The alert could not run: ${trouble}`);
     await send('PUT', alertPath(name.value.trim()), definition());
     location.hash = address('alerts', null, { name: name.value.trim() });
   }
@@ -192,12 +216,15 @@ function openAlertDialog(offer, mayNotify) {
   );
 }
 
+/** A second click may come while the first one waits for the node. */
+const hasDialog = () => document.querySelector('dialog[open]') !== null;
+
 /** @param {() => number} [rows] how many the page's chart has */
 export function alertButton(rows = () => 0) {
   async function onclick() {
     const { params } = view();
     const [may, hasMessages] = await Promise.all([mayAlert([bucketOf(params)]), hasMessagesIn(params)]);
-    if (may) openAlertDialog(offerOfEvents(params, rows(), hasMessages), may.notify);
+    if (may && !hasDialog()) openAlertDialog(offerOfEvents(params, rows(), hasMessages), may.notify);
   }
   return h('button', { onclick }, 'Alert');
 }
@@ -209,7 +236,7 @@ export function queryAlertButton(answer) {
     const { params } = view();
     const may =
       found && (await mayAlert(await bucketsOfPanel({ kind: 'query', title: '', params: String(params) })));
-    if (may) openAlertDialog(offerOfQuery(params, found), may.notify);
+    if (may && !hasDialog()) openAlertDialog(offerOfQuery(params, found), may.notify);
   }
   return h('button', { onclick }, 'Alert');
 }

@@ -2,6 +2,7 @@
 
 import { writtenWhere } from './filter-sql.js';
 import { allOf, canHave, errorOf, having, literal } from './filter.js';
+import { ownBinSecondsOf } from './query-shape.js';
 import { hasParameter, stringsAndComments } from './sql-text.js';
 import { messageField, name, text, written, writtenName } from './sql.js';
 import { address, viewOf } from './view.js';
@@ -12,6 +13,7 @@ import { address, viewOf } from './view.js';
 const lagSeconds = 10;
 /** A row that a query has returned within these hours counts as 0 while it is missing. */
 export const rememberedHours = 6;
+const weekSeconds = 7 * 86400;
 /** The node takes no longer link. */
 const maxLinkBytes = 4096;
 const quotedName = (/** @type {string} */ one) => written(name(one));
@@ -30,15 +32,18 @@ export function countAlert({ bucket, filter, by, hasMessages }, { above, thresho
 }
 
 /**
- * A query of the page over its last whole step. With a column, it fires for the rows that pass the limit. A group
+ * A query of the page over its last whole step or bin. With a column, it fires for the rows that pass the limit. A group
  * without events has no row, so for a lower limit the rows that are missing count as 0.
- * @param {{sql: string, labels: string[], samples?: string[], column: string}} query `labels`: the columns that name a row
+ * @param {{sql: string, labels: string[], casts?: string[], samples?: string[], column: string}} query
+ *   `labels`: the columns that name a row; `casts`: those of them that are no strings
  * @param {Limit} limit
  */
-export function queryAlert({ sql, labels, samples = [], column }, { above, threshold, minutes }) {
-  const step = `interval '${minutes} min'`;
+export function queryAlert({ sql, labels, casts = [], samples = [], column }, { above, threshold, minutes }) {
+  const own = ownBinSecondsOf(sql);
+  const step = own ? `interval '${own} s'` : `interval '${minutes} min'`;
   const recent = `now() - interval '${lagSeconds} s'`;
-  const end = hasParameter(sql, '$3') ? `date_bin(${step}, ${recent})` : `(${recent})`;
+  const aligned = own === weekSeconds ? `date_trunc('week', ${recent})` : `date_bin(${step}, ${recent})`;
+  const end = own || hasParameter(sql, '$3') ? aligned : `(${recent})`;
   const over = (/** @type {string} */ span) => {
     const values = /** @type {Record<string, string>} */ ({ $1: `(${end} - ${span})`, $2: end, $3: span });
     return sql
@@ -47,14 +52,15 @@ export function queryAlert({ sql, labels, samples = [], column }, { above, thres
   };
   if (!column) return over(step);
   const [names, value] = [labels.map(quotedName), quotedName(column)];
-  const select = (/** @type {string} */ last) => `SELECT ${[...names, last].join(', ')} FROM`;
+  const asText = labels.map((one, at) => (casts.includes(one) ? `${names[at]}::text AS ` : '') + names[at]);
+  const select = (/** @type {string} */ last, first = asText) => `SELECT ${[...first, last].join(', ')} FROM`;
   const shown = above ? [value, ...samples.map(quotedName)].join(', ') : value;
   const rows = `${select(shown)} (\n${over(step)}\n) AS chart`;
   if (above) return `${rows} WHERE ${value} > ${threshold}`;
   const least = `coalesce(min(${value}), 0)`;
   const earlier = `\nUNION ALL ${select('NULL')} (\n${over(`interval '${rememberedHours} h'`)}\n) AS earlier`;
   const groups = names.length ? `GROUP BY ${names.join(', ')} ` : '';
-  return `${select(`${least} AS ${value}`)} (${rows}${groups && earlier}) AS known\n${groups}HAVING ${least} < ${threshold}`;
+  return `${select(`${least} AS ${value}`, names)} (${rows}${groups && earlier}) AS known\n${groups}HAVING ${least} < ${threshold}`;
 }
 
 /**

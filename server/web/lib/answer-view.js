@@ -9,6 +9,7 @@ import { count } from './numbers.js';
 import { plotView } from './plot.js';
 import { shapeOf } from './query-shape.js';
 import { seriesOf } from './series.js';
+import { hasParameter } from './sql-text.js';
 import { now, stepFor } from './time.js';
 import { bucketOf, view } from './view.js';
 import { warningList } from './warnings.js';
@@ -16,15 +17,16 @@ import { warningList } from './warnings.js';
 /** The chart of a panel has at most so many bars. Lines are drawn over the same time. */
 export const barsOfPanel = 120;
 
-/** The first step is whole. @param {import('./view.js').Range} range */
-function askedOf({ from, to, span }) {
+/** A query with $3 begins with a whole step. @param {import('./view.js').Range} range @param {string} sql */
+function askedOf({ from, to, span }, sql) {
   const step = stepFor(span, 200);
-  return { from: Math.floor(from / step) * step, to: Math.ceil(to), step };
+  const unit = hasParameter(sql, '$3') ? step : 1;
+  return { from: Math.floor(from / unit) * unit, to: Math.ceil(to), step };
 }
 
-/** $1, $2, and $3. @param {import('./view.js').Range} range */
-export function parametersOf(range) {
-  const { from, to, step } = askedOf(range);
+/** $1, $2, and $3. @param {import('./view.js').Range} range @param {string} sql */
+export function parametersOf(range, sql) {
+  const { from, to, step } = askedOf(range, sql);
   return [...[from, to].map((time) => new Date(time * 1000).toISOString()), `${step} s`];
 }
 
@@ -41,7 +43,7 @@ export function answerView(label, brief = false) {
   /** @param {import('./api.js').Answer} answer @param {string} sql its query @param {import('./view.js').Range} range */
   function show(answer, sql, range) {
     warnings.show(answer.warnings);
-    const asked = askedOf(range);
+    const asked = askedOf(range, sql);
     const shape = shapeOf(sql, answer, asked.step);
     const estimated = (answer.estimated_columns ?? []).map((at) => answer.columns[at]);
     patch(

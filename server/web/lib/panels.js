@@ -135,7 +135,7 @@ function queryPanel(title, params) {
   /** @param {AbortSignal} signal */
   async function read(signal) {
     const [sql, range] = [params.get('sql') ?? '', rangeOf(params)];
-    const answer = await ask({ sql, parameters: parametersOf(range) }, signal);
+    const answer = await ask({ sql, parameters: parametersOf(range, sql) }, signal);
     patch(says, answer.partial ? 'Some events cannot be read now.' : '');
     shown.show(answer, sql, range);
   }

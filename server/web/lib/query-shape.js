@@ -25,6 +25,9 @@ function binSecondsOf(sql, step) {
   return Number(/\bepoch\s*%\s*(\d+)/i.exec(sql)?.[1] ?? /\bselect\s+epoch\s*,[^]*\bgroup\s+by/i.test(sql));
 }
 
+/** The seconds of the bins that a query states without $3; 0: it has none. @param {string} sql */
+export const ownBinSecondsOf = (sql) => binSecondsOf(pieceOf(sql).text, 0);
+
 /** Whether an expression is a count or a sum, perhaps rounded or scaled. @param {string} expression @returns {boolean} */
 function isTotal(expression) {
   const piece = pieceOf(expression.trim());

@@ -106,8 +106,10 @@ export function seriesOf(answer, shape, { axis: chosen, asked, openFrom }) {
     const own = [...points.keys()].sort((a, b) => a - b);
     return { ...line, silentFrom: silentFrom(own, step, last) };
   });
+  const leftOut = lines.length - series.length;
   const silent = times.length ? silentFrom(times, step, last) : isOpenEnded ? axis.from : undefined;
-  return { from, step, whole, axis, series, leftOut: lines.length - series.length, silentFrom: silent };
+  const isStartCut = shape.usesRange && from < asked.from && from + step > asked.from;
+  return { from, step, whole, isStartCut, axis, series, leftOut, silentFrom: silent };
 }
 
 /** A number by which the rows are grouped, such as a status, names a line. @param {import('./api.js').Answer} answer @param {Shape} shape */

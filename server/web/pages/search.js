@@ -29,7 +29,7 @@ import { saveButton } from '../lib/save-dialog.js';
 import { traceIdIn } from '../lib/span-tree.js';
 import { builtIn, isFiledUnder, levelField, messageField, sql } from '../lib/sql.js';
 import { precise } from '../lib/time.js';
-import { bucketOf, columnsOf, go, link, note, rangeOf, refresh } from '../lib/view.js';
+import { bucketOf, columnsOf, fixRange, go, link, note, refresh } from '../lib/view.js';
 import { distinctWarnings, unknownFieldIn, warningList } from '../lib/warnings.js';
 
 export const title = 'Search';
@@ -54,7 +54,7 @@ export function open(main, params) {
   if (!bar.isValid) return refuseFilter(main, bar.element);
   const end = new AbortController();
   const filter = params.get('q') ?? '';
-  const range = rangeOf(params);
+  const range = fixRange(params);
   const around = aroundOf(params);
   const events = { bucket: bucketOf(params), from: range.from, to: range.to, where: whereOf(filter) };
   const list = listOf(events, params, end.signal);
