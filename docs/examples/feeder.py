@@ -10,7 +10,7 @@ import urllib.error
 import urllib.request
 from collections.abc import Iterator
 
-import zstandard  # type: ignore[import]
+import zstandard
 
 
 def lines_of(response: http.client.HTTPResponse) -> Iterator[bytes]:
