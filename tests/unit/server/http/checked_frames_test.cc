@@ -40,7 +40,7 @@ class CheckedChunksTest : public HttpTest {
   bool IsCheckedAfter(std::string_view method, std::string_view path, std::string_view body) {
     const std::uint64_t epoch = --epoch_;
     const auto fill = [epoch](std::string_view text) {
-      return absl::StrReplaceAll(text, {{"EPOCH", std::to_string(epoch)}});
+      return absl::StrReplaceAll(std::string(text), {{"EPOCH", std::to_string(epoch)}});
     };
     RawClient client(port());
     const RawClient::Response response = client.Ask(method, fill(path), fill(body));
