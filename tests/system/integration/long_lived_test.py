@@ -226,7 +226,11 @@ class FollowerTest(LongLivedTest):
         self.time.advance(TTL + DAY)
         for one in (plain, tail):
             one.process.send_signal(signal.SIGCONT)
-        self.await_missed(tail.log, "this tail", second)
+        # The node reports the seconds that it had not named before the jump, and the command a
+        # chunk that it had. The command's line comes first.
+        self.wait_until(lambda: re.search("this tail" + MISSED, tail.log()), tail.log)
+        if not re.search(rf"{second}:1:\S+ .*they expired during the read", tail.log()):
+            self.await_missed(tail.log, "this tail", second)
         self.assertEqual(plain.process.wait(60), 3)
         self.assertIn("they expired during the read", plain.log())
 
