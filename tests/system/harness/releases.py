@@ -84,8 +84,13 @@ def programs():
     return directory
 
 
-def for_each(commits):
-    """Replaces a test class by one subclass per release, with the release in `commit`."""
+def for_each(commits, in_every_tier=False):
+    """Replaces a test class by one subclass per release, with the release in `commit`. By default,
+    only the long tier has the releases between the first and the last."""
+    commits = list(commits)
+    if not in_every_tier and not support.LONG:
+        del commits[1:-1]
+
     def replace(base):
         for commit in commits:
             name = f"{base.__name__}_{commit}"

@@ -14,7 +14,7 @@ from harness import collector, namespaces, released_ring, releases, support
 from harness.release_case import EVERYTHING, HISTORY, ReleaseTest, fields_of, files_in
 
 
-@releases.for_each(releases.ALL)
+@releases.for_each(releases.ALL, in_every_tier=True)
 class DataTest(ReleaseTest):
     def printed(self, node, *arguments):
         return self.assert_done(node.cli(*arguments)).stdout
