@@ -1,7 +1,7 @@
 // The buttons that edit, mute, and remove an alert.
 
 import { alertPath, isMuted } from './alerts.js';
-import { post, reach, send } from './api.js';
+import { call, post, send } from './api.js';
 import { readBuckets } from './buckets.js';
 import { choice, confirmRemoval, labelled, openDialog, textInput } from './dialog.js';
 import { h } from './dom.js';
@@ -131,7 +131,7 @@ function openMuteDialog(alert) {
 /** @param {any} alert */
 export function alertActions(alert) {
   async function remove() {
-    await reach(alertPath(alert.name), { method: 'DELETE' });
+    await call(alertPath(alert.name), { method: 'DELETE' });
     location.hash = address('alerts', null);
   }
   /** @param {string} text @param {() => void} act */

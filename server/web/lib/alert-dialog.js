@@ -4,7 +4,7 @@ import { mayAlert, noticeFields } from './alert-actions.js';
 import { alertLink, countAlert, queryAlert, rememberedHours } from './alert-sql.js';
 import { alertPath, instanceText, isSample } from './alerts.js';
 import { parametersOf } from './answer-view.js';
-import { ask, messageOf, post, send } from './api.js';
+import { messageOf, post, probe, send } from './api.js';
 import { splitOf } from './chart-view.js';
 import { judgedEvents } from './chart.js';
 import { choice, labelled, openDialog, textInput } from './dialog.js';
@@ -19,6 +19,7 @@ import { isTime } from './series.js';
 import { hasParameter } from './sql-text.js';
 import { among, messageField, sql as piece, text } from './sql.js';
 import { address, bucketOf, rangeOf, view } from './view.js';
+import { inPageWords } from './warnings.js';
 
 /**
  * @typedef {object} Offer what can be watched
@@ -39,7 +40,7 @@ const probedSeconds = 900;
 async function hasMessagesIn(params) {
   const { from, to } = rangeOf(params);
   const range = { bucket: bucketOf(params), from: Math.max(from, to - probedSeconds), to };
-  const answer = await ask(piece`SELECT bool_or(${text(messageField)} IS NOT NULL) ${among(range)}`).catch(
+  const answer = await probe(piece`SELECT bool_or(${text(messageField)} IS NOT NULL) ${among(range)}`).catch(
     () => null,
   );
   return Boolean(answer) && (answer?.rows[0]?.[0] ?? true);
@@ -186,8 +187,8 @@ function openAlertDialog(offer, mayNotify) {
       const firing = `It would fire now: ${instances.slice(0, 5).map(instanceText).join('; ')}${instances.length > 5 ? '; …' : '.'}`;
       patch(
         tried,
-        trouble || (instances.length ? firing : 'It would not fire now.'),
-        ...warnings.map((/** @type {string} */ one) => ` Warning: ${one}`),
+        inPageWords(trouble) || (instances.length ? firing : 'It would not fire now.'),
+        ...warnings.map((/** @type {string} */ one) => ` Warning: ${inPageWords(one)}`),
       );
     } catch (error) {
       patch(tried, h('span', { class: 'wrong' }, messageOf(error)));
@@ -195,7 +196,7 @@ function openAlertDialog(offer, mayNotify) {
   }
   async function submit() {
     const { trouble } = condition.value === 'unusual' ? { trouble: '' } : await evaluate();
-    if (trouble) throw new Error(`The alert could not run: ${trouble}`);
+    if (trouble) throw new Error(`The alert could not run: ${inPageWords(trouble)}`);
     await send('PUT', alertPath(name.value.trim()), definition());
     location.hash = address('alerts', null, { name: name.value.trim() });
   }

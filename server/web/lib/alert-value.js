@@ -1,7 +1,7 @@
 // The value of an alert over time. The node runs the alert's query as of earlier times, without its threshold.
 
 import { isSample } from './alerts.js';
-import { ask, every } from './api.js';
+import { askPart, every } from './api.js';
 import { patch } from './dom.js';
 import { lasting, withUnit } from './numbers.js';
 import { panelFrame } from './panels.js';
@@ -105,7 +105,7 @@ export function valuePanel(alert, state) {
         ? 'The query has no rows in this range.'
         : `The query's result every ${lasting(step)}, from the events that are stored now.`,
       spentMs > mostMs && !samples.has(times[0]) && ' Earlier times are left out, because the query is slow.',
-      isPartial && ' Some events cannot be read now, so some times are left out.',
+      isPartial && ' The times with missing events are left out.',
     );
   }
 
@@ -121,7 +121,7 @@ export function valuePanel(alert, state) {
     for (const time of times.toReversed().filter((one) => !samples.has(one))) {
       if (spentMs > mostMs && time !== last) break;
       const began = Date.now();
-      const answer = await ask({ sql: threshold?.sql ?? alert.sql, parameters: [], as_of: time }, signal);
+      const answer = await askPart({ sql: threshold?.sql ?? alert.sql, parameters: [], as_of: time }, signal);
       if (time !== last) spentMs += Date.now() - began;
       if (answer.partial) isPartial = true;
       else samples.set(time, sampleOf(answer, threshold !== null));

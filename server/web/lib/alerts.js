@@ -9,6 +9,7 @@ import { head, number, table } from './table.js';
 import { now, when } from './time.js';
 import { exceptionOf } from './traces.js';
 import { address } from './view.js';
+import { inPageWords } from './warnings.js';
 
 /** @typedef {{labels: Record<string, string>, values: Record<string, string>, state: string, active_at: number, fired_at: number, resolved_at: number, last_seen_at?: number}} Instance */
 
@@ -100,7 +101,7 @@ export function textBesideChart(instance) {
 
 /** What keeps an alert from working. @param {any} alert @returns {string} */
 export const troubleOf = ({ status }) =>
-  status?.trouble || (status?.delivery_trouble ? `not delivered: ${status.delivery_trouble}` : '');
+  inPageWords(status?.trouble || (status?.delivery_trouble ? `not delivered: ${status.delivery_trouble}` : ''));
 
 /** Why the state of an alert may be wrong. @param {any} alert @returns {string[]} */
 export const warningsOf = (alert) => alert.status?.warnings ?? [];
@@ -129,7 +130,7 @@ export const alertsTable = (alerts) =>
           rows,
           ' ',
           h('span', { class: 'wrong' }, troubleOf(alert)),
-          warningsOf(alert).map((one) => h('p', { class: 'warning' }, `Warning: ${one}`)),
+          warningsOf(alert).map((one) => h('p', { class: 'warning' }, `Warning: ${inPageWords(one)}`)),
         ),
       );
     }),

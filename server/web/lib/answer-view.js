@@ -1,4 +1,4 @@
-// The answer to a query as Query and the boards show it: its warnings, its lines or its one number, and its table.
+// The answer to a query as Query and the boards show it: its lines or its one number, and its table.
 
 import { answerTable, largeNumber } from './answer-table.js';
 import { openFrom } from './api.js';
@@ -12,7 +12,6 @@ import { seriesOf } from './series.js';
 import { hasParameter } from './sql-text.js';
 import { now, stepFor } from './time.js';
 import { bucketOf, view } from './view.js';
-import { warningList } from './warnings.js';
 
 /** The chart of a panel has at most so many bars. Lines are drawn over the same time. */
 export const barsOfPanel = 120;
@@ -32,7 +31,6 @@ export function parametersOf(range, sql) {
 
 /** @param {string} label of the table @param {boolean} [brief] lines need no table */
 export function answerView(label, brief = false) {
-  const warnings = warningList();
   const remarks = h('p', { class: 'remark' });
   const plot = plotView(bucketOf(view().params));
   plot.element.hidden = true;
@@ -42,7 +40,6 @@ export function answerView(label, brief = false) {
 
   /** @param {import('./api.js').Answer} answer @param {string} sql its query @param {import('./view.js').Range} range */
   function show(answer, sql, range) {
-    warnings.show(answer.warnings);
     const asked = askedOf(range, sql);
     const shape = shapeOf(sql, answer, asked.step);
     const estimated = (answer.estimated_columns ?? []).map((at) => answer.columns[at]);
@@ -67,5 +64,5 @@ export function answerView(label, brief = false) {
     if (!table.hidden && !(brief && table.querySelector('details[open]')))
       table.replaceChildren(largeNumber(answer) ?? answerTable(answer));
   }
-  return { elements: [warnings.element, plot.element, table, remarks], warnings, show };
+  return { elements: [plot.element, table, remarks], show };
 }

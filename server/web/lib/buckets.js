@@ -1,6 +1,6 @@
 // What a bucket is for: events of people, the groups of a view, or the store itself.
 
-import { ask, call } from './api.js';
+import { call, probe } from './api.js';
 import { among, name as quoted, question, sql } from './sql.js';
 import { now } from './time.js';
 
@@ -38,7 +38,7 @@ export async function readBuckets(signal) {
 export async function withoutUnused(names, signal) {
   const isUnused = (/** @type {string} */ bucket) =>
     builtInBuckets.has(bucket) &&
-    ask(sql`SELECT count(*) ${among({ bucket, from: 0, to: Math.ceil(now() / 3600) * 3600 })}`, signal).then(
+    probe(sql`SELECT count(*) ${among({ bucket, from: 0, to: Math.ceil(now() / 3600) * 3600 })}`, signal).then(
       ({ rows, partial }) => !rows[0]?.[0] && !partial,
       () => false,
     );

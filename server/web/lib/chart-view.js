@@ -49,7 +49,7 @@ export function chartView({ bucket, filter, by, hrefOf }, act) {
     const [first] = news;
     const partial =
       (chart.partial || (first && verdict?.partial)) &&
-      h('small', {}, ' Some events cannot be read now, so there may be more than these.');
+      h('small', {}, ' There may be more: some events cannot be read.');
     if (chart.rows.length === 0)
       return first
         ? [...linked(first, chart.step), partial]
@@ -77,7 +77,6 @@ export function chartView({ bucket, filter, by, hrefOf }, act) {
       ...news.slice(added.selection ? 0 : 1, mostChanges).map((one) => h('li', {}, linked(one, chart.step))),
       untold > 0 &&
         h('li', { class: 'none' }, `${of(untold, 'smaller change is', 'smaller changes are')} not listed.`),
-      ...chart.warnings.map((warning) => h('li', { class: 'warning' }, `Warning: ${warning}`)),
     );
     const shown = lanesOf(chart, verdict, hrefOfRow);
     lanes.element.hidden = shown.lanes.length === 0;

@@ -7,7 +7,6 @@ import { startBeforeChanges, withoutLateRows } from './news.js';
 import { withRecentLevels } from './recent-levels.js';
 import { join, written } from './sql.js';
 import { now, stepFor } from './time.js';
-import { distinctWarnings } from './warnings.js';
 
 /** @typedef {{name: string, counts: number[], sum: number, whole?: number, seconds?: number[]}} Row events in each step; `whole`: as of Chart, for this row; `seconds`: on request, one with an event for each step that was read */
 /**
@@ -105,13 +104,14 @@ function reachingRange(chosen) {
 
 /**
  * Counts and judges until it is ended. `draw` gets null for the verdict until the first one comes.
- * @param {Source & {range: () => import('./view.js').Range, seconds: number, reachesBack: boolean}} of
- *   `seconds`: between two counts; `reachesBack`: the chart begins earlier than the range if a change does
+ * @param {Source & {range: () => import('./view.js').Range, seconds: number, reachesBack: boolean, subject?: string}} of
+ *   `seconds`: between two counts; `reachesBack`: the chart begins earlier than the range if a change does;
+ *   `subject`: as of `every`
  * @param {(chart: Chart, verdict: Verdict | null, signal: AbortSignal) => Promise<void> | void} draw
  * @param {(error: Error | null) => void} failed
  * @returns {() => void} ends it
  */
-export function watchChart({ range: chosen, seconds, reachesBack, ...source }, draw, failed) {
+export function watchChart({ range: chosen, seconds, reachesBack, subject, ...source }, draw, failed) {
   const { range, follow } = reachingRange(chosen);
   const count = counterOf(source);
   /** @type {Chart | null} */
@@ -137,8 +137,7 @@ export function watchChart({ range: chosen, seconds, reachesBack, ...source }, d
   /** @param {Chart} counted @param {AbortSignal} signal */
   function drawJudged(counted, signal) {
     if (!verdict) return draw(counted, null, signal);
-    const warnings = distinctWarnings([...counted.warnings, ...(verdict.warnings ?? [])]);
-    return draw({ ...withLateness(counted, verdict), warnings }, withoutLateRows(verdict, counted), signal);
+    return draw(withLateness(counted, verdict), withoutLateRows(verdict, counted), signal);
   }
 
   const endCounting = every(
@@ -152,6 +151,7 @@ export function watchChart({ range: chosen, seconds, reachesBack, ...source }, d
       counting = !error;
       failed(error);
     },
+    { subject },
   );
   const endJudging = every(
     seconds,
@@ -171,6 +171,7 @@ export function watchChart({ range: chosen, seconds, reachesBack, ...source }, d
       if (chart && counting && !signal.aborted) await drawJudged(chart, signal);
     },
     (error) => error && !(error instanceof Overdue) && failed(error),
+    { subject },
   );
   return () => {
     endCounting();

@@ -1,7 +1,7 @@
 // How many events there are in each step of time, by the values of a field. A live page asks for the newest
 // steps each time, and for all steps as often as that is cheap.
 
-import { ask, openFrom } from './api.js';
+import { ask, askPart, openFrom } from './api.js';
 import { among, join, sql, stepOf, text } from './sql.js';
 
 /** @typedef {{from: number, to: number, step: number}} Steps `from` and `to` lie on steps */
@@ -44,7 +44,7 @@ export function countsOf({ bucket, by, where, withSeconds }) {
     const from = all ? steps.from : Math.max(steps.from, Math.floor(open / step) * step);
     const range = { bucket, from, to: steps.to, where };
     const count = () =>
-      ask(
+      (all ? ask : askPart)(
         sql`SELECT ${stepOf(steps.step)} AS start, ${common ?? value} AS name, count(*) AS events${firstSecond}
           ${among(range)} GROUP BY 1, 2 LIMIT ${mostRows}`,
         signal,
@@ -80,7 +80,7 @@ export function countsOf({ bucket, by, where, withSeconds }) {
 
   /** @param {Parameters<typeof among>[0]} range @param {AbortSignal} signal */
   async function commonest(range, signal) {
-    const { rows } = await ask(
+    const { rows } = await askPart(
       sql`SELECT ${value} AS name, count(*) AS events ${among(range)} GROUP BY 1 ORDER BY 2 DESC LIMIT ${mostNames}`,
       signal,
     );

@@ -1,12 +1,13 @@
 // All events of a search as a file. The node counts them, and then returns them in parts of a few megabytes.
 
 import { asCsv } from './answer-table.js';
-import { ask, askAs } from './api.js';
+import { askAs, probe } from './api.js';
 import { choice, labelled, openDialog } from './dialog.js';
 import { h, patch, say } from './dom.js';
 import { count, of } from './numbers.js';
 import { fileNameOf, fileWriter } from './save-file.js';
 import { among, field, isLogColumn, join, levelField, messageField, name, sql, stepOf } from './sql.js';
+import { inPageWords, isAboutMissing } from './warnings.js';
 
 /** @typedef {Required<import('./sql.js').Events>} Events */
 /** @typedef {{range: Events, events: number}} Part */
@@ -18,11 +19,12 @@ const incomplete = 'Some events cannot be read now.';
 
 /** The number of events in each step. @param {Events} range @param {number} step @param {AbortSignal} signal @returns {Promise<number[][]>} */
 async function countSteps(range, step, signal) {
-  const answer = await ask(
+  const answer = await probe(
     sql`SELECT ${stepOf(step)}, count(*) ${among(range)} GROUP BY 1 ORDER BY 1`,
     signal,
   );
-  if (answer.partial || answer.read.unreadable) throw new Error(incomplete);
+  if (answer.partial || answer.read.unreadable)
+    throw new Error(inPageWords(answer.warnings?.find(isAboutMissing) ?? incomplete));
   return answer.rows;
 }
 
@@ -121,7 +123,7 @@ export function openDownloadDialog(range, chosen, characters) {
   ]);
   format.value = chosen.length ? 'csv' : 'ndjson';
   const bar = h('progress', { 'aria-label': 'Progress', hidden: true });
-  const state = h('p', { class: 'none' }, 'The file has all matches in the time range, the oldest first.');
+  const state = h('p', { class: 'none' }, 'The oldest event comes first. If events are missing, no file is saved.');
   const end = new AbortController();
 
   /** @param {number} done @param {number} all */

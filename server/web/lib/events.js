@@ -1,6 +1,6 @@
 // Reads events with their second and type. Of a very large one only the start comes at first.
 
-import { ask, chunkLines } from './api.js';
+import { chunkLines, probe } from './api.js';
 import { parseJson } from './json.js';
 import { addLogColumns, knowLineFields } from './log-columns.js';
 import { among, field, isLogColumn, join, name, sql } from './sql.js';
@@ -45,30 +45,31 @@ export function behind({ at, rank }, order, including) {
   return sql`time ${sign}= ${at} AND (time ${sign} ${at} OR random() ${last} ${rank})`;
 }
 
+/** @typedef {import('./sql.js').Events & {fields?: string[]}} Range */
+/** @typedef {keyof typeof orders} Order */
+
 /**
- * @param {import('./sql.js').Events & {fields?: string[]}} range
- * @param {'time' | 'time DESC' | 'random()'} order @param {number} limit
- * @param {AbortSignal} [signal]
- * @returns {Promise<{events: Read[], answer: import('./api.js').Answer}>}
+ * @param {Range} range @param {Order} order @param {number} limit
+ * @param {(query: import('./sql.js').Sql) => Promise<import('./api.js').Answer>} run
  */
-export async function readEvents(range, order, limit, signal) {
+async function read(range, order, limit, run) {
   const fields = range.fields?.filter((one) => !isLogColumn(one)) ?? [];
   const known = knowLineFields();
   const chosen = fields.map(
     (one) => sql`CASE WHEN length(event::text) <= ${wholeCharacters} THEN ${field(one)} END`,
   );
-  const answer = await ask(
+  const answer = await run(
     sql`SELECT ${join([columns, ...chosen], ', ')} ${among(range)} ORDER BY ${orders[order]} LIMIT ${limit}`,
-    signal,
   );
   await known;
+  /** @type {Read[]} */
   const events = answer.rows.map(([at, type, subtype, size, event, start, rank, ...rest]) => {
     const values = new Map(fields.map((one, place) => [one, rest[place]]));
     const time = Date.parse(at) / 1000;
     const whole = async (/** @type {AbortSignal | undefined} */ signal) =>
       event ??
       (
-        await ask(
+        await probe(
           sql`SELECT event FROM bucket.${name(range.bucket)} WHERE epoch = ${Math.floor(time)} AND type = ${type}
             AND length(event::text) = ${size} AND left(event::text, ${startCharacters}) = ${start} LIMIT 1`,
           signal,
@@ -80,11 +81,19 @@ export async function readEvents(range, order, limit, signal) {
   return { events, answer };
 }
 
-/** The same, for events that are shown as rows. @type {typeof readEvents} */
-export async function readRows(range, order, limit, signal) {
-  const found = await readEvents(range, order, limit, signal);
+/** Events from which a page learns of fields. @param {Range} range @param {Order} order @param {number} limit @param {AbortSignal} [signal] */
+export const readEvents = (range, order, limit, signal) =>
+  read(range, order, limit, (query) => probe(query, signal));
+
+/**
+ * Events that are shown as rows.
+ * @param {Range} range @param {Order} order @param {number} limit @param {AbortSignal} signal
+ * @param {typeof import('./api.js').ask} ask that, or `askPart`
+ */
+export async function readRows(range, order, limit, signal, ask) {
+  const found = await read(range, order, limit, (query) => ask(query, signal));
   await addLogColumns(found.events);
-  signal?.throwIfAborted();
+  signal.throwIfAborted();
   return found;
 }
 

@@ -1,6 +1,6 @@
 // The fields of a search. An open one shows its commonest values, which the node counts in all matches.
 
-import { ask, messageOf } from './api.js';
+import { ask, askPart, messageOf } from './api.js';
 import { canBeColumn } from './columns.js';
 import { longestName, rowName } from './counts.js';
 import { h, patch, visible } from './dom.js';
@@ -42,11 +42,7 @@ function elementsOf(json) {
 /** The values of arrays are their elements. @param {Named} field @param {Matches} matches @param {number} wanted @param {AbortSignal} signal @returns {Promise<Counted>} */
 async function countValues({ name, hasArrays }, { events, all }, wanted, signal) {
   const limit = hasArrays ? mostArrays : wanted + 1;
-  const {
-    rows,
-    partial,
-    warnings = [],
-  } = await ask(
+  const { rows } = await ask(
     sql`SELECT ${hasArrays ? text(name) : rowName(name)}, count(*) ${among(events)}
       GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT ${limit}`,
     signal,
@@ -56,19 +52,15 @@ async function countValues({ name, hasArrays }, { events, all }, wanted, signal)
   for (const [value, events] of rows)
     for (const one of hasArrays ? elementsOf(value) : [value])
       counts.set(one, (counts.get(one) ?? 0) + events);
-  const remarks = [
-    partial ? 'Some events cannot be read now.' : '',
-    hasArrays && rows.length === limit ? `Counted in the ${count(limit)} commonest lists only.` : '',
-    ...warnings.map((one) => `Warning: ${one}`),
-  ];
-  return { values: [...counts].sort((a, b) => b[1] - a[1]), all, remark: remarks.join(' ').trim() };
+  const remark = hasArrays && rows.length === limit ? `Counted in the ${count(limit)} commonest lists only.` : '';
+  return { values: [...counts].sort((a, b) => b[1] - a[1]), all, remark };
 }
 
 /** @param {string} name @param {Events} events @param {AbortSignal} signal */
 async function percentilesOf(name, events, signal) {
   const value = fieldIn(name);
   const at = (/** @type {number} */ part) => sql`approx_percentile(${part}, ${value})`;
-  const { rows, estimated_columns: estimated } = await ask(
+  const { rows, estimated_columns: estimated } = await askPart(
     sql`SELECT ${at(0.5)}, ${at(0.95)}, ${at(0.99)} ${among(events)}`,
     signal,
   );

@@ -1,6 +1,7 @@
 // What stands above the events of Now and Search: the filter, its SQL, and the terms that match nothing.
 
 import { messageOf } from './api.js';
+import { explainFields } from './banner.js';
 import { h, patch } from './dom.js';
 import { checkedTerms, missesOf } from './filter-check.js';
 import { filterForm, notUnderstood } from './filter-form.js';
@@ -10,7 +11,7 @@ import { of } from './numbers.js';
 import { eventsQuery } from './examples.js';
 import { bucketOf, columnsOf, go, link, rangeOf } from './view.js';
 import { vocabularyOf } from './vocabulary.js';
-import { isAboutAny, unknownFieldIn } from './warnings.js';
+import { unknownFieldIn } from './warnings.js';
 
 /** @param {string} page @param {URLSearchParams} params */
 export function filterBar(page, params) {
@@ -75,15 +76,13 @@ export function filterBar(page, params) {
     const misses = await missesOf(filter, { bucket, from, to }, signal, matches).catch(() => []);
     patch(notes, ...misses.map(noteOf));
   }
-  const checkedFields = isValid ? checkedTerms(filter).map(({ field }) => field) : [];
+  if (isValid) explainFields(checkedTerms(filter).map(({ field }) => field));
   return {
     element,
     tools,
     vocabulary,
     isValid,
     check,
-    /** The warnings that `check` does not show below the filter. @param {string[]} warnings */
-    otherWarnings: (warnings) => warnings.filter((one) => !isAboutAny(one, checkedFields)),
     isRefused: (/** @type {Error | null} */ error) => form.isRefused(filter, error),
   };
 }

@@ -1,7 +1,7 @@
 // Finds the terms of a filter that no event matches, and what may have been meant. A misspelt field would
 // otherwise look like an empty time, and behind a minus like no filter at all.
 
-import { ask } from './api.js';
+import { probe } from './api.js';
 import { conditionOf, whereOf } from './filter-sql.js';
 import { canHave, errorOf, inQuotes, literal, parse, termsOf } from './filter.js';
 import { levels } from './levels.js';
@@ -49,7 +49,7 @@ async function countEach(range, conditions, signal) {
     rows,
     partial,
     warnings = [],
-  } = await ask(sql`SELECT ${join([sql`count(*)`, ...counts], ', ')} ${among(range)}`, signal);
+  } = await probe(sql`SELECT ${join([sql`count(*)`, ...counts], ', ')} ${among(range)}`, signal);
   const [all = 0, ...each] = /** @type {number[]} */ (rows[0] ?? []);
   return { all, each, partial, warnings };
 }

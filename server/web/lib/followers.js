@@ -4,6 +4,7 @@ import { h } from './dom.js';
 import { bytes, count, lasting } from './numbers.js';
 import { head, number, table } from './table.js';
 import { full } from './time.js';
+import { inPageWords } from './warnings.js';
 
 /** @param {any} one a group or a hook */
 const nameOf = ({ name, bucket, types }) =>
@@ -11,7 +12,7 @@ const nameOf = ({ name, bucket, types }) =>
 
 /** @param {string} trouble @param {string} otherwise */
 const stateOf = (trouble, otherwise) =>
-  h('td', { class: trouble ? 'long wrong' : null }, trouble || otherwise);
+  h('td', { class: trouble ? 'long wrong' : null }, inPageWords(trouble) || otherwise);
 
 /** @param {any} group @returns {string} */
 const troubleOfGroup = ({ status }) =>
@@ -103,7 +104,7 @@ export const copiesOf = (copies) =>
         h(
           'td',
           { class: one.state === 'ok' || one.state === 'starting' ? null : 'wrong' },
-          one.trouble ? `${one.state}: ${one.trouble}` : one.state,
+          one.trouble ? `${one.state}: ${inPageWords(one.trouble)}` : one.state,
         ),
         number(lasting(one.lag_seconds)),
         number(one.replication?.complete_to ? full(one.replication.complete_to) : '–'),

@@ -1,7 +1,7 @@
 // Log lines that are JSON within a string, as Loki's protocol and Docker's drivers deliver them. A filter that looks
 // into them costs more, and gets no warning of a misspelt field. So it does that only in a bucket that has them.
 
-import { ask } from './api.js';
+import { probe } from './api.js';
 import { whereOf } from './filter-sql.js';
 import { errorOf, having, wanted } from './filter.js';
 import { jsonLineOf, lineFields } from './json.js';
@@ -51,7 +51,7 @@ export async function findJsonLines(params) {
   const where = [...whereOf(type === undefined ? '' : having('', 'type', type)), isJsonLineIn(lineFields())];
   const names = lineFields().map((one) => sql`CASE WHEN event.${name(one)} IS NOT NULL THEN ${one} END`);
   // The page's own query reports a failure.
-  const answer = await ask(
+  const answer = await probe(
     sql`SELECT coalesce(${join(names, ', ')}) ${among({ bucket, from: start, to, where })} GROUP BY 1`,
   ).catch(() => null);
   if (!answer) return;

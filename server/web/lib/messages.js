@@ -1,6 +1,6 @@
 // The events of a search, grouped by their message. Messages that differ only in numbers and ids are one.
 
-import { ask, messageOf } from './api.js';
+import { askPart, messageOf } from './api.js';
 import { h, patch } from './dom.js';
 import { levelMark } from './event-list.js';
 import { escapedRegex } from './filter-sql.js';
@@ -65,7 +65,7 @@ export function messagesView(range, filter, hrefOf, signal) {
     );
   }
 
-  ask(
+  askPart(
     sql`SELECT ${patternOf(message)},
       CASE WHEN ${message} IS NULL THEN type END, bool_or(length(${message}) > ${longest}),
       count(*), min(epoch), max(epoch), max(CASE ${text(levelField)} WHEN 'error' THEN 2 WHEN 'warning' THEN 1 ELSE 0 END),
@@ -73,11 +73,10 @@ export function messagesView(range, filter, hrefOf, signal) {
       ${among(range)} GROUP BY 1, 2, 8 ORDER BY 4 DESC LIMIT ${mostGroups + 1}`,
     signal,
   ).then(
-    ({ rows, partial }) => {
+    ({ rows }) => {
       const remark = [
         'A stack trace counts as its exception; # stands for a number or an id.',
         rows.length > mostGroups ? `Only the ${mostGroups} commonest are shown.` : '',
-        partial ? 'Some events cannot be read now, and are missing here.' : '',
       ];
       const top = head([], ['events'], ['level', 'message', 'first seen', 'last seen']);
       const withReasons = new Set(rows.flatMap((row) => (row[7] === null ? [] : row[0])));

@@ -1,7 +1,7 @@
 // Moments as lines across a chart: the events of a type that the user has picked, such as releases, and the times
 // that the chart's page adds.
 
-import { ask } from './api.js';
+import { probe } from './api.js';
 import { h, patch } from './dom.js';
 import { among, sql } from './sql.js';
 import { full, kept } from './time.js';
@@ -25,7 +25,7 @@ export function setMarkedType(type) {
 
 /** @param {import('./sql.js').Events} range @param {string} type @returns {Promise<Moment[]>} */
 async function readMoments(range, type) {
-  const { rows } = await ask(
+  const { rows } = await probe(
     sql`SELECT epoch, left(coalesce(version::text, name::text, message::text, subtype), 40)
       ${among({ ...range, where: [sql`type = ${type}`] })} ORDER BY time DESC LIMIT ${mostMoments}`,
   );

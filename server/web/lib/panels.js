@@ -13,7 +13,6 @@ import { findJsonLines } from './json-lines.js';
 import { markerOf } from './marks.js';
 import { lasting } from './numbers.js';
 import { address, bucketOf, columnsOf, rangeOf } from './view.js';
-import { warningList } from './warnings.js';
 
 /** @typedef {{element: HTMLElement, close: () => void}} PanelView */
 
@@ -77,6 +76,7 @@ export function chartPanel(title, params, { source, moments, leastRows = 0 } = {
       range: () => rangeOf(params),
       seconds: refreshSecondsOf(params),
       reachesBack: false, // the panels of a page share their axis
+      subject: title,
     },
     (counted, verdict) => {
       element.hidden = counted.rows.length < leastRows;
@@ -95,9 +95,8 @@ function searchPanel(title, params) {
   const [bucket, filter, columns] = [bucketOf(params), params.get('q') ?? '', columnsOf(params)];
   const only = (/** @type {string} */ field, /** @type {string} */ value) =>
     address('search', params, { q: having(filter, field, value) });
-  const warnings = warningList();
   const rows = h('div', { class: 'results' });
-  element.append(warnings.element, rows);
+  element.append(rows);
   /** @param {AbortSignal} signal */
   async function read(signal) {
     // Do not pull away what a person reads.
@@ -108,23 +107,17 @@ function searchPanel(title, params) {
       'time DESC',
       latestEvents,
       signal,
+      ask,
     );
     const age = Math.round(to - (events[0]?.time ?? 0));
     const silence =
       live && age > oldShare * span && h('mark', {}, `The newest event is ${lasting(age)} old.`);
-    patch(
-      says,
-      answer.partial
-        ? 'Some events cannot be read now.'
-        : events.length
-          ? silence
-          : 'No events match in this range.',
-    );
-    warnings.show(answer.warnings);
+    // Missing events prove no silence.
+    patch(says, !answer.partial && (events.length ? silence : 'No events match in this range.'));
     const make = { bucket, columns, filter: only, marks: markerOf(filter), dated: span > 43200 };
     rows.replaceChildren(events.length ? eventList(events, make) : '');
   }
-  return { element, close: every(refreshSecondsOf(params), read, failed) };
+  return { element, close: every(refreshSecondsOf(params), read, failed, { subject: title }) };
 }
 
 /** @param {string} title @param {URLSearchParams} params of Query @returns {PanelView} */
@@ -136,10 +129,10 @@ function queryPanel(title, params) {
   async function read(signal) {
     const [sql, range] = [params.get('sql') ?? '', rangeOf(params)];
     const answer = await ask({ sql, parameters: parametersOf(range, sql) }, signal);
-    patch(says, answer.partial ? 'Some events cannot be read now.' : '');
+    patch(says);
     shown.show(answer, sql, range);
   }
-  return { element, close: every(refreshSecondsOf(params), read, failed) };
+  return { element, close: every(refreshSecondsOf(params), read, failed, { subject: title }) };
 }
 
 export const panelViews = { chart: chartPanel, search: searchPanel, query: queryPanel };

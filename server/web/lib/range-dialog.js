@@ -1,6 +1,6 @@
 // A time range that is typed, or all the time of which a bucket has events.
 
-import { ask, messageOf } from './api.js';
+import { messageOf, probe } from './api.js';
 import { labelled, openDialog, textInput } from './dialog.js';
 import { h, patch } from './dom.js';
 import { lasting } from './numbers.js';
@@ -26,7 +26,7 @@ function parameterOf(text) {
 /** The start of the hour with the oldest event. @param {string} bucket */
 async function oldestOf(bucket) {
   const events = among({ bucket, from: 1, to: Math.ceil(now() / 3600) * 3600 });
-  const { rows } = await ask(
+  const { rows } = await probe(
     sql`SELECT ${stepOf(3600)} AS start, count(*) ${events} GROUP BY 1 ORDER BY 1 LIMIT 1`,
   );
   if (rows.length === 0) throw new Error(`The bucket ${bucket} has no events.`);

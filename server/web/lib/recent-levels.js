@@ -1,7 +1,7 @@
 // The errors and durations of the seconds that the node has not judged yet. It waits up to a minute for
 // writers, but the events that are there are drawn.
 
-import { ask } from './api.js';
+import { askPart } from './api.js';
 import { none, rowName } from './counts.js';
 import { among, expression, sql, stepOf } from './sql.js';
 import { now } from './time.js';
@@ -51,7 +51,7 @@ export async function withRecentLevels(verdict, { bucket, where, by }, end, sign
   if (from >= to || !hasLevels) return verdict;
   const [errors, duration] = [verdict.errors, verdict.duration].map((one) => expression(one ?? 'null'));
   const logarithm = sql`CASE WHEN ${duration} > 0 THEN ln(${duration}) END`;
-  const answer = await ask(
+  const answer = await askPart(
     sql`SELECT ${stepOf(step)}, ${by ? rowName(by) : sql`null`}, count(*), count(*) FILTER (WHERE ${errors}),
       count(${logarithm}), sum(${logarithm}) ${among({ bucket, from, to, where })} GROUP BY 1, 2 LIMIT ${mostRows}`,
     signal,

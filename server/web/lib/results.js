@@ -1,15 +1,15 @@
 // The events that a search finds, a page at a time. A page begins behind an event, and not at a count, so events
 // that arrive or are deleted meanwhile move nothing.
 
-import { messageOf } from './api.js';
+import { ask, askPart, messageOf } from './api.js';
+import { endRefresh } from './banner.js';
 import { h, patch } from './dom.js';
 import { eventRows } from './event-list.js';
 import { behind, readRows } from './events.js';
 import { traceOf } from './span-tree.js';
-import { isAboutAny, unknownFieldIn, warningList } from './warnings.js';
 
 /** @typedef {import('./events.js').Cursor} Cursor */
-/** @typedef {{events: import('./events.js').Read[], isAll: boolean, warnings: string[], trace: import('./span-tree.js').Trace | null}} FirstPage `warnings`: without those about the columns */
+/** @typedef {{events: import('./events.js').Read[], isAll: boolean, trace: import('./span-tree.js').Trace | null}} FirstPage */
 
 const pageSize = 100;
 const aroundSize = 25;
@@ -29,7 +29,8 @@ export function resultsView({ range, oldestFirst, around, traceId }, make, signa
   let reading = Promise.resolve();
   /** Each read begins from the events that the one before has left. @param {() => Promise<void>} work */
   const inTurn = (work) => (reading = reading.then(work));
-  const warnings = warningList();
+  /** Of the rows alone, so that other columns replace the warnings of these. */
+  const ofRows = AbortSignal.any([signal]);
   const rows = h('div', {});
   let maker = eventRows(rows, make);
   const says = h('p', { role: 'status', class: 'none' }, 'Reading…');
@@ -46,15 +47,7 @@ export function resultsView({ range, oldestFirst, around, traceId }, make, signa
     );
     return button;
   });
-  const element = h(
-    'section',
-    { class: 'results', 'aria-label': 'Events' },
-    warnings.element,
-    above,
-    rows,
-    says,
-    below,
-  );
+  const element = h('section', { class: 'results', 'aria-label': 'Events' }, above, rows, says, below);
 
   /**
    * Adds a page at one end. With `anew`, the page includes the cursor's event and replaces all others.
@@ -65,21 +58,18 @@ export function resultsView({ range, oldestFirst, around, traceId }, make, signa
     const order = down === oldestFirst ? 'time' : 'time DESC';
     try {
       const where = [...(range.where ?? []), ...(cursor ? [behind(cursor, order, anew)] : [])];
-      const { events, answer } = await readRows({ ...range, where, fields }, order, size + 1, signal);
+      // A later page covers only a part of the range, so it cannot tell that a field is unknown.
+      const how = anew && !around ? ask : askPart;
+      const { events, answer } = await readRows({ ...range, where, fields }, order, size + 1, ofRows, how);
       const isWhole = anew && !cursor && events.length <= size;
       const trace = traceId && isWhole && fields.length === 0 ? traceOf(events, traceId) : null;
       if (anew) {
+        endRefresh(ofRows);
         shown = [];
         maker = eventRows(rows, { ...make, trace });
         rows.replaceChildren(maker.head);
       }
-      // A later page covers only a part of the range, so it cannot tell that a field is unknown.
-      const own = answer.warnings?.filter((one) => (cursor ? !unknownFieldIn(one) : isAboutAny(one, fields)));
-      if (anew || own?.length) warnings.show(own);
-      if (!cursor) {
-        const others = answer.warnings?.filter((one) => !isAboutAny(one, fields)) ?? [];
-        first = { events, isAll: events.length <= size && !answer.partial, warnings: others, trace };
-      }
+      if (!cursor) first = { events, isAll: events.length <= size && !answer.partial, trace };
       const page = trace ? [...trace.places.keys()] : events.slice(0, size);
       if (!down) page.reverse();
       shown = down ? [...shown, ...page] : [...page, ...shown];
@@ -88,7 +78,8 @@ export function resultsView({ range, oldestFirst, around, traceId }, make, signa
       if (down) rows.append(...added);
       else maker.head.after(...added);
       (down ? below : above).hidden = events.length <= size;
-      showStatus(says, answer.partial, shown.length);
+      says.className = 'none';
+      patch(says, shown.length ? '' : answer.partial ? 'No event could be read.' : 'No events.');
     } catch (error) {
       says.className = 'wrong';
       if (!signal.aborted) patch(says, messageOf(error));
@@ -119,10 +110,4 @@ export function resultsView({ range, oldestFirst, around, traceId }, make, signa
 function isAt(event, around) {
   const { at, rank } = /** @type {Cursor} */ (event.cursor);
   return around !== null && Date.parse(at) === Date.parse(around.at) && (around.rank ?? rank) === rank;
-}
-
-/** @param {HTMLElement} says @param {boolean} partial @param {number} events how many are shown */
-function showStatus(says, partial, events) {
-  says.className = partial ? 'wrong' : 'none';
-  patch(says, partial ? 'Some events cannot be read now, and are missing here.' : events ? '' : 'No events.');
 }

@@ -1,6 +1,6 @@
 // The fields and values that the events of a bucket have, for suggestions.
 
-import { ask } from './api.js';
+import { probe } from './api.js';
 import { readEvents } from './events.js';
 import { escapedLike } from './filter-sql.js';
 import { canHave } from './filter.js';
@@ -48,7 +48,7 @@ export function vocabularyOf(bucket, range) {
 
     /** The types of events, the rarest first. None if the node does not answer. @returns {Promise<string[]>} */
     rareTypes: () =>
-      ask(
+      probe(
         sql`SELECT type ${among({ bucket, ...range() })} GROUP BY 1 ORDER BY count(*) LIMIT ${maxTypes}`,
       ).then(
         ({ rows }) => rows.flat(),
@@ -62,7 +62,7 @@ export function vocabularyOf(bucket, range) {
       const fits = (/** @type {import('./sql.js').Place} */ { text }) =>
         sql`(${text} ILIKE ${`%${escapedLike(part)}%`} AND length(${text}) <= ${longestValue})`;
       const where = [anyElement(field, fits), sql`length(${value}) <= ${longestArray}`];
-      const { rows } = await ask(
+      const { rows } = await probe(
         sql`SELECT ${value} AS spelling, ${fieldIn(field)} AS value, count(*) ${among({ ...recent(), where })}
           GROUP BY 1, 2 ORDER BY 3 DESC, 1 LIMIT ${maxArrays}`,
         signal,

@@ -1,6 +1,6 @@
-// The node's warnings about a query. The node decides which fields are unknown, and which names are near.
+// The node's warnings about a query. The node decides which fields are unknown, and which names are near. Pure.
 
-import { h, patch } from './dom.js';
+import { when } from './time.js';
 
 /** @typedef {{field: string, nearest: string[]}} UnknownField names as a filter writes them */
 
@@ -29,30 +29,40 @@ export function withPlainNames(warning) {
 /** Whether a warning reports one of these fields as unknown. @param {string} warning @param {string[]} fields */
 export const isAboutAny = (warning, fields) => fields.some((one) => one === unknownFieldIn(warning)?.field);
 
-/** The warnings of several queries, without repeats that differ only in their counts or hints. @param {string[]} warnings */
+/** Whether a warning names the range and the cause of a partial answer. @param {string} warning */
+export const isAboutMissing = (warning) => warning.includes(' may be missing');
+
+const isoTime = /(?<![\w'"])\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z(?![\w'"])/g;
+
+/** Is equal for warnings that differ only in their counts, times, or hints. @param {string} warning */
+export const topicOf = (warning) =>
+  unknownFieldIn(warning)?.field ?? warning.replace(/\d+ (value|chunk)s?/, '').replace(isoTime, '');
+
+/** The first warning of each topic. @param {string[]} warnings */
 export function distinctWarnings(warnings) {
-  const subjects = warnings.map(
-    (one) => unknownFieldIn(one)?.field ?? one.replace(/\d+ (value|chunk)s?/, ''),
-  );
-  return warnings.filter((_, at) => subjects.indexOf(subjects[at]) === at);
+  const topics = warnings.map(topicOf);
+  return warnings.filter((_, at) => topics.indexOf(topics[at]) === at);
 }
 
-/** All that an answer says about itself. @param {{partial?: boolean, warnings?: string[]}} answer */
-export const noticesOf = ({ partial, warnings = [] }) =>
-  partial ? ['some events cannot be read now, and are missing here', ...warnings] : warnings;
+/** What the node says to users of the command line, and what a page offers instead. @type {[RegExp, string][]} */
+const controls = [
+  [/, or accept a partial result \(--partial, partial=1\)/, ''],
+  [/time > now\(\) - interval '1 hour', or allow a full scan \(--all, [^)]*\)/, 'time >= $$1 AND time < $$2'],
+  [/see carillon (seconds --writers|bucket list and carillon types)/, 'see the page Data'],
+  [/see carillon ring status/, 'see the page Ring'],
+  [/given up with --accept-loss/, 'given up, and the loss was accepted'],
+  [/--delay (\d+)s sees them/, 'under Edit, a Delay of $1 s sees them'],
+  [/the wait of --for/, 'the wait under Fire'],
+  [/`(carillon[^`]*)`/g, '$1'],
+];
 
-/** A list that is hidden while it is empty. @param {string} [lead] precedes each warning */
-export function warningList(lead = 'Warning') {
-  const element = h('ul', {
-    class: 'warnings',
-    'aria-live': 'polite',
-    'aria-label': 'Warnings',
-    hidden: true,
-  });
-  /** @param {string[]} [warnings] */
-  function show(warnings = []) {
-    element.hidden = warnings.length === 0;
-    patch(element, ...warnings.map((one) => h('li', {}, `${lead}: ${one}`)));
-  }
-  return { element, show };
+/** A message of the node with the page's controls in place of flags, and with times in the page's zone. @param {string} message */
+export function inPageWords(message) {
+  // A quoted query, and the arguments of a command, stay as they are.
+  const [own, ...quoted] = message.split(/(?=, at character \d+: )/);
+  const named = controls.reduce((text, [flag, control]) => text.replace(flag, control), own);
+  const local = named.replace(isoTime, (time, _, at) =>
+    /--\w+ $/.test(named.slice(0, at)) ? time : when(Date.parse(time) / 1000),
+  );
+  return local + quoted.join('');
 }

@@ -20,6 +20,7 @@ import {
   warningsOf,
 } from '../lib/alerts.js';
 import { call, every, messageOf } from '../lib/api.js';
+import { report } from '../lib/banner.js';
 import { h, patch } from '../lib/dom.js';
 import { lasting, of } from '../lib/numbers.js';
 import { chartPanel, panelFrame } from '../lib/panels.js';
@@ -27,7 +28,6 @@ import { expression } from '../lib/sql.js';
 import { head, instead, table } from '../lib/table.js';
 import { minute, now, when } from '../lib/time.js';
 import { address } from '../lib/view.js';
-import { warningList } from '../lib/warnings.js';
 
 export const title = 'Alerts';
 export const untimed = true;
@@ -108,8 +108,7 @@ const keyOf = ({ labels }) => JSON.stringify(labels);
 /** @param {HTMLElement} main @param {HTMLElement} headline @param {URLSearchParams} params @param {string} name */
 function alertView(main, headline, params, name) {
   const [top, charts, bottom] = [h('div', { class: 'more' }), h('div', { class: 'cause' }), h('div', {})];
-  const warnings = warningList();
-  main.append(warnings.element, top, charts, bottom);
+  main.append(top, charts, bottom);
   /** @type {(() => void)[]} */
   let ends = [];
   /** @type {string | null} */
@@ -132,7 +131,7 @@ function alertView(main, headline, params, name) {
     const active = activeOf(alert);
     const chosen = active.find((one) => keyOf(one) === params.get('labels')) ?? active[0];
     patch(headline, stateSentence(alert, chosen));
-    warnings.show(warningsOf(alert));
+    report(signal, { warnings: warningsOf(alert) });
     patch(
       top,
       h('p', {}, alert.summary),

@@ -3,6 +3,7 @@
 
 import { alertButton } from '../lib/alert-dialog.js';
 import { messageOf } from '../lib/api.js';
+import { explainFields } from '../lib/banner.js';
 import { countLane } from '../lib/chart-lanes.js';
 import { counterOf } from '../lib/chart.js';
 import { chosenColumns, columnsChooser } from '../lib/columns.js';
@@ -30,7 +31,6 @@ import { traceIdIn } from '../lib/span-tree.js';
 import { builtIn, isFiledUnder, levelField, messageField, sql } from '../lib/sql.js';
 import { precise } from '../lib/time.js';
 import { bucketOf, columnsOf, fixRange, go, link, note, refresh } from '../lib/view.js';
-import { distinctWarnings, unknownFieldIn, warningList } from '../lib/warnings.js';
 
 export const title = 'Search';
 export const bucketed = true;
@@ -61,7 +61,7 @@ export function open(main, params) {
   const fields = checkedTerms(filter).map(({ field }) => field);
   const facets = facetsView({ filter, ...list }, end.signal);
   const headline = h('h1', { class: 'headline' }, 'Reading…');
-  const warnings = warningList();
+  explainFields([levelField]); // events need not have a level
   const zoom = (/** @type {number} */ from, /** @type {number} */ to) => go('search', { from, to });
   const lanes = lanesView(events.bucket, { zoom, select: zoom });
   lanes.element.classList.add('plain');
@@ -79,7 +79,7 @@ export function open(main, params) {
     saveButton('search'),
     alertButton(),
   );
-  main.replaceChildren(headline, bar.element, warnings.element, body);
+  main.replaceChildren(headline, bar.element, body);
 
   /** The headline, the chart, and the fields have the same counts. @param {Chart} chart @param {Events} these @param {string[]} opened */
   function draw(chart, these, opened) {
@@ -124,25 +124,17 @@ export function open(main, params) {
     const countBy = (/** @type {string} */ by) =>
       counterOf({ bucket: events.bucket, where, by, withSeconds: by !== '' })(range, end.signal);
     // Stored counts come at once. If the levels fail, the plain bars stay.
-    let chart = await (isSearch ? countBy(levelField).catch(() => countBy('')) : countBy(''));
-    /** @param {string[]} [ofList] */
-    function warn(ofList = []) {
-      // Events need not have a level, unless the filter asks for one.
-      const reportsFields = fields.includes(levelField) && !page?.isAll;
-      const ofChart = chart.warnings.filter((one) => reportsFields || !unknownFieldIn(one));
-      warnings.show(bar.otherWarnings(distinctWarnings([...ofChart, ...ofList])));
-    }
+    const chart = await (isSearch ? countBy(levelField).catch(() => countBy('')) : countBy(''));
     bar.check([], end.signal, chart.partial ? undefined : totalOf(chart));
-    const { isAll, trace, warnings: ofList } = (await list.firstPage) ?? {};
-    warn(ofList);
+    const { isAll, trace } = (await list.firstPage) ?? {};
     const opened = isAll ? fieldsToOpen(list.names.all()) : [];
     draw(chart, these, opened);
     if (trace) showTrace(trace);
     if (totalOf(chart) === 0) return;
-    if (!isSearch) draw((chart = await countBy(levelField).catch(() => chart)), these, opened);
-    warn(ofList);
+    const byLevel = isSearch ? chart : await countBy(levelField).catch(() => chart);
+    if (!isSearch) draw(byLevel, these, opened);
     // Without the sample, the names are those of the list.
-    if (!isAll) list.addNames(await sampleOfChart(chart, events, end.signal).catch(() => []));
+    if (!isAll) list.addNames(await sampleOfChart(byLevel, events, end.signal).catch(() => []));
   }
 
   // This reads a column of the whole range, so the page's own queries come first.
@@ -170,7 +162,7 @@ function headlineOf(chart, params) {
   const all = totalOf(chart);
   return [
     params.get('q') ? `${of(all, 'event matches', 'events match')}.` : `${of(all, 'event')}.`,
-    chart.partial && h('small', {}, ' Some events cannot be read now, so there may be more.'),
+    chart.partial && h('small', {}, ' There may be more: some events cannot be read.'),
     all === 0 && widerRanges('search', params),
   ];
 }

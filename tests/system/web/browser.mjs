@@ -16,7 +16,8 @@ const quiet = ['quic', 'background-networking', 'component-update', 'sync'].map(
 async function serveSources(page) {
   const isSource = ({ pathname }) => /(\/|\.js|\.css)$/.test(pathname) && !pathname.includes('/v1/');
   await page.route(isSource, (route) => {
-    const name = new URL(route.request().url()).pathname.replace(/\/$/, '/index.html');
+    // A proxy may serve the dashboard under any path.
+    const name = /(\/(lib|pages|style))?\/[^/]+$/.exec(new URL(route.request().url()).pathname)?.[0] ?? '/index.html';
     return route.fulfill({ path: fileURLToPath(new URL(`../../../server/web${name}`, import.meta.url)) });
   });
   return page;

@@ -106,11 +106,11 @@ test('an unknown field is reported once, unless the page has guessed its name', 
     '.notes',
     /^No event in the range has the field \S*servce\S*; did you mean resource.service.name\? resource.service.name:pay matches 1 event\.$/,
   );
-  await reads('.more-news .warning', /stauts.*did you mean status\?$/);
-  assert.equal(await page.locator('.more-news .warning').count(), 1);
+  await reads('.warnings li', /stauts.*did you mean status\?$/);
+  assert.equal(await page.locator('.warnings li').count(), 1);
 
   await open('search', { columns: 'stauts' });
-  await reads('.results .warnings', /did you mean status/);
+  await reads('.warnings', /did you mean status/);
 
   await ring.load([{ timestamp: Date.now() / 1000, type: 'B', status: 200 }]);
   await open('tail', { q: 'stauts:200' });
@@ -136,7 +136,7 @@ test('a range that begins before the ttl has a warning', async () => {
     ['time', { second: Math.floor(Date.now() / 1000) - 30 * 86400 }],
   ]) {
     await open(name, params);
-    await reads('main', /Warning: the range begins before the ttl of events/);
+    await reads('.warnings', /Warning: the range begins before the ttl of events/);
   }
   assert.deepEqual(complaints, []);
 });

@@ -410,7 +410,7 @@ test('with a dead node, pages say what they lack, and claim no baseline', async 
   await open('#/now?bucket=single', alive);
   assert.doesNotMatch(await reads('.headline', /cannot (be )?read/), /baseline/);
   await open('#/search?bucket=single', alive);
-  await reads('.results', /Some events cannot be read now/);
+  await reads('.warnings', /some events cannot be read now/);
 
   await open('#/search?q=type:login', alive);
   await reads('.headline', /^[\d,]+ events match/);

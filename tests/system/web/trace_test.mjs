@@ -127,6 +127,6 @@ test('Search and Now show that a chunk was skipped', async () => {
   );
   for (const [name, params] of [['search'], ['search', { q: 'type:web', group: 'message' }], ['now']]) {
     await open(name, params);
-    await reads('main', /Warning: .* may be missing: chunk \S+:broken:chunk0 cannot be read/);
+    await reads('.warnings', /Warning: .* may be missing: chunk \S+:broken:chunk0 cannot be read/);
   }
 });
