@@ -1,7 +1,7 @@
 // From a chart to the query of an alert, and from a firing alert back to its events. Pure.
 
 import { writtenWhere } from './filter-sql.js';
-import { allOf, canHave, errorOf, having, literal } from './filter.js';
+import { allOf, canHave, errorOf, having, literal, writtenField } from './filter.js';
 import { ownBinSecondsOf } from './query-shape.js';
 import { hasParameter, stringsAndComments } from './sql-text.js';
 import { messageField, name, text, written, writtenName } from './sql.js';
@@ -101,7 +101,7 @@ export function filterOfCondition(condition) {
       if (/[\d'.]\s*-/.test(values) || !canHave(unquoted(field), '') || /^(time|epoch)$/i.test(field))
         return [];
       const term =
-        unquoted(field) +
+        writtenField(unquoted(field)) +
         ({ '=': ':', '<>': '!=' }[sign] ?? sign) +
         values.replace(/\s/g, '').replace(/'(\d+)'/g, (_, at) => literal(strings[Number(at)]));
       return errorOf(term) ? [] : term;

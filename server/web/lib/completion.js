@@ -1,6 +1,6 @@
 // What is being typed in a filter, and the text after a suggestion is taken. Pure.
 
-import { fieldPattern, literal } from './filter.js';
+import { fieldPattern, literal, writtenField } from './filter.js';
 
 /** @typedef {{field: string | null, prefix: string, from: number, to: number}} Typing `field`: null while its name is typed */
 
@@ -31,6 +31,6 @@ export function fieldsFor(fields, prefix) {
 
 /** @param {string} text @param {Typing} typing @param {string} chosen @returns {{text: string, caret: number}} */
 export function completed(text, { field, from, to }, chosen) {
-  const start = text.slice(0, from) + (field === null ? `${chosen}:` : literal(chosen));
+  const start = text.slice(0, from) + (field === null ? `${writtenField(chosen)}:` : literal(chosen));
   return { text: start + text.slice(to), caret: start.length };
 }

@@ -6,7 +6,7 @@ import { isNumber, jsonLineOf, jsonText } from './json.js';
 import { longText, marked } from './long-text.js';
 import { count, of } from './numbers.js';
 import { memberName } from './sample.js';
-import { builtIn } from './sql.js';
+import { ownField } from './sql.js';
 import { hasLines } from './traces.js';
 
 /** @typedef {import('./event-list.js').Make} Make */
@@ -60,10 +60,10 @@ function branch(name, inner, at, array, make) {
   const text = typeof inner === 'string' ? inner : jsonText(inner);
   const kind = isNumber(inner) ? 'is-number' : typeof inner === 'string' ? 'is-text' : 'is-other';
   const spans = make.marks?.(at, inner, array) ?? [];
-  const field = array ?? at;
-  // A filter takes a name such as `type` for that of the event, and not for that of its log line.
-  const canFilter =
-    inner !== null && canHave(field, text) && !hasLines(text) && !(make.isInLine && builtIn(field));
+  // A name such as `type` tests the key, which may spell the value differently, or have another one.
+  const isFiled = !array && (at === 'type' || at === 'subtype') && make.filed?.[at] === text;
+  const field = isFiled ? at : ownField(array ?? at);
+  const canFilter = inner !== null && canHave(field, text) && !hasLines(text);
   return h(
     'li',
     {},

@@ -5,7 +5,7 @@ import { canBeColumn } from './columns.js';
 import { longestName, rowName } from './counts.js';
 import { h, patch, visible } from './dom.js';
 import { fieldFinder } from './field-names.js';
-import { allOf, canHave, having, literal } from './filter.js';
+import { allOf, canHave, having, literal, writtenField } from './filter.js';
 import { parseJson } from './json.js';
 import { count, percent, withUnit } from './numbers.js';
 import { elementTexts, measured } from './sample.js';
@@ -74,7 +74,7 @@ async function percentilesOf(name, events, signal) {
 function valueItem(name, filter, [value, events], all) {
   const label = value === null ? '(none)' : value || '""';
   const canFilter = canHave(name, value ?? '') && label.length < longestName;
-  const without = value === null ? `${name}:*` : `-${name}:${literal(value)}`;
+  const without = value === null ? `${writtenField(name)}:*` : `-${writtenField(name)}:${literal(value)}`;
   const share = Math.min(1, events / (all || 1));
   const kind = value === null ? 'value none' : 'value';
   return h(

@@ -3,7 +3,7 @@
 
 import { probe } from './api.js';
 import { conditionOf, whereOf } from './filter-sql.js';
-import { canHave, errorOf, inQuotes, literal, parse, termsOf } from './filter.js';
+import { afterField, canHave, errorOf, inQuotes, literal, parse, termsOf, writtenField } from './filter.js';
 import { levels } from './levels.js';
 import { among, join, levelField, sql } from './sql.js';
 import { isAboutAny, unknownFieldIn } from './warnings.js';
@@ -16,27 +16,26 @@ const maxTerms = 16;
 /** Other readings of a term, the likeliest first. @param {string} filter @param {Term} term @param {string[]} nearest other fields */
 function readingsOf(filter, term, nearest) {
   const typed = filter.slice(term.from, term.to);
-  const readings = nearest
-    .filter((one) => canHave(one, ''))
-    .map((one) => one + typed.slice(term.field.length));
+  const [name, rest] = [term.field && writtenField(term.field), afterField(filter, term)];
+  const readings = nearest.filter((one) => canHave(one, '')).map((one) => writtenField(one) + rest);
   // The sign != would be lost.
-  if (term.kind === 'match' && !typed.slice(term.field.length).trimStart().startsWith('!')) {
+  if (term.kind === 'match' && !rest.trimStart().startsWith('!')) {
     const [{ kind, text }, ...more] = term.patterns;
     if (term.field && kind === 'exact' && more.length === 0) {
       const [upper, lower] = [text.toUpperCase(), text.toLowerCase()];
       for (const cased of new Set([upper, lower, upper.slice(0, 1) + lower.slice(1)]))
-        if (cased !== text) readings.push(`${term.field}:${literal(cased)}`);
+        if (cased !== text) readings.push(`${name}:${literal(cased)}`);
       // The events may spell their level as a number, or in another field.
       const level = lower.length > 2 && levels.find((one) => one.startsWith(lower));
       if (level && /level|severity/i.test(term.field)) readings.push(`${levelField}:${level}`);
     }
     if (term.field && kind !== 'regex' && !/\s/.test(text) && more.length === 0)
       readings.push(
-        `${term.field}:${text}*`,
-        `${term.field}:*${text}*`,
-        `${term.field}:${text.replace(/x+$/i, '*')}`,
+        `${name}:${text}*`,
+        `${name}:*${text}*`,
+        `${name}:${text.replace(/x+$/i, '*')}`,
       );
-    if (kind !== 'regex' && /^\/.+\/$/.test(text)) readings.push(`${term.field}~${text}`);
+    if (kind !== 'regex' && /^\/.+\/$/.test(text)) readings.push(`${name}~${text}`);
     if (term.field) readings.push(inQuotes(typed));
   }
   return readings.filter((one) => !errorOf(one));
@@ -66,7 +65,7 @@ export const checkedTerms = (filter) =>
  */
 export async function unknownFieldsOf(filter, range, signal) {
   const conditions = checkedTerms(filter).flatMap(({ field }) =>
-    field && field !== levelField ? whereOf(`${field}:*`) : [],
+    field && field !== levelField ? whereOf(`${writtenField(field)}:*`) : [],
   );
   if (conditions.length === 0) return [];
   const { all, partial, warnings } = await countEach(range, conditions, signal);

@@ -4,6 +4,7 @@
 import { parse, termsOf } from './filter.js';
 import { isNumber } from './json.js';
 import { memberName } from './sample.js';
+import { keyOfField } from './sql.js';
 
 /** @typedef {[from: number, to: number]} Span */
 /**
@@ -89,7 +90,7 @@ export function markerOf(filter) {
   return (field, value, array) => {
     const text = String(value).slice(0, maxCharacters);
     const found = terms
-      .filter((term) => term.field === field || term.field === array || term.field === '')
+      .filter((term) => [field, array, ''].includes(keyOfField(term.field)))
       .flatMap((term) => {
         if (term.kind === 'match') return term.patterns.flatMap((one) => matchesOf(one, !term.field, text));
         return holds(term, value) ? [/** @type {Span} */ ([0, text.length])] : [];

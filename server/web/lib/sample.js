@@ -1,6 +1,7 @@
 // What fields some events have, and their commonest values. Pure.
 
 import { withLineFields } from './json.js';
+import { ownField } from './sql.js';
 
 /** @typedef {{name: string, count: number, distinct: number, number: boolean, hasArrays: boolean, top: string[], values: Map<string, number>}} Field */
 
@@ -48,7 +49,8 @@ export function fieldsOf(events) {
   const walk = (/** @type {any} */ value, /** @type {string} */ path) => {
     if (value && typeof value === 'object' && !Array.isArray(value)) {
       for (const [name, inner] of Object.entries(value))
-        if (path || !(known.has(name) || isInternal(name))) walk(inner, memberName(path, name));
+        if (path || !(known.has(name) || isInternal(name)))
+          walk(inner, memberName(path, name));
       return;
     }
     const texts = elementTexts(Array.isArray(value) ? value.slice(0, mostElements) : [value]);
@@ -64,7 +66,8 @@ export function fieldsOf(events) {
   };
   for (const event of events) walk(withLineFields(event), '');
   return [...seen].map(([name, { count, numbers, hasArrays, values }]) => ({
-    name,
+    // An event's subtype is that of its key, but its dc and its cell need not be.
+    name: name === 'subtype' ? name : ownField(name),
     count,
     hasArrays,
     values,

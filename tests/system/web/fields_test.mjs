@@ -84,6 +84,24 @@ test('a click on any value finds its event, and a copy has all digits', async ()
   }
 });
 
+const odd = { type: 'Payment Failed', dc: 'eu', cell: 'west', '2fa': true, 'Customer Name': 'Ann' };
+
+test('a field that the key hides, or that needs quotes, leads to its event', async () => {
+  await ring.carillon('bucket', 'create', 'odd');
+  await ring.load([{ ...odd, timestamp: Date.now() / 1000 - 30, message: { a: 1 } }], '--bucket', 'odd');
+  await open('search', { bucket: 'odd' });
+  await page.getByRole('button', { name: '"dc"', exact: true }).click();
+  await reads('.facet:has([title*=dc])', /eu\s+1/);
+  await page.click('.results .event summary');
+  for (const value of Object.values(odd)) {
+    await page.locator('.tree').getByRole('link', { name: String(value), exact: true }).click();
+    await page.click('.results .event:not([open]) > summary');
+  }
+  await reads('.headline', /^1 event matches/);
+  const filter = '"type":"Payment Failed" "dc":eu "cell":west 2fa:true "Customer Name":Ann';
+  assert.equal(await page.inputValue('.filter input'), filter);
+});
+
 test('suggestions, columns, rows, and shares have dotted names and elements', async () => {
   await open('search', { columns: 'resource.service.name' });
   await reads('.results', /cart[^]*cart[^]*pay/);

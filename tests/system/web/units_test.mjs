@@ -18,6 +18,7 @@ import { busiest } from '../../../server/web/lib/busy.js';
 import { countLane, lanesOf } from '../../../server/web/lib/chart-lanes.js';
 import { sourceFilterOf, traceFilterOf } from '../../../server/web/lib/event-links.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
+import { allOf, having } from '../../../server/web/lib/filter.js';
 import { healthOf } from '../../../server/web/lib/health.js';
 import { jsonText, parseJson, setLineFields } from '../../../server/web/lib/json.js';
 import { startCommand } from '../../../server/web/lib/new-node.js';
@@ -62,6 +63,16 @@ test('where no parameters are taken, a text cannot leave its quotes', () => {
     where,
     `any_element(event."page", event."page"::text = 'x'' OR ''a''=''a') AND any_element(event."ms", event."ms" > 5)`,
   );
+});
+
+test('a filter names any field, and text that only looks like a field stays text', () => {
+  const fieldOf = (filter) => /event\."(.*?)",/.exec(writtenWhere(filter))?.[1];
+  const filters = ['2fa:true', '2fa:false', '"Customer Name":Ann', '"a b">5', '"dc":eu', '"k": "v"'];
+  assert.deepEqual(filters.map(fieldOf), ['2fa', '2fa', 'Customer Name', 'a b', 'dc', 'k']);
+  for (const text of ['12:30:45', '10.0.0.1:80', '2a02:1810::7', '2026-12-18T10:00', '"a b"', 'dc:eu'])
+    assert.equal(fieldOf(text), undefined, text);
+  assert.equal(having('"a b": 1 dc:1 c:2', 'a b', 'x y'), 'dc:1 c:2 "a b":"x y"');
+  assert.equal(allOf('"dc": eu', '-"a\\"b":*'), '"dc":eu -"a\\"b":*');
 });
 
 test('lines come whole out of pieces that end anywhere', () => {
