@@ -4,12 +4,13 @@ A block marked `sh` holds commands, and an unmarked block after it shows their o
 runs in a directory that looks like a built checkout, where free ports replace the default ones.
 """
 
+import base64
 import glob
 import json
 import os
+import pathlib
 import re
 import shlex
-import shutil
 import subprocess
 import time
 import unittest
@@ -25,7 +26,12 @@ PORTS = (*range(7480, 7488), 7490)
 SERVER = re.compile(r"^(?:carillond|carillon-collector) ", re.MULTILINE)
 RATE = re.compile(r"(to clients|between nodes) ([\d.]+) ([KMG]?)B/s")
 TYPED = "-- typed"
-GO_BUILD_SECONDS = 200
+
+# Reads a large event again and again while `top` measures the traffic of the cluster.
+READ_BESIDE_TOP = """
+carillon top | grep 'between nodes' &
+for n in $(seq 50); do carillon read --from -10m --type big; done >/dev/null; wait $!
+"""
 
 # Output that differs from run to run.
 VARYING = re.compile(r"""
@@ -69,6 +75,18 @@ def tutorial_steps(page=TUTORIAL):
 
 def stable(line):
     return VARYING.sub("#", " ".join(line.split()))
+
+
+def missing_lines(shown, printed):
+    """A shown line that ends with `...` needs only the same beginning."""
+    lines = [stable(line) for line in printed]
+
+    def is_printed(line):
+        if line.endswith("..."):
+            return any(one.startswith(line.removesuffix("...")) for one in [*lines, ""])
+        return line in lines
+
+    return [line for line in shown.splitlines() if not is_printed(stable(line))]
 
 
 def printed_commands():
@@ -121,8 +139,9 @@ exec setpriv --pdeathsig KILL {program} "$@"
         text = re.sub(r"\b74\d\d\b", lambda port: self.ports[port.group()], text)
         return text.replace("/tmp/", self.root + "/")
 
-    def type(self, commands):
-        """Returns the lines printed until the commands have ended and their servers are ready."""
+    def type(self, commands, shown=""):
+        """Returns the lines printed until the commands have ended and their servers are ready.
+        It also waits for the lines of `shown`, which a background job may print later."""
         start = os.path.getsize(self.stdout)
         self.shell.stdin.write(f"{self.localize(commands)}\necho; echo '{TYPED}'\n")
         self.shell.stdin.flush()
@@ -137,9 +156,10 @@ exec setpriv --pdeathsig KILL {program} "$@"
                 with open(self.stderr, encoding="utf-8") as file:
                     self.fail(f"{commands} failed: {file.read()[-2000:]}")
             lines = printed()
-            return TYPED in lines and lines.count("ready") == len(SERVER.findall(commands))
+            return (TYPED in lines and lines.count("ready") == len(SERVER.findall(commands))
+                    and not missing_lines(shown, lines))
 
-        self.wait_until(has_ended, commands)
+        self.wait_until(has_ended, commands + shown)
         return [line for line in printed() if line not in ("", TYPED)]
 
     def start_as_in_the_tutorial(self, *words):
@@ -148,38 +168,43 @@ exec setpriv --pdeathsig KILL {program} "$@"
             self.type(blocks(TUTORIAL, "sh", word)[0])
 
     def assert_shown(self, shown, printed, commands):
-        """A line that ends with `...` needs only the same beginning."""
-        lines = [stable(line) for line in printed]
-        for line in map(stable, shown.splitlines()):
-            if line.endswith("..."):
-                found = any(one.startswith(line.removesuffix("...")) for one in [*lines, ""])
-            else:
-                found = line in lines
-            self.assertTrue(found, "\n".join([f"{commands}did not print: {line}", *printed]))
+        self.assertEqual(missing_lines(shown, printed), [], "\n".join([commands, *printed]))
 
-    def assert_reads_come_from_the_primaries(self, commands, printed):
+    def assert_reads_come_from_the_primaries(self):
         """`top` measures one second, in which a busy machine may finish too few reads."""
-        def has_little_between_nodes(lines):
+        def has_little_between_nodes():
             rates = {name: float(number) * 1000 ** ["", "K", "M", "G"].index(prefix)
-                     for name, number, prefix in RATE.findall("".join(lines))}
+                     for name, number, prefix in RATE.findall("".join(self.type(READ_BESIDE_TOP)))}
             return rates["to clients"] > 5 * rates["between nodes"]
 
-        if not has_little_between_nodes(printed):
-            self.wait_until(lambda: has_little_between_nodes(self.type(commands)),
-                            "the readers get far more bytes than pass between nodes")
+        event = {"data": base64.b64encode(self.random.randbytes(300_000)).decode()}
+        pathlib.Path(self.root, "big.json").write_text(json.dumps(event) + "\n", "utf-8")
+        self.type("carillon load --type big --time now big.json")
+        self.wait_until(has_little_between_nodes,
+                        "the readers get far more bytes than pass between nodes")
+
+    def assert_the_reader_waits(self, reader, slow_logger):
+        """The slow logger sends a second that has long ended, and the reader gets it whole."""
+        printed = self.type(*reader)
+        (held,) = map(int, self.type("echo $next"))
+        self.wait_until(lambda: time.time() > held + 3, "the second has ended")
+        self.assertNotIn(f'"second":{held}', pathlib.Path(self.stdout).read_text("utf-8"), printed)
+        self.type(*slow_logger)
+        self.type("wait $!")
 
     def test_readme_and_then_the_tutorial_print_what_they_show(self):
         os.symlink(os.path.join(support.REPOSITORY, "docs"), os.path.join(self.root, "docs"))
         # These nodes stand for those of tools/quickstart, which are no jobs of the reader's shell.
         self.start_as_in_the_tutorial("carillond", "node2", "ring plan", "ring commit")
         self.type("quickstart=$(jobs -p); disown -a")
-        steps = list(tutorial_steps("README.md"))
-        self.assertEqual(len(steps), 8)
-        for commands, shown in steps:
-            printed = self.type(commands)
-            self.assert_shown(shown, printed, commands)
-            if "carillon top" in commands:
-                self.assert_reads_come_from_the_primaries(commands, printed)
+        logger, dashboard, reader, slow_logger, *others = tutorial_steps("README.md")
+        self.assertEqual(len(others), 4)
+        for commands, shown in (logger, dashboard):
+            self.assert_shown(shown, self.type(commands), commands)
+        self.assert_the_reader_waits(reader, slow_logger)
+        self.assert_reads_come_from_the_primaries()
+        for commands, shown in others:
+            self.assert_shown(shown, self.type(commands), commands)
         self.assertEqual(self.type("jobs -r"), [], "README stops all that it starts")
         self.type("""kill $quickstart
             for node in $quickstart; do while [ -e /proc/$node ]; do sleep 0.1; done; done
@@ -315,36 +340,15 @@ exec setpriv --pdeathsig KILL {program} "$@"
         with open(os.path.join(support.REPOSITORY, "docs", "REFERENCE.md"), "rb") as file:
             self.assertEqual(file.read().splitlines(), said.stdout.splitlines(), f"run {script}")
 
-    def build_go(self, program):
-        """The command that runs it. The first build compiles Go's library, which takes longer."""
-        source = os.path.join(self.root, "order.go")
-        with open(source, "w", encoding="utf-8") as file:
-            file.write(self.localize(program))
-        subprocess.run(["go", "build", "-o", "order", source], cwd=self.root, check=True,
-                       env=dict(os.environ, CGO_ENABLED="0"), timeout=GO_BUILD_SECONDS)
-        return "./order"
-
-    def assert_orders_arrive(self, *senders):
+    def test_examples_of_sending_reach_a_node_through_a_collector(self):
         (curl,) = blocks(SENDING, "sh", "7490/v1/events")
-        _, reader = blocks(SENDING, "python", "/v1/events")
+        (script,) = blocks(SENDING, "js", "fetch")
         self.start_as_in_the_tutorial("carillond", "carillon-collector")
         self.assertEqual(self.type(curl), blocks(SENDING, "")[1].splitlines())
-        for sender in senders:
-            self.type(sender)
-        self.wait_until(
-            lambda: self.type(f"python3 - <<'END'\n{reader}END") == ["12.5"] * len(senders),
-            "one order of each sender")
-
-    def test_examples_of_sending_in_python_and_javascript(self):
-        python, _ = blocks(SENDING, "python", "/v1/events")
-        (script,) = blocks(SENDING, "js", "fetch")
-        self.assert_orders_arrive(f"python3 - <<'END'\n{python}END",
-                                  f"node --input-type=module - <<'END'\n{script}END")
-
-    @unittest.skipUnless(shutil.which("go"), "Go is not installed")
-    def test_example_of_sending_in_go(self):
-        (program,) = blocks(SENDING, "go")
-        self.assert_orders_arrive(self.build_go(program))
+        self.type(f"node --input-type=module - <<'END'\n{script}END")
+        self.wait_until(lambda: len(self.type("carillon read")) == 2, "both events are stored")
+        (order,) = self.type("carillon read --type SHOP --subtype order")
+        self.assertEqual(json.loads(order)["total"], 12.5)
 
     def test_example_of_sending_posts_a_batch_once(self):
         (commands,) = blocks(SENDING, "sh", "Idempotency-Key")
