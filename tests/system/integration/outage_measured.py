@@ -17,7 +17,7 @@ from harness import collector, ports, process, support
 
 import clients_test
 from collector_test import WithCollector
-from readme_test import SENDING, blocks
+from readme_test import blocks
 
 DIALECTS = "docs/using/DIALECTS.md"
 SECONDS = 70  # each client sends a line a second
@@ -32,6 +32,8 @@ OUTPUTS = {"es": ("http", "http_user any", "http_passwd KEY"),
            "syslog": ("syslog", "Mode tcp", "syslog_message_key log")}
 PINO_LOOP = """
 import { createInterface } from "node:readline";
+import pino from "pino";
+const logger = pino(pino.destination("/var/log/app/shop.log"));
 for await (const line of createInterface({ input: process.stdin })) logger.info(line);
 """
 
@@ -108,9 +110,9 @@ class OutageMeasured(WithCollector):
             self.begin_fluent_bit()
         path = self.configure("rsyslog", *blocks(DIALECTS, "rsyslog"), "relp")
         self.follow_a_file("rsyslog", "rsyslogd", "-n", "-f", path, "-i", f"{path}.pid")
-        self.begin_agent("pino", *blocks(SENDING, "toml", "[[tail]]"))
+        self.begin_agent("pino", *blocks(DIALECTS, "toml", "[[tail]]"))
         self.begin_node_program("pino", "pino #{}", "--input-type=module", "-e",
-                                self.localize("pino", *blocks(SENDING, "js", "pino")) + PINO_LOOP)
+                                self.localize("pino", PINO_LOOP))
         agent = self.begin_agent("agent", *blocks(DIALECTS, "toml", "[send]"))
         for name, protocol in (("http", "http/protobuf"), ("grpc", "grpc")):
             self.begin_sdk(f"sdk-{name}-without-agent", protocol)
