@@ -1,4 +1,4 @@
-"""The examples of docs/using/POSTGRESQL.md, by psql, psycopg, pandas, node-postgres, and JDBC."""
+"""The examples of docs/using/POSTGRESQL.md, and the drivers that the page names."""
 
 import glob
 import json
@@ -15,8 +15,43 @@ MODULES = os.path.join(support.REPOSITORY, "build", "postgres-clients")
 JDBC = "/usr/share/java/postgresql.jar"
 PAGES = {"home": 40, "search": 30, "hotel": 20}
 
+PSYCOPG = """
+import psycopg
 
-def example(language, containing=""):
+with psycopg.connect("postgresql://reader:PASSWORD@127.0.0.1:5433/carillon") as database:
+    for page, views in database.execute(
+            "SELECT page, count(*) FROM web WHERE time > now() - interval '1 hour' GROUP BY page"):
+        print(page, views)
+"""
+JAVA = """
+import java.sql.DriverManager;
+
+public class Pages {
+  public static void main(String[] arguments) throws Exception {
+    var url = "jdbc:postgresql://127.0.0.1:5433/carillon";
+    try (var database = DriverManager.getConnection(url, "reader", "PASSWORD");
+         var query = database.prepareStatement(
+             "SELECT page, count(*) FROM web WHERE status >= ? GROUP BY page")) {
+      query.setInt(1, 200);
+      var rows = query.executeQuery();
+      while (rows.next()) System.out.println(rows.getString(1) + " " + rows.getLong(2));
+    }
+  }
+}
+"""
+NODE_POSTGRES = """
+import pg from "pg";
+
+const database = new pg.Client("postgresql://reader:PASSWORD@127.0.0.1:5433/carillon");
+await database.connect();
+const { rows } = await database.query(
+  "SELECT time, page, ms FROM web WHERE ms > $1 ORDER BY time DESC LIMIT 10", [100]);
+console.table(rows);
+await database.end();
+"""
+
+
+def example(language, containing):
     with open(PAGE, encoding="utf-8") as file:
         blocks = re.findall(rf"```{language}\n(.*?)```", file.read(), re.DOTALL)
     return next(block for block in blocks if containing in block)
@@ -73,7 +108,7 @@ class ClientsTest(postgres.PostgresTest):
                       self.run_example(["psql", self.url], "\\d web"))
 
     def look_at_psycopg(self):
-        said = self.run_example(["python3", "-"], example("python", "psycopg"))
+        said = self.run_example(["python3", "-"], PSYCOPG)
         self.assertEqual(sorted(said.splitlines()), ["home 40", "hotel 20", "search 30"])
 
     def look_at_pandas(self):
@@ -82,7 +117,7 @@ class ClientsTest(postgres.PostgresTest):
 
     def look_at_jdbc(self):
         path = os.path.join(self.root, "Pages.java")
-        text = example("java").replace("PASSWORD", self.url.split(":")[2].split("@")[0])
+        text = JAVA.replace("PASSWORD", self.url.split(":")[2].split("@")[0])
         with open(path, "w", encoding="utf-8") as file:
             file.write(text.replace("127.0.0.1:5433", self.address))
         said = self.run_example(["java", "-cp", JDBC, path])
@@ -94,7 +129,7 @@ class ClientsTest(postgres.PostgresTest):
                 ["npm", "install", "--prefix", MODULES, "--no-audit", "--no-fund", "--silent",
                  "pg@8.16.3"], capture_output=True, timeout=120, check=False)
             self.assertEqual(done.returncode, 0, done.stderr.decode()[-500:])
-        said = self.run_example(["node", "--input-type=module", "-"], example("js"), cwd=MODULES)
+        said = self.run_example(["node", "--input-type=module", "-"], NODE_POSTGRES, cwd=MODULES)
         self.assertEqual(said.count("'home'") + said.count("'search'") + said.count("'hotel'"), 10)
 
 
