@@ -306,10 +306,11 @@ exec setpriv --pdeathsig KILL {program} "$@"
 
     def test_the_commands_of_troubleshooting_find_the_events(self):
         self.start_as_in_the_tutorial("carillond", "carillon load")
-        status, types = blocks("docs/operating/TROUBLESHOOTING.md", "sh")
+        status, types, writers = blocks("docs/operating/MONITORING.md", "sh")
         self.assertIn("all is well", "\n".join(self.type(status)))
         self.assertEqual([line.split() for line in self.type(types) if "WEB" in line],
                          [["WEB", "2"]] * 2)
+        self.type(writers)
 
     def test_the_examples_of_the_http_api_succeed(self):
         self.start_as_in_the_tutorial("carillond")
