@@ -1,54 +1,86 @@
-// New events as they are committed, from an answer of the node that does not end. Where it breaks off, the next one
-// resumes at its cursor: no event is lost, not even a late one, and none comes twice.
+// The node's stream of complete seconds. Where it breaks off, the next response resumes at the cursor of the last
+// second, so that no event is lost and none comes twice.
 
 import { noAnswer, reach } from './api.js';
-import { epochOf, isCursor, isEvent, isNotice, isRemainder, lineOf, Progress, splitter } from './progress.js';
 import { join, written } from './sql.js';
 import { now } from './time.js';
 
-/** An answer without a cursor begins so many seconds before the newest event. */
-const lookBack = 10;
+/**
+ * @typedef {object} Head precedes the events of a second
+ * @property {number} second @property {number} count @property {string} cursor
+ * @property {boolean} [late] the events add to their second; otherwise they are all that it has
+ * @property {boolean} [replaces] the second was sent before
+ * @property {string[]} [without] the writers that have not sealed it in time
+ * @property {boolean} [partial] @property {string} [notice] why
+ */
+/** @typedef {import('./events.js').Line} Line */
+
 /** A reader begins so far back. */
 const firstSeconds = 30;
-/** After a longer break a reader goes on with what is new. */
+/** How long a second waits for a slow writer. Its events then come as late ones. */
+const wait = '5s';
+/** A reader that is further behind goes on with what is new. */
 const mostMissed = 120;
-/** After a node's restart, a resumed answer repeats the ten minutes before its cursor. */
-const rememberedSeconds = 600 + mostMissed + 60;
-/** Who is further behind, some seconds after the answer began, will not catch up. */
-const mostBehind = 15;
-const catchUpSeconds = 5;
-/** A node sends a space after 10 s without events, so a longer silence means a dead connection. */
+/** So does one that is still this far behind after some seconds, in which it has read more events than a list keeps. */
+const busy = { behind: 25, seconds: 5, events: 1500 };
+/** A node sends a space after 10 s without a head, so a longer silence means a dead connection. */
 const maxSilenceMs = 30000;
+
+/** {"epoch":1797609849,"key":"1797609849:...","event":{...}} @param {string} line @returns {Line} */
+export function lineOf(line) {
+  const start = line.indexOf('"key":"') + 7;
+  const end = line.indexOf('"', start);
+  return { key: line.slice(start, end), text: line.slice(end + 10, -1) };
+}
+
+/** Whole seconds out of pieces that end anywhere. @param {(head: Head, lines: Line[]) => void} take */
+export function secondsReader(take) {
+  let open = '';
+  /** @type {Head | null} */
+  let head = null;
+  /** @type {Line[]} */
+  let lines = [];
+  return (/** @type {string} */ piece) => {
+    const whole = piece.split('\n');
+    whole[0] = open + whole[0];
+    open = whole.pop() ?? '';
+    for (const line of whole) {
+      if (head) lines.push(lineOf(line));
+      else head = JSON.parse(line);
+      if (head?.count !== lines.length) continue;
+      take(head, lines);
+      [head, lines] = [null, []];
+    }
+  };
+}
 
 /**
  * @param {{bucket: string, where: import('./sql.js').Sql[]}} of
- * @param {{take: (lines: import('./events.js').Line[]) => void, skip: (from: number, to: number) => void,
- *   warn: (text: string) => void}} to `take` hears of no lines when an answer begins; `skip`: these seconds are left out;
- *   `warn`: the node cannot know of some late events
+ * @param {{begin: () => void, take: (head: Head, lines: Line[]) => void, skip: (from: number, to: number) => void}} to
+ *   `begin`: a response begins; `skip`: these seconds are left out
  */
-export function follower({ bucket, where }, { take, skip, warn }) {
-  const progress = new Progress();
-  /** Where the next answer resumes. Without a cursor, it begins at the second `next`. */
+export function follower({ bucket, where }, { begin, take, skip }) {
+  let from = Math.floor(now()) - firstSeconds;
   let cursor = '';
-  let next = Math.floor(now()) - firstSeconds;
+  /** The first second that has not come. */
+  let next = from;
   let compresses = true;
 
-  /** Leaves out the seconds from `from` until `to`. @param {number} from @param {number} to */
-  function jump(from, to) {
-    [cursor, next] = ['', to];
-    skip(from, to);
+  /** Leaves out the seconds until `to`. @param {number} to */
+  function jump(to) {
+    skip(next, to);
+    [cursor, from, next] = ['', to, to];
   }
 
   /** @param {AbortSignal} signal */
   function request(signal) {
-    const query = new URLSearchParams({ follow: '1', with: 'key', notices: '1', bucket, from: String(next) });
+    const query = new URLSearchParams({ complete: '1', with: 'key', wait, bucket, from: String(from), cursor });
     if (where.length) query.set('where', written(join(where, ' AND ')));
-    query.set('cursor', cursor);
     if (compresses) query.set('compress', '1');
     return reach(`v1/events?${query}`, { signal });
   }
 
-  /** Reads one answer, until it ends, the page is hidden, or `signal` ends it. @param {AbortSignal} signal */
+  /** Reads one response, until it ends, the page is hidden, or `signal` ends it. @param {AbortSignal} signal */
   async function read(signal) {
     const end = new AbortController();
     const stop = () => end.abort();
@@ -61,45 +93,37 @@ export function follower({ bucket, where }, { take, skip, warn }) {
     };
     let deadline = setTimeout(giveUp, maxSilenceMs);
     end.signal.addEventListener('abort', () => clearTimeout(deadline));
-    const began = now();
-    const missed = Math.floor(began) - mostMissed;
-    if (next < missed) jump(next, missed);
-    progress.begin();
-    const answer = await request(end.signal).catch((error) => {
-      if (!end.signal.aborted) throw error;
+    const response = await request(end.signal).catch((error) => {
+      if (end.signal.aborted) return;
+      stop();
+      throw error;
     });
     if (isSilent) throw new Error(noAnswer);
-    if (!answer) return;
-    take([]);
-    /** The newest second of this answer. An event of an earlier one is late, and does not show how far it has come. */
-    let reached = next;
-    /** Of the last line, if that is an event. */
-    let lastKey = '';
-    let cursors = 0;
-    /** Returns false for a late second. @param {string} keyOrCursor both begin with a second */
-    const advance = (keyOrCursor) => {
-      const second = Math.min(Math.floor(now()), epochOf(keyOrCursor));
-      if (second < reached) return false;
-      [reached, next] = [second, Math.max(next, second - lookBack)];
-      return true;
-    };
-    const split = splitter((lines) => {
+    if (!response) return;
+    begin();
+    if (now() - next > mostMissed) {
+      jump(Math.floor(now()) - firstSeconds);
+      return stop();
+    }
+    /** Since when the reader is behind, and how many events it has read since. */
+    let backlog = { since: now(), events: 0 };
+    let heads = 0;
+    const split = secondsReader((head, lines) => {
+      if (end.signal.aborted) return;
+      take(head, lines);
+      ++heads;
+      cursor = head.cursor;
+      if (head.second < next) return;
+      next = head.second + 1;
       const time = now();
-      for (const line of lines.filter(isNotice)) warn(JSON.parse(line).notice);
-      for (const line of lines.filter(isRemainder)) progress.replace(JSON.parse(line), time);
-      const events = lines.filter(isEvent).map(lineOf);
-      lastKey = isEvent(lines.at(-1) ?? '') ? events[events.length - 1].key : '';
-      take(events.filter(({ key }) => progress.isNew(key, time)));
-      progress.forget(time - rememberedSeconds);
-      const isBehind = advance(events.at(-1)?.key ?? '0') && time - reached >= mostBehind;
-      if (isBehind && time - began >= catchUpSeconds) {
-        jump(reached + 1, Math.floor(time) - 1);
-        return stop();
-      }
-      cursors += lines.filter(isCursor).length;
-      for (const line of lines.filter(isCursor)) advance((cursor = JSON.parse(line).cursor));
+      if (time - next < busy.behind) backlog = { since: time, events: 0 };
+      else backlog.events += lines.length;
+      const isBusy = time - backlog.since >= busy.seconds && backlog.events > busy.events;
+      if (!isBusy && time - next <= mostMissed) return;
+      jump(Math.floor(time) - 1);
+      stop();
     });
-    const text = /** @type {ReadableStream<any>} */ (answer.body).pipeThrough(new TextDecoderStream());
+    const text = /** @type {ReadableStream<any>} */ (response.body).pipeThrough(new TextDecoderStream());
     try {
       for (const reader = text.getReader(); ;) {
         const { value, done } = await reader.read();
@@ -109,12 +133,11 @@ export function follower({ bucket, where }, { take, skip, warn }) {
         split(value);
       }
     } catch {
-      // It broke off: the next one tells whether the node is still there.
+      // It broke off: the next request shows whether the node is still there.
     }
-    // The first zstd frame holds the first cursor. A browser or proxy may be unable to decompress further frames.
-    if (cursors < 2 && (isSilent || !end.signal.aborted)) compresses = false;
+    // A browser or a proxy may be unable to decompress more than the first zstd frame.
+    if (heads < 2 && (isSilent || !end.signal.aborted)) compresses = false;
     stop();
-    progress.cut(lastKey);
     if (isSilent) throw new Error(noAnswer);
   }
   return read;

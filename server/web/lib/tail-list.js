@@ -5,7 +5,6 @@ import { eventRows } from './event-list.js';
 import { readOf } from './events.js';
 import { addLogColumns } from './log-columns.js';
 import { of } from './numbers.js';
-import { epochOf } from './progress.js';
 import { now, second } from './time.js';
 import { link, view } from './view.js';
 
@@ -15,24 +14,27 @@ const mostRows = 1500;
 const mostOfSecond = 100;
 /** Events come in many small pieces: they are drawn together. */
 const drawMs = 100;
-/** How many seconds the state tells of, and how many may still grow. */
+/** The status counts the events of so many seconds. */
 const stateSeconds = 10;
-const openSeconds = 2;
+/** The status says so if no second has become complete for this long. */
+const stalledSeconds = 20;
 
 /** @typedef {import('./events.js').Line} Line */
+/** @typedef {import('./follow.js').Head} Head */
 /** @typedef {import('./event-list.js').Make} Make */
 /** @typedef {{read: import('./events.js').Read, row: HTMLElement | null}} Entry `row`: once it is drawn */
 /**
- * A second: `all` events came, and these are shown. Or a time that was left out. `order`: in which they came.
- * `drawn`: `all` when it was last drawn.
- * @typedef {{time: number, order: number, all: number, drawn: number, entries: Entry[], leftOut?: number, section: HTMLElement | null}} Beat
+ * A second: `all` events came, and these are shown. Or a time that was left out; `all` is Infinity if it is unknown.
+ * `order`: in which they came. `drawn`: `all` when it was last drawn. `lacks`: why it may have more events.
+ * @typedef {{time: number, order: number, all: number, drawn: number, entries: Entry[], leftOut?: number, lacks?: string, section: HTMLElement | null}} Beat
  */
 
 /** @param {string} bucket @param {() => void} changed called when the list is held or resumed */
 export function tailList(bucket, changed) {
   let store = beatStore(bucket);
-  /** Events that are not in the store yet. @type {Line[]} */
-  let came = [];
+  /** The newest second that has come. */
+  let reached = 0;
+  let began = 0;
   /** How many events came while the list was held. */
   let missed = 0;
   let drawing = 0;
@@ -63,22 +65,23 @@ export function tailList(bucket, changed) {
 
   /** Empties and resumes the list. @param {Make} make how to show events */
   function reset(make) {
-    [store, came] = [beatStore(bucket), []];
+    [store, reached, began] = [beatStore(bucket), 0, now()];
     showAs(make);
   }
 
-  async function take() {
-    if (isHeld()) missed += came.length;
-    store.add(came.splice(0));
-    await addLogColumns(reads().filter(({ columns }) => !columns));
+  async function drawNew() {
+    const isNew = (/** @type {import('./events.js').Read} */ { columns }) => !columns;
+    await addLogColumns(reads().filter(isNew));
     draw();
-    drawing = came.length && setTimeout(take, drawMs);
+    drawing = reads().some(isNew) ? setTimeout(drawNew, drawMs) : 0;
   }
 
-  /** @param {Line[]} lines */
-  function add(lines) {
-    for (const line of lines) came.push(line);
-    drawing ||= setTimeout(take, drawMs);
+  /** @param {Head} head @param {Line[]} lines */
+  function add(head, lines) {
+    reached = Math.max(reached, head.second);
+    const added = store.add(head, lines);
+    if (isHeld()) missed += added;
+    drawing ||= setTimeout(drawNew, drawMs);
   }
 
   /** @param {number} from @param {number} to @param {number} all the number of events that were skipped */
@@ -91,32 +94,37 @@ export function tailList(bucket, changed) {
   /** The status in words; empty before the first event. */
   function status() {
     if (isHeld()) return missed ? `Paused. ${of(missed, 'new event')} since.` : 'Paused.';
-    const end = Math.floor(now()) - openSeconds;
+    if (now() - Math.max(reached, began) > stalledSeconds)
+      return `Waiting for the node to complete the seconds since ${second(reached || began)}.`;
     const found = store.beats
-      .filter(({ time, leftOut }) => !leftOut && time >= end - stateSeconds && time < end)
+      .filter(({ time, leftOut }) => !leftOut && time > reached - stateSeconds)
       .reduce((sum, { all }) => sum + all, 0);
-    return store.beats.length ? `${of(found, 'event')} in the last ${stateSeconds} seconds` : '';
+    return store.beats.some(({ all }) => all) ? `${of(found, 'event')} in the last ${stateSeconds} seconds` : '';
   }
-  return { element, hold, reads, showAs, reset, add, addGap, status, close: () => clearTimeout(drawing) };
+
+  /** Space works anywhere but on a control. @param {KeyboardEvent} event */
+  function holdAtSpace(event) {
+    const target = /** @type {HTMLElement} */ (event.target);
+    if (event.key !== ' ' || target.closest('input, select, button, summary, dialog')) return;
+    event.preventDefault();
+    follow(isHeld());
+  }
+  addEventListener('keydown', holdAtSpace);
+
+  function close() {
+    clearTimeout(drawing);
+    removeEventListener('keydown', holdAtSpace);
+  }
+  return { element, hold, reads, showAs, reset, add, addGap, status, close };
 }
 
-/** A list that Space, its button, scrolling up, or opening an event holds. @param {() => void} changed */
+/** A list that its button, scrolling up, or opening an event holds. @param {() => void} changed */
 function holdableList(changed) {
   let held = false;
   /** Whether the user may have scrolled since the list was held: drawing and resizing scroll it too. */
   let touched = false;
-  const hold = h('button', { onclick: () => follow(held), title: 'Or press Space in the list' });
-  const list = h('div', {
-    class: 'beats',
-    tabindex: 0,
-    role: 'region',
-    'aria-label': 'Events',
-    onkeydown: (/** @type {KeyboardEvent} */ event) => {
-      if (event.key !== ' ' || event.target !== list) return;
-      event.preventDefault();
-      follow(held);
-    },
-  });
+  const hold = h('button', { onclick: () => follow(held), title: 'Or press Space' });
+  const list = h('div', { class: 'beats', tabindex: 0, role: 'region', 'aria-label': 'Events' });
 
   /** @param {boolean} on */
   function follow(on) {
@@ -150,27 +158,31 @@ export function beatStore(bucket) {
   let made = 0;
   /** @type {Beat | undefined} */
   let gap;
+  /** What the last second lacked. Only the first of the seconds that lack the same has a row for it. */
+  let lacked = '';
 
-  /** Sorts events into their seconds. @param {Line[]} came */
-  function add(came) {
-    /** @type {Map<number, Line[]>} */
-    const seconds = new Map();
-    for (const line of came) {
-      const time = epochOf(line.key);
-      const lines = seconds.get(time);
-      if (lines) lines.push(line);
-      else seconds.set(time, [line]);
-    }
-    for (const [time, lines] of seconds) {
-      const beat = beatAt(time);
-      const room = mostOfSecond - beat.entries.length;
-      // Some of all types: they come one type after the other.
-      const step = Math.max(1, lines.length / Math.max(1, room));
-      for (let at = 0; at < lines.length && beat.entries.length < mostOfSecond; at += step)
-        beat.entries.push({ read: readOf(bucket, lines[Math.floor(at)]), row: null });
-      beat.entries.sort((a, b) => a.read.time - b.read.time);
-      beat.all += lines.length;
-    }
+  /** Returns how many events are new. @param {Head} head @param {Line[]} lines */
+  function add({ second: time, late, replaces, partial, without }, lines) {
+    const lacks = without ? `the events of ${without.join(', ')}` : partial ? 'events' : '';
+    const beginsToLack = lacks !== '' && (lacks !== lacked || late || replaces);
+    if (!late && !replaces) lacked = lacks;
+    if (lines.length === 0 && !beginsToLack && !beats.some((one) => one.time === time)) return 0;
+    const beat = beatAt(time);
+    const before = beat.all;
+    if (!late) Object.assign(beat, { all: 0, drawn: 0, entries: [], section: null });
+    if (beginsToLack) beat.lacks = lacks;
+    // Some of all types: they come one type after the other.
+    const step = Math.max(1, lines.length / Math.max(1, mostOfSecond - beat.entries.length));
+    for (let at = 0; at < lines.length && beat.entries.length < mostOfSecond; at += step)
+      beat.entries.push({ read: readOf(bucket, lines[Math.floor(at)]), row: null });
+    beat.entries.sort((a, b) => a.read.time - b.read.time);
+    beat.all += lines.length;
+    if (beat.all === 0 && !beat.lacks) beats.splice(beats.indexOf(beat), 1);
+    evict();
+    return Math.max(0, beat.all - before);
+  }
+
+  function evict() {
     let rows = beats.reduce((sum, { entries }) => sum + entries.length, 0);
     const gone = [];
     // Not by their time: a late event would go before it is drawn.
@@ -187,7 +199,7 @@ export function beatStore(bucket) {
     if (gone.length === 0) return;
     if (gap && !gap.drawn && beats.includes(gap)) gone.push(...beats.splice(beats.indexOf(gap), 1));
     gap = beatAt(Math.min(...gone.map(({ time }) => Math.ceil(time))) - 0.5);
-    gap.all += gone.reduce((sum, { all, drawn }) => sum + all - drawn, 0);
+    gap.all += gone.reduce((sum, { all, drawn }) => sum + (all > drawn ? all - drawn : 0), 0);
     gap.leftOut = Math.max(gap.leftOut ?? 0, ...gone.map(({ time, leftOut }) => leftOut ?? time + 1));
   }
 
@@ -227,15 +239,16 @@ function drawBeats(list, beats, rowsOf) {
   list.scrollTop = list.scrollHeight;
 }
 
-/** A link to what of a second is not shown. @param {Beat} beat */
-function moreOf({ time, all, entries, leftOut }) {
-  if (!leftOut && all <= entries.length) return null;
-  const range = { from: Math.ceil(time), to: leftOut ?? time + 1 };
-  return h(
-    'a',
-    { href: link('search', { ...range, q: view().params.get('q') }) },
-    leftOut
-      ? `${of(all, 'event')} until ${second(leftOut)} not shown`
-      : `${of(all - entries.length, 'more event')} in this second`,
-  );
+/** Links to the events that are not shown. @param {Beat} beat */
+function moreOf({ time, all, entries, leftOut, lacks }) {
+  /** @param {string} text @param {number | null} to */
+  const search = (text, to) =>
+    h('a', { href: link('search', { from: Math.ceil(time), to, q: view().params.get('q') }) }, text);
+  if (leftOut)
+    return search(`${all < Infinity ? of(all, 'event') : 'Events'} until ${second(leftOut)} not shown`, leftOut);
+  return [
+    all > entries.length && search(`${of(all - entries.length, 'more event')} in this second`, time + 1),
+    ' ',
+    lacks && search(`From here on, seconds may lack ${lacks}`, null),
+  ];
 }

@@ -57,15 +57,16 @@ function playFast() {
         await new Promise((done) => realTimeout(done));
         const seconds = Array.from({ length: 15 }, () => second++);
         window.played = Math.max(window.played, second + 1 - start / 1000);
-        const text = seconds.flatMap((one) => [0, 1, 2, 3].map((at) => lineOf(one, at))).join('');
+        const headOf = (one) => `{"second":${one},"count":4,"cursor":"${one + 1}"}\n`;
+        const text = seconds.flatMap((one) => [headOf(one), ...[0, 1, 2, 3].map((at) => lineOf(one, at))]).join('');
         stream.enqueue(new TextEncoder().encode(text));
         if (second > first + 600) stream.close();
       },
     });
   };
   window.fetch = async (path) => {
-    const from = /follow=1.*from=(\d+)/.exec(path)?.[1];
-    if (from) return new Response(streamFrom(Number(from)));
+    const [, from, cursor] = /complete=1.*from=(\d+)&cursor=(\d*)/.exec(path) ?? [];
+    if (from) return new Response(streamFrom(Number(cursor || from)));
     const completeTo = Math.floor(Date.now() / 1000) - 2;
     const body = path.startsWith('v1/query')
       ? { columns: [], rows: [], complete_to: completeTo, settled_to: completeTo, partial: false, read: {} }

@@ -95,7 +95,7 @@ test('Tail shows events as they come, filters them, and holds still', async () =
   ]);
   assert.deepEqual(types, ['checkout declined']);
 
-  await page.focus('.beats');
+  await page.focus('main');
   await page.keyboard.press('Space');
   // As a late drawing does, or a warning that goes and leaves the list more room.
   await page.$eval('.beats', (list) => {
@@ -279,23 +279,26 @@ test('Tail loses no event and shows none twice when its connection breaks', asyn
   server.close();
 });
 
-test('Tail shows a late event that was stored while its connection was broken', async () => {
+test('Tail shows the late events that were stored while its connection was broken', async () => {
   const { server, address } = await proxyTo(ring.nodes[1].http);
   const { port } = server.address();
-  const putLate = async (name, age) => {
-    const key = `${Math.floor(Date.now() / 1000) - age}:1:cell0:late::chunk${2 ** 32}`;
+  const putLate = async (name, epoch, number = 0) => {
+    const key = `${epoch}:1:cell0:late::chunk${2 ** 32 + number}`;
     const body = JSON.stringify({ name });
     assert.ok((await fetch(`${home}v1/chunks/${key}?commit=1`, { method: 'PUT', body })).ok);
   };
-  await putLate('before', 5);
+  const asked = page.waitForRequest(/complete=1/);
   await open('#/tail?q=type:late', address);
+  const first = Number(new URL((await asked).url()).searchParams.get('from'));
+  await putLate('before', first + 1);
   await reads('.beats', /before/);
   server.close();
   server.closeAllConnections();
-  await putLate('meanwhile', 300);
+  await putLate('meanwhile', first);
+  await putLate('beside', first + 1, 1);
   server.listen(port, '127.0.0.1');
-  await reads('.beats', /meanwhile/);
-  assert.equal(await page.locator('.beat .event').count(), 2);
+  await reads('.beats', /meanwhile[^]*beside/);
+  assert.equal(await page.locator('.beat .event').count(), 3);
   await page.goto('about:blank');
   server.close();
 });

@@ -78,7 +78,7 @@ test('a tail gives up a silent connection, and a space postpones that', async ({
     signal.onabort = () => body.error(signal.reason);
     return { ok: true, headers: new Map(), body: new ReadableStream({ start: (own) => (body = own) }) };
   });
-  const read = follower({ bucket: 'events', where: [] }, { take() {}, skip() {}, warn() {} });
+  const read = follower({ bucket: 'events', where: [] }, { begin() {}, take() {}, skip() {} });
   const reading = read(new AbortController().signal);
   const [first] = timers;
   body.enqueue(new TextEncoder().encode(' '));
@@ -89,9 +89,9 @@ test('a tail gives up a silent connection, and a space postpones that', async ({
   mock.restoreAll();
 });
 
-/** A tail on a simulated clock. An answer is a status, or pairs of a pause and a line. */
+/** A tail on a simulated clock. An answer is a status, or pairs of a pause and a text. */
 function tailOfAnswers(mock) {
-  const tail = { second: 1e9, queries: [], keys: [], skipped: [] };
+  const tail = { second: 1e9, queries: [], seconds: [], skipped: [] };
   let answers = [];
   mock.method(Date, 'now', () => 1000 * tail.second);
   mock.method(globalThis, 'fetch', async (path) => {
@@ -101,18 +101,18 @@ function tailOfAnswers(mock) {
     const pull = async (body) => {
       await settle();
       if (answer.length === 0) return body.close();
-      const [pause, line] = answer.shift();
+      const [pause, text] = answer.shift();
       tail.second += pause;
-      body.enqueue(new TextEncoder().encode(`${JSON.stringify(line)}\n`));
+      body.enqueue(new TextEncoder().encode(text));
     };
     return new Response(new ReadableStream({ pull }, { highWaterMark: 0 }));
   });
   const read = follower(
     { bucket: 'events', where: [] },
     {
-      take: (lines) => tail.keys.push(...lines.map(({ key }) => key)),
+      begin() {},
+      take: ({ second }, lines) => tail.seconds.push([second, lines.length]),
       skip: (from, to) => tail.skipped.push([from, to]),
-      warn() {},
     },
   );
   tail.read = (...next) => {
@@ -122,79 +122,65 @@ function tailOfAnswers(mock) {
   return tail;
 }
 
-const eventAt = (epoch) => ({ epoch, key: `${epoch}:1:c:WEB::chunk0`, event: {} });
-const cursorAt = (epoch) => ({ cursor: `${epoch}.0.0.log` });
+/** A head and its events, of which `sent` arrive. */
+const secondAt = (second, count = 0, more = {}, sent = count) =>
+  `${JSON.stringify({ second, count, ...more, cursor: `after${second}` })}\n` +
+  `{"epoch":${second},"key":"${second}:1:c:WEB::chunk0","event":{}}\n`.repeat(sent);
+const asked = (tail, name) => tail.queries.map((query) => query.get(name));
 
-test('a tail resumes at its last cursor, and drops the chunks that come again', async ({ mock }) => {
-  const tail = tailOfAnswers(mock);
-  const start = tail.second;
-  const [old, late, missed] = [start, start - 5000, start - 6000].map(eventAt);
-  await tail.read([
-    [0, old],
-    [590, cursorAt(start + 590)],
-    [0, late],
-  ]);
-  await tail.read([old, late, missed].map((line) => [1, line]));
-  assert.deepEqual(
-    tail.queries.map((query) => query.get('cursor')),
-    ['', cursorAt(start + 590).cursor],
-  );
-  assert.deepEqual([tail.keys, tail.skipped], [[old.key, late.key, missed.key], []]);
-});
-
-test('a tail drops the remainder of a chunk that it has read to its end', async ({ mock }) => {
-  const tail = tailOfAnswers(mock);
-  const [whole, cut, unseen] = [0, 1, 2].map((at) => eventAt(tail.second - at));
-  await tail.read([whole, cut].map((line) => [0, line]));
-  const remainderOf = ({ epoch, key }) => [
-    [0, { remainder: `${key}1`, of: [key] }],
-    [0, { epoch, key: `${key}1`, event: {} }],
-  ];
-  await tail.read([whole, cut, unseen].flatMap(remainderOf));
-  assert.deepEqual(tail.keys, [whole.key, cut.key, `${cut.key}1`, `${unseen.key}1`]);
-});
-
-test('a tail is not behind because its events are late', async ({ mock }) => {
-  const tail = tailOfAnswers(mock);
-  await tail.read([
-    [60, cursorAt(tail.second + 60)],
-    [0, eventAt(tail.second + 30)],
-  ]);
-  assert.deepEqual(tail.skipped, []);
-});
-
-test('a tail that is behind, or was away for long, gives up its cursor', async ({ mock }) => {
+test('a tail resumes behind the last second that it has read whole', async ({ mock }) => {
   const tail = tailOfAnswers(mock);
   const start = tail.second;
   await tail.read([
-    [0, cursorAt(start)],
-    [30, eventAt(start + 1)],
+    [0, secondAt(start, 2)],
+    [1, secondAt(start + 1, 3, {}, 2)],
   ]);
-  await tail.read([[0, cursorAt(start + 30)]]);
+  await tail.read([[1, secondAt(start + 1, 3)]]);
+  assert.deepEqual(asked(tail, 'cursor'), ['', `after${start}`]);
+  assert.deepEqual(asked(tail, 'from').map(Number), [start - 30, start - 30]);
+  assert.deepEqual(tail.seconds, [
+    [start, 2],
+    [start + 1, 3],
+  ]);
+});
+
+test('a tail is not behind because its events are late, and catches up with a few', async ({ mock }) => {
+  const tail = tailOfAnswers(mock);
+  const start = tail.second;
+  await tail.read([
+    [60, secondAt(start + 60)],
+    [30, secondAt(start, 2000, { late: true })],
+    [30, secondAt(start + 61, 12)],
+    [30, secondAt(start + 62, 12)],
+  ]);
+  assert.deepEqual([tail.seconds.length, tail.skipped], [4, []]);
+});
+
+test('a tail that is behind many events, or was away for long, gives up its cursor', async ({ mock }) => {
+  const tail = tailOfAnswers(mock);
+  const start = tail.second;
+  await tail.read([
+    [0, secondAt(start)],
+    [30, secondAt(start + 1, 2000) + secondAt(start + 2, 1)],
+  ]);
+  await tail.read([[0, secondAt(start + 29)]]);
   tail.second = start + 1000;
+  await tail.read([]);
   await tail.read([]);
   assert.deepEqual(tail.skipped, [
     [start + 2, start + 29],
-    [start + 29, start + 880],
+    [start + 30, start + 970],
   ]);
-  assert.deepEqual(
-    tail.queries.map((query) => query.get('cursor')),
-    ['', '', ''],
-  );
+  assert.deepEqual(asked(tail, 'from').map(Number), [start - 30, start + 29, start + 29, start + 970]);
+  assert.deepEqual(asked(tail, 'cursor'), ['', '', `after${start + 29}`, '']);
 });
 
 test('a tail asks for compression, until an answer ends after its first frame', async ({ mock }) => {
   const tail = tailOfAnswers(mock);
-  const cursor = [0, cursorAt(tail.second)];
-  await tail.read([cursor, cursor]);
-  await tail.read([cursor, cursor]);
-  await tail.read([cursor]);
-  await tail.read([cursor]);
-  assert.deepEqual(
-    tail.queries.map((query) => query.get('compress')),
-    ['1', '1', '1', null],
-  );
-  assert.equal(tail.queries[2].get('cursor'), cursor[1].cursor);
+  const head = [0, secondAt(tail.second)];
+  for (const answer of [[head, head], [head, head], [head], [head]]) await tail.read(answer);
+  assert.deepEqual(asked(tail, 'compress'), ['1', '1', '1', null]);
+  assert.equal(asked(tail, 'cursor')[2], `after${tail.second}`);
 });
 
 test('a tail reports a refusal', async ({ mock }) => {

@@ -19,6 +19,7 @@ import { countLane, lanesOf } from '../../../server/web/lib/chart-lanes.js';
 import { sourceFilterOf, traceFilterOf } from '../../../server/web/lib/event-links.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { allOf, having } from '../../../server/web/lib/filter.js';
+import { secondsReader } from '../../../server/web/lib/follow.js';
 import { healthOf } from '../../../server/web/lib/health.js';
 import { jsonText, parseJson, setLineFields } from '../../../server/web/lib/json.js';
 import { startCommand } from '../../../server/web/lib/new-node.js';
@@ -31,7 +32,6 @@ import {
   told,
   withoutLateRows,
 } from '../../../server/web/lib/news.js';
-import { isNotice, lineOf, Progress, splitter } from '../../../server/web/lib/progress.js';
 import { shapeOf } from '../../../server/web/lib/query-shape.js';
 import { withLevelsOf } from '../../../server/web/lib/recent-levels.js';
 import { contrasted, differing, fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
@@ -75,35 +75,16 @@ test('a filter names any field, and text that only looks like a field stays text
   assert.equal(allOf('"dc": eu', '-"a\\"b":*'), '"dc":eu -"a\\"b":*');
 });
 
-test('lines come whole out of pieces that end anywhere', () => {
-  const lines = [];
-  const split = splitter((some) => lines.push(...some));
-  for (const piece of ['a', 'b\nc\n', '', 'd', 'e', '\nf']) split(piece);
-  assert.deepEqual(lines, ['ab', 'c', 'de']);
-  const event = '{"a":"\\",\\"event\\":"}';
-  assert.deepEqual(lineOf(`{"epoch":7,"key":"7:1:c:WEB::chunk0","event":${event}}`), {
-    key: '7:1:c:WEB::chunk0',
-    text: event,
-  });
-  assert.equal(lineOf(`  {"epoch":7,"key":"7:1:c:WEB::chunk0","event":${event}}`).text, event);
-  assert.deepEqual([' {"notice":"a gap"}', '{"epoch":7,"event":{"notice":1}}'].map(isNotice), [true, false]);
-});
-
-test('a reader of events that is cut off loses none and reads none twice', () => {
-  const progress = new Progress();
-  const chunks = { '7:a': 3, '8:a': 2, '8:b': 4 };
-  const stream = Object.entries(chunks).flatMap(([key, events]) => Array(events).fill(key));
-  let read = 0;
-  for (const cut of [0, 2, 4, 4, 8, 9]) {
-    progress.begin();
-    for (const key of stream.slice(0, cut)) if (progress.isNew(key, 0)) ++read;
-    assert.equal(read, cut);
+test('seconds come whole out of pieces that end anywhere, and no event forges a head', () => {
+  const [key, text] = ['7:1:c:WEB::chunk0', '{"second":9,"count":0,"a":"\\",\\"event\\":"}'];
+  const event = `{"epoch":7,"key":"${key}","event":${text}}\n`;
+  const stream = ` {"second":6,"count":0}\n  {"second":7,"count":2}\n${event}${event}{"second":8,"count":2}\n${event}`;
+  for (const size of [1, 7, stream.length]) {
+    const seconds = [];
+    const read = secondsReader(({ second }, lines) => seconds.push([second, ...lines]));
+    for (let at = 0; at < stream.length; at += size) read(stream.slice(at, at + size));
+    assert.deepEqual(seconds, [[6], [7, { key, text }, { key, text }]]);
   }
-  progress.forget(8);
-  assert.equal(progress.size, 2);
-  progress.isNew('1:late', 20);
-  progress.forget(20);
-  assert.equal(progress.size, 1);
 });
 
 const change = (series, measure, kind, usual, level, start = 0) => ({
@@ -247,13 +228,36 @@ test('what leaves a paused tail unseen is counted in one row', () => {
   const store = beatStore('events');
   const lineOf = (second) => ({ key: `${second}:1:c:web::chunk0`, text: '{}' });
   for (let second = 1000; second < 1300; ++second) {
-    store.add(Array.from({ length: 12 }, () => lineOf(second)));
+    store.add({ second }, Array.from({ length: 12 }, () => lineOf(second)));
     if (second < 1010) store.beats.at(-1).drawn = 12;
   }
   const [gap, ...kept] = store.beats;
   assert.deepEqual([Math.ceil(gap.time), gap.leftOut], [1010, kept[0].time]);
   assert.ok(kept.every(({ leftOut }) => !leftOut));
   assert.equal(gap.all + 12 * kept.length, 12 * 290);
+});
+
+test('a tail adds late events, replaces a second, and marks where a writer begins to lack', () => {
+  const store = beatStore('events');
+  const add = (head, count) => store.add(head, Array(count).fill({ key: '1:1:c:web::chunk0', text: '{}' }));
+  const without = ['web7'];
+  const added = [
+    add({ second: 1 }, 2),
+    add({ second: 2 }, 1),
+    add({ second: 3, without }, 0),
+    add({ second: 4, without }, 0),
+    add({ second: 1, late: true }, 1),
+    add({ second: 1, replaces: true }, 4),
+    add({ second: 2, replaces: true }, 0),
+  ];
+  assert.deepEqual(added, [2, 1, 0, 0, 1, 1, 0]);
+  assert.deepEqual(
+    store.beats.map(({ time, entries, lacks }) => [time, entries.length, lacks]),
+    [
+      [1, 4, undefined],
+      [3, 0, 'the events of web7'],
+    ],
+  );
 });
 
 test('a chart becomes the query of an alert', () => {
