@@ -34,6 +34,15 @@ export async function readBuckets(signal) {
   return { buckets, views: selects, user, admin };
 }
 
+/** The buckets and views that a query reads. @param {string} query @returns {Promise<string[]>} */
+export async function bucketsIn(query) {
+  const isSource = (/** @type {string} */ name) =>
+    new RegExp(`(\\bfrom|\\bjoin|,)\\s*(bucket\\.)?"?${name.replaceAll('.', '\\.')}(?![\\w.-])`, 'i').test(query);
+  /** @type {{buckets: {name: string}[]}} */
+  const { buckets } = await call('v1/buckets');
+  return buckets.map(({ name }) => name).filter(isSource);
+}
+
 /** The names without those of built-in buckets that have no events. @param {string[]} names @param {AbortSignal} signal */
 export async function withoutUnused(names, signal) {
   const isUnused = (/** @type {string} */ bucket) =>

@@ -12,7 +12,8 @@ import { now, stepFor } from './time.js';
 /**
  * @typedef {object} Chart
  * @property {number} from @property {number} to @property {number} step seconds
- * @property {number} whole how many steps are complete; later ones may still grow
+ * @property {number} whole how many steps have had their time; rates come from these
+ * @property {number} complete how many steps no writer adds to; later ones are drawn as growing
  * @property {boolean} live @property {boolean} partial @property {string[]} warnings
  * @property {number} readAt when the counts were asked for
  * @property {boolean} final no step can grow
@@ -59,19 +60,20 @@ export function counterOf(source) {
     const { from, to, step } = stepsOf(range, source);
     const steps = (to - from) / step;
     const counted = await counts.read({ from, to, step }, signal, lateSeconds);
-    const { names, seconds, openFrom, partial, warnings } = counted;
+    const { names, seconds, openFrom, settledTo, partial, warnings } = counted;
     const rows = [...names].map(([name, byStart]) => {
       const counts = Array.from({ length: steps }, (_, at) => byStart.get(from + at * step) ?? 0);
       const sum = counts.reduce((a, b) => a + b, 0);
       return { name, counts, sum, seconds: seconds.get(name)?.sort((a, b) => a - b) };
     });
-    const whole = Math.max(0, Math.min(steps, Math.floor((openFrom - from) / step)));
+    const stepsUntil = (/** @type {number} */ time) => Math.max(0, Math.min(steps, Math.floor((time - from) / step)));
     const final = !range.live && openFrom >= range.to + secondsUntilFinal + 2 * lateSeconds && !partial;
     return {
       from,
       to,
       step,
-      whole,
+      whole: stepsUntil(settledTo + 1),
+      complete: stepsUntil(openFrom),
       readAt,
       live: range.live,
       isExtended: range.isExtended,

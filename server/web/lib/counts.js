@@ -1,11 +1,12 @@
 // How many events there are in each step of time, by the values of a field. A live page asks for the newest
 // steps each time, and for all steps as often as that is cheap.
 
-import { ask, askPart, openFrom } from './api.js';
+import { ask, askPart } from './api.js';
 import { among, join, sql, stepOf, text } from './sql.js';
+import { openFrom } from './writers.js';
 
 /** @typedef {{from: number, to: number, step: number}} Steps `from` and `to` lie on steps */
-/** @typedef {{names: Map<string, Map<number, number>>, seconds: Map<string, number[]>, openFrom: number, partial: boolean, warnings: string[]}} Counts counts by name and start of a step; `seconds`: as of Row; the first second that may still grow */
+/** @typedef {{names: Map<string, Map<number, number>>, seconds: Map<string, number[]>, openFrom: number, settledTo: number, partial: boolean, warnings: string[]}} Counts counts by name and start of a step; `seconds`: as of Row; the first second that may still grow; `settledTo`: as of Answer */
 
 /** With more, the rarest values are counted as one. */
 const mostRows = 20000;
@@ -27,7 +28,7 @@ export const rowName = (by) =>
 /** @param {import('./chart.js').Source} of */
 export function countsOf({ bucket, by, where, withSeconds }) {
   /** @type {Counts} */
-  let kept = { names: new Map(), seconds: new Map(), openFrom: 0, partial: false, warnings: [] };
+  let kept = { names: new Map(), seconds: new Map(), openFrom: 0, settledTo: 0, partial: false, warnings: [] };
   let step = 0;
   let first = 0;
   let allDueAt = 0;
@@ -54,6 +55,7 @@ export function countsOf({ bucket, by, where, withSeconds }) {
       common = await commonest({ ...range, from: steps.from }, signal);
       answer = await count();
     }
+    const growsFrom = await openFrom(answer, steps.to, () => [bucket]);
     const names = all ? new Map() : kept.names;
     const seconds = new Map();
     for (const counts of names.values())
@@ -71,7 +73,8 @@ export function countsOf({ bucket, by, where, withSeconds }) {
     kept = {
       names,
       seconds,
-      openFrom: openFrom(answer),
+      openFrom: growsFrom,
+      settledTo: answer.settled_to,
       partial: answer.partial,
       warnings: all ? (answer.warnings ?? []) : kept.warnings,
     };

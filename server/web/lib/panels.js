@@ -1,6 +1,6 @@
 // A chart, a search, or a query in a small frame that refreshes itself. Its title leads to the whole page.
 
-import { answerView, barsOfPanel, parametersOf } from './answer-view.js';
+import { answerView, askOver, barsOfPanel } from './answer-view.js';
 import { ask, every, messageOf } from './api.js';
 import { chartView, splitOf } from './chart-view.js';
 import { watchChart } from './chart.js';
@@ -128,7 +128,7 @@ function queryPanel(title, params) {
   /** @param {AbortSignal} signal */
   async function read(signal) {
     const [sql, range] = [params.get('sql') ?? '', rangeOf(params)];
-    const answer = await ask({ sql, parameters: parametersOf(range, sql) }, signal);
+    const answer = await askOver(sql, range, signal);
     patch(says);
     shown.show(answer, sql, range);
   }

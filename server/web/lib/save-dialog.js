@@ -1,6 +1,6 @@
 // Saves what a page shows, by itself or as a panel of a board.
 
-import { readBuckets } from './buckets.js';
+import { bucketsIn } from './buckets.js';
 import { choice, labelled, openDialog, textInput } from './dialog.js';
 import { h } from './dom.js';
 import { createBoard, listSaved, panelsOf, readSaved, savePanel, setPanels } from './saved.js';
@@ -14,17 +14,9 @@ const [alone, newBoard] = [' alone', ' new'];
 /** The buckets that a panel reads. Only their readers see it once it is saved. @param {Omit<Panel, 'buckets'>} panel */
 export async function bucketsOfPanel(panel) {
   const params = new URLSearchParams(panel.params);
-  const sql = panel.kind === 'query' ? (params.get('sql') ?? '') : '';
-  const words = new Set(sql.match(/[\w.-]+/g)?.flatMap((word) => [word, word.toLowerCase()]));
-  const named = (sql ? (await readBuckets()).buckets : [])
-    .map(({ name }) => name)
-    .filter((name) => words.has(name) && isSource(sql, name));
+  const named = panel.kind === 'query' ? await bucketsIn(params.get('sql') ?? '') : [];
   return named.length ? named : [bucketOf(params)];
 }
-
-/** @param {string} sql @param {string} name */
-const isSource = (sql, name) =>
-  new RegExp(`(\\bfrom|\\bjoin|,)\\s*"?${name.replaceAll('.', '\\.')}(?![\\w.-])`, 'i').test(sql);
 
 /** @param {Omit<Panel, 'buckets'> & {buckets?: string[]}} panel @param {boolean} [isSaved] it can only go on a board */
 export function openSaveDialog(panel, isSaved = false) {

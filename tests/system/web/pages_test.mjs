@@ -140,8 +140,8 @@ test('Data names the writer that holds a bucket back', async () => {
   const seal = (more) => fetch(`${home}v1/chunks/${key}?bucket=clicks&commit=1&seal=7${more}`, { method: 'PUT' });
   assert.equal((await seal('')).status, 200);
   await open('#/data');
-  await reads('#writers tbody', /^127.0.0.1, cell web7\s+clicks dc 1\s+behind[^]*collector \S+\s+events dc 1\s+ok/);
-  await reads('.headline', /^Complete seconds of clicks wait for 127.0.0.1, cell web7: 10 min/);
+  await reads('#writers tbody', /^writer 7 \(127.0.0.1, cell web7\)\s+clicks dc 1\s+behind[^]*collector \S+\s+events dc 1\s+ok/);
+  await reads('.headline', /^Complete seconds of clicks wait for writer 7 \(127.0.0.1, cell web7\): 10 min/);
   assert.equal((await seal('&leaves=1')).status, 200);
   await reads('#writers tbody', /^collector/);
   await ring.carillon('bucket', 'remove', 'clicks', '--yes');

@@ -1,4 +1,5 @@
-// Charts of a bucket that a load has sealed long ago, and that gets posts without seals since.
+// Charts of a bucket that a load has sealed long ago, and that gets posts without seals since, until a
+// writer lags.
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -51,4 +52,27 @@ test('Query draws the rows after the last seal', async () => {
     WHERE time >= $1 AND time < $2 GROUP BY 1 ORDER BY 1`;
   await page.goto(`${home}#/query?${new URLSearchParams({ sql })}`);
   await readerOf(page)('.plot .names', /slowest[\s–]+7\.77/);
+});
+
+test('bins are final only as far as a live writer has sealed them', async () => {
+  const sealed = Math.floor(end / 10) * 10 - 101;
+  const range = { from: sealed - 99, to: sealed + 61 };
+  const sql = "SELECT date_bin('10 s', time), count(*) FROM posted WHERE time >= $1 AND time < $2 GROUP BY 1";
+  /** The share of the bars of Now that are final, and the legend of Query. */
+  async function drawn() {
+    await page.goto('about:blank');
+    await page.goto(`${home}#/now?${new URLSearchParams({ bucket: 'posted', ...range })}`);
+    const picture = page.locator('.lane.of-count svg:has(.sound[d^=M])').first();
+    const share = await picture.evaluate((svg) => {
+      const ends = [...svg.querySelectorAll('.stroke')].map((path) => path.getBBox()).map((box) => box.x + box.width);
+      return Math.max(...ends) / svg.clientWidth;
+    });
+    await page.goto(`${home}#/query?${new URLSearchParams({ sql, ...range })}`);
+    return [Math.round(16 * share), /incomplete/.test(await readerOf(page)('.plot .names', /count/))];
+  }
+  const writer = (method, path = '') => fetch(`${home}v1/writers/web7${path}?bucket=posted`, { method });
+  assert.ok((await writer('PUT', `/${sealed}`)).ok);
+  assert.deepEqual(await drawn(), [10, true]);
+  assert.ok((await writer('DELETE')).ok);
+  assert.deepEqual(await drawn(), [16, false]);
 });

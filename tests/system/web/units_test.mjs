@@ -45,6 +45,7 @@ import { timeOf } from '../../../server/web/lib/time-text.js';
 import { dayStart, full, now, precise, setClock, setUtc, zoneName } from '../../../server/web/lib/time.js';
 import { exceptionOf, shownLines } from '../../../server/web/lib/traces.js';
 import { rangeOf } from '../../../server/web/lib/view.js';
+import { writerTrouble } from '../../../server/web/lib/writers.js';
 
 test('values are parameters, and names are quoted', () => {
   const range = { bucket: 'a"b', from: 1, to: 2, where: whereOf('page:"x\' OR 1" http.status>200 50%') };
@@ -257,6 +258,16 @@ test('a tail adds late events, replaces a second, and marks where a writer begin
       [1, 4, undefined],
       [3, 0, 'the events of web7'],
     ],
+  );
+});
+
+test('a writer that was given up stays in the headline of Data', () => {
+  const writer = (name, state) => ({ writer: name, state, bucket: 'shop', lag_seconds: 2, heard_seconds_ago: 180 });
+  const troubleOf = (...writers) => writerTrouble({ writers, partial: false });
+  assert.equal(troubleOf(writer('web1', 'live')), '');
+  assert.match(
+    troubleOf(writer('web7', 'given_up'), writer('web8', 'given_up'), writer('web1', 'live')),
+    /^Seconds of shop lack web7, silent for 3 min.*, and 1 other writer is missing\.$/,
   );
 });
 
