@@ -5,7 +5,7 @@ import { bytes, lasting, percent } from './numbers.js';
 import { ringPicture, swatch } from './ring-picture.js';
 
 /** The columns that a node reports of itself. */
-const figures = ['lag', 'CPU', 'to clients', 'between nodes', 'stored', 'reserved', 'disk free'];
+const figures = ['last seal', 'CPU', 'to clients', 'between nodes', 'stored', 'reserved', 'disk free'];
 /** @param {number | null | undefined} rate */
 const perSecond = (rate) => (typeof rate === 'number' ? `${bytes(Math.round(rate))}/s` : '–');
 
@@ -53,7 +53,7 @@ function drawTable(table, members, nodes, pick) {
       number(member.primaries),
       ...(node
         ? [
-            node.lag_seconds === null ? '–' : `${Math.max(0, node.lag_seconds).toFixed(1)} s`,
+            node.lag_seconds === null ? '–' : `${lasting(Math.round(node.lag_seconds))} ago`,
             node.cpu_percent === null ? '–' : `${node.cpu_percent.toFixed(0)}%`,
             perSecond(node.bytes_out_per_second),
             perSecond(node.peer_bytes_per_second),
@@ -84,6 +84,7 @@ function drawTable(table, members, nodes, pick) {
       ),
       h('tbody', {}, ...rows),
     ),
+    h('p', { class: 'remark' }, 'The last seal is that of the bucket events. It ages while no writer runs.'),
   );
 }
 

@@ -346,7 +346,7 @@ test('an admin starts a new node by the command of the page, and replaces the de
   await open('#/ring');
   await page.click('text=Add a node');
   await ring.startByCommand('node4', await page.innerText('#start-command'));
-  await reads('.more', /node4 is running but holds no data yet/);
+  await reads('.more', /node4 is running but holds no data yet: to put it in the place of node3, stage “replace”/);
 
   // Who is only silent for a moment is expected back, and not forgotten when it is replaced.
   await reads('.members', /node3\s+dead for/);

@@ -160,6 +160,10 @@ test('the chosen node stays chosen when another one dies', async () => {
   await ring.kill('node3');
   await reads('[aria-label="Node"] option', /^node3$/);
   assert.equal(await page.inputValue('[aria-label="Node"]'), 'node2');
+  const form = await page.locator('.stage-form').elementHandle();
+  await page.click('.zone');
+  await form.waitForElementState('hidden');
+  assert.equal(await page.inputValue('[aria-label="Node"]'), 'node2');
 });
 
 test('Time says that it lacks the events of the dead node', async () => {
@@ -179,4 +183,24 @@ test('a plan that loses events names them, and needs a confirmation', async () =
   await reads('.plan', /Risk: .*steady/);
   await page.click('.steps li:last-child button');
   await reads('.change', /^(?![^]*Staged)/);
+});
+
+test('after a loss, Time and Data say so, and a download saves no file', async () => {
+  await open('time', { bucket: 'steady', minute: end - (end % 60) - 120 });
+  await reads('.warnings', /events of steady .*may be missing: a node was given up, and the loss was accepted/);
+  await open('data');
+  await reads('.headline.wrong', /^Events of steady may be missing/);
+  await reads('.warnings', /some events cannot be read/);
+
+  await open('search', { bucket: 'steady', from: end - 900, to: end });
+  await reads('.headline', /There may be more/);
+  const saved = [];
+  page.on('download', (file) => saved.push(file));
+  await press('Download');
+  await page.click('dialog .main');
+  assert.doesNotMatch(await reads('dialog', /no file was saved\.\s+Events of steady .*may be missing/), /--|Z\b/);
+  assert.deepEqual(saved, []);
+
+  await open('search', { bucket: 'events' });
+  await page.locator('.warnings').waitFor({ state: 'hidden' });
 });

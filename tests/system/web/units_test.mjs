@@ -45,6 +45,7 @@ import { timeOf } from '../../../server/web/lib/time-text.js';
 import { dayStart, full, now, precise, setClock, setUtc, zoneName } from '../../../server/web/lib/time.js';
 import { exceptionOf, shownLines } from '../../../server/web/lib/traces.js';
 import { rangeOf } from '../../../server/web/lib/view.js';
+import { inPageWords } from '../../../server/web/lib/warnings.js';
 import { writerTrouble } from '../../../server/web/lib/writers.js';
 
 test('values are parameters, and names are quoted', () => {
@@ -508,6 +509,26 @@ test('the first problem of the list is the headline', () => {
   assert.deepEqual([full.level, full.headline, full.hurt], ['wrong', 'The disk of c is full.', ['c']]);
   const clock = healthOf([problem('warning', 'c', 'c: its clock is 1 day ahead', 'clock')]);
   assert.equal(clock.headline, 'c: its clock is 1 day ahead.');
+});
+
+test('a node is not hurt by the group that it runs, and a headline is not cut before its subject', () => {
+  const fails = problem('warning', 'c', 'group billing, which c runs, fails: no space: retrying', 'follower_fails');
+  const { headline, hurt } = healthOf([fails]);
+  assert.deepEqual([headline, hurt], ['Group billing, which c runs, fails: no space.', []]);
+  assert.equal(healthOf([problem('warning', 'c', 'c reports: a disk is slow')]).headline, 'c reports: a disk is slow.');
+});
+
+test('a message of the node names controls, and has the times of the page', () => {
+  setUtc(true);
+  const time = '2020-02-03T04:05:06.000Z';
+  for (const [message, shown] of [
+    [`events from ${time} may be missing, or accept a partial result (--partial, partial=1)`, 'events from Mon 3 Feb 04:05:06 may be missing'],
+    [`add WHERE time > now() - interval '1 hour', or allow a full scan (--all, or "all": true)`, 'add WHERE time >= $1 AND time < $2'],
+    ['run `carillon ring repair`', 'run carillon ring repair'],
+    [`run carillon restore --from ${time}`],
+    [`'${time}' is no number, at character 7: ${time}`],
+  ])
+    assert.equal(inPageWords(message), shown ?? message);
 });
 
 test('a problem that the cluster resolves by itself is shown, and alarms nobody', () => {
