@@ -16,47 +16,80 @@ export const choice = (options, properties) =>
   h('select', properties, ...options.map(([value, text]) => h('option', { value }, text)));
 
 /**
- * Opens the dialog, and returns it. Going to another address closes it.
- * @param {{title: string, action?: string, submit?: () => Promise<void> | void, beside?: HTMLElement}} of
- *   `submit` throws what is wrong; without it, the dialog only informs; `beside`: another button
+ * A form that shows what `submit` throws.
+ * @param {{action?: string, submit?: () => Promise<void> | void, error?: string, beside?: import('./dom.js').Child[]}} of
+ *   without `submit`, it has no button of its own; `error`: shown from the start; `beside`: more buttons
  * @param {...import('./dom.js').Child} fields
  */
-export function openDialog({ title, action, submit, beside }, ...fields) {
-  const wrong = h('p', { class: 'wrong', role: 'alert' });
+export function formOf({ action, submit, error, beside = [] }, ...fields) {
+  const wrong = h('p', { class: 'wrong', role: 'alert' }, error);
   const button = h('button', { class: 'main' }, action);
+  /** @param {Event} event */
+  async function onsubmit(event) {
+    event.preventDefault();
+    button.disabled = true;
+    try {
+      await submit?.();
+    } catch (error) {
+      patch(wrong, messageOf(error));
+    }
+    button.disabled = false;
+  }
+  const actions = h('div', { class: 'actions' }, submit && button, beside);
+  return h('form', { class: 'form', onsubmit }, ...fields, wrong, actions);
+}
+
+/** What was typed into the last dialog that was set aside, by the labels of its fields. */
+let draft = { key: '', values: /** @type {Map<string, string>} */ (new Map()) };
+
+/** Closes the open dialog. If the same one is opened next at the same address, it has what was typed. */
+export const setDialogAside = () => document.querySelector('dialog[open]')?.dispatchEvent(new Event('aside'));
+
+const labelOf = (/** @type {Element} */ control) => control.closest('label')?.firstChild?.textContent ?? '';
+
+/** @param {HTMLDialogElement} dialog @param {string} key names it */
+function keepDraft(dialog, key) {
+  /** @type {Map<string, string>} */
+  const values = new Map();
+  dialog.addEventListener('input', (event) => {
+    const control = /** @type {HTMLInputElement} */ (event.target);
+    values.set(labelOf(control), control.value);
+  });
+  dialog.addEventListener('aside', () => {
+    draft = { key, values };
+    dialog.close();
+  });
+  const controls = /** @type {HTMLInputElement[]} */ ([...dialog.querySelectorAll('input, select, textarea')]);
+  for (const [label, value] of draft.key === key ? draft.values : []) {
+    const control = controls.find((one) => labelOf(one) === label);
+    if (!control) continue;
+    control.value = value;
+    for (const type of ['input', 'change']) control.dispatchEvent(new Event(type, { bubbles: true }));
+  }
+  if (draft.key === key) draft.key = '';
+}
+
+/**
+ * Opens the dialog, and returns it. Going to another address sets it aside.
+ * @param {{title: string, action?: string, submit?: () => Promise<void> | void, error?: string, beside?: HTMLElement}} of
+ *   as of `formOf`; without `submit`, the dialog only informs
+ * @param {...import('./dom.js').Child} fields
+ */
+export function openDialog({ title, action, submit, error, beside }, ...fields) {
   const close = () => dialog.close();
-  const form = h(
-    'form',
-    {
-      onsubmit: async (/** @type {Event} */ event) => {
-        event.preventDefault();
-        button.disabled = true;
-        try {
-          await submit?.();
-          close();
-        } catch (error) {
-          patch(wrong, messageOf(error));
-        }
-        button.disabled = false;
-      },
-    },
+  const cancel = h('button', { type: 'button', onclick: close }, submit ? 'Cancel' : 'Close');
+  async function submitAndClose() {
+    await submit?.();
+    close();
+  }
+  const form = formOf(
+    { action, submit: submit && submitAndClose, error, beside: [beside, cancel] },
     h('h2', { id: 'dialog-title' }, title),
     ...fields,
-    wrong,
-    h(
-      'div',
-      { class: 'actions' },
-      submit && button,
-      beside,
-      h('button', { type: 'button', onclick: close }, submit ? 'Cancel' : 'Close'),
-    ),
   );
   const dialog = h('dialog', { 'aria-labelledby': 'dialog-title' }, form);
-  addEventListener('hashchange', close);
-  dialog.addEventListener('close', () => {
-    removeEventListener('hashchange', close);
-    dialog.remove();
-  });
+  dialog.addEventListener('close', () => dialog.remove());
+  keepDraft(dialog, `${title} ${location.hash}`);
   document.body.append(dialog);
   dialog.showModal();
   return dialog;

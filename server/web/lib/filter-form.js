@@ -4,15 +4,19 @@
 import { h, patch } from './dom.js';
 import { errorOf, refusedIn } from './filter.js';
 import { suggestionsFor } from './suggestions.js';
+import { view } from './view.js';
 
 export const notUnderstood = 'The filter is invalid.';
+
+/** The last box, and the filter that its page used. A page that is opened anew gets what was typed beyond that. */
+let last = { page: '', used: '', input: /** @type {HTMLInputElement | null} */ (null) };
 
 /**
  * @param {string} filter
  * @param {{vocabulary: import('./vocabulary.js').Vocabulary, use: (filter: string) => void, typing?: boolean}} of
  *   `use` gets only valid filters; `typing`: with each key
  */
-export function filterForm(filter, { vocabulary, use, typing = false }) {
+export function filterForm(filter, { vocabulary, use: apply, typing = false }) {
   const input = h('input', {
     type: 'search',
     role: 'combobox',
@@ -26,7 +30,16 @@ export function filterForm(filter, { vocabulary, use, typing = false }) {
     autocapitalize: 'off',
     oninput: changed,
   });
-  input.value = filter;
+  const { page } = view();
+  const old = last.page === page && last.used === filter ? last.input : null;
+  input.value = old?.value ?? filter;
+  if (old === document.activeElement && input.value !== filter) queueMicrotask(() => input.focus());
+  last = { page, used: filter, input };
+  /** @param {string} text */
+  function use(text) {
+    last.used = text;
+    apply(text);
+  }
   const suggestions = suggestionsFor(input, vocabulary, changed);
   const wrong = h('p', { id: 'filter-error', class: 'wrong', role: 'alert' });
 
@@ -63,7 +76,7 @@ export function filterForm(filter, { vocabulary, use, typing = false }) {
     return Boolean(found);
   }
 
-  show(errorOf(input.value));
+  show(input.value === filter || typing ? errorOf(input.value) : null);
   return {
     element: h('form', { class: 'filter', onsubmit: submit }, input, suggestions.list, wrong),
     isRefused,

@@ -1,17 +1,32 @@
 // Adds a panel to a board, or changes one.
 
+import { parametersOf } from './answer-view.js';
+import { probe, Refusal } from './api.js';
 import { choice, labelled, openDialog, textInput } from './dialog.js';
 import { h } from './dom.js';
 import { parse } from './filter.js';
-import { bucketsOfPanel } from './save-dialog.js';
+import { bucketsOfPanel, readersCheck } from './save-dialog.js';
+import { among, sql } from './sql.js';
+import { bucketOf, rangeOf } from './view.js';
 
 /** @typedef {import('./saved.js').Panel} Panel */
 
 /** The parameters that a person can type, by the kind of panel. */
-const parametersOf = { chart: ['bucket', 'q', 'by'], search: ['bucket', 'q', 'columns'], query: ['sql'] };
+const fieldsOf = { chart: ['bucket', 'q', 'by'], search: ['bucket', 'q', 'columns'], query: ['sql'] };
 
-/** @param {string} heading @param {Omit<Panel, 'buckets'>} panel @param {(panel: Panel) => Promise<void>} save */
-export function openPanelDialog(heading, panel, save) {
+/** Throws if the node refuses the panel's bucket or query. @param {URLSearchParams} params */
+async function tryPanel(params) {
+  const [text, range] = [params.get('sql'), rangeOf(new URLSearchParams('from=-1m'))];
+  const query = text
+    ? { sql: text, parameters: parametersOf(range, text) }
+    : sql`SELECT count(*) ${among({ bucket: bucketOf(params), ...range })}`;
+  await probe(query).catch((error) => {
+    if (error instanceof Refusal && error.status < 429) throw error;
+  });
+}
+
+/** @param {string} heading @param {string} board its name @param {Omit<Panel, 'buckets'>} panel @param {(panel: Panel) => Promise<void>} save */
+export function openPanelDialog(heading, board, panel, save) {
   const params = new URLSearchParams(panel.params);
   const title = textInput(panel.title, { required: true, maxlength: 100 });
   const kinds = choice(
@@ -38,11 +53,12 @@ export function openPanelDialog(heading, panel, save) {
     field('sql', 'Query', query, '$1 and $2 are the time range of the board, and $3 is a bin width.'),
   ];
   function showFields() {
-    for (const { name, row } of fields) row.hidden = !parametersOf[kind()].includes(name);
+    for (const { name, row } of fields) row.hidden = !fieldsOf[kind()].includes(name);
     query.required = kind() === 'query';
   }
   showFields();
 
+  const checkReaders = readersCheck();
   async function submit() {
     const typed = new URLSearchParams(params);
     for (const { name, input, row } of fields) {
@@ -51,7 +67,10 @@ export function openPanelDialog(heading, panel, save) {
     }
     parse(typed.get('q') ?? ''); // throws what is wrong with it
     const changed = { kind: kind(), title: title.value.trim(), params: typed.toString() };
-    await save({ ...changed, buckets: await bucketsOfPanel(changed) });
+    await tryPanel(typed);
+    const whole = { ...changed, buckets: await bucketsOfPanel(changed) };
+    await checkReaders(board, whole);
+    await save(whole);
   }
   openDialog(
     { title: heading, action: 'Save', submit },

@@ -1,9 +1,9 @@
 // Saves what a page shows, by itself or as a panel of a board.
 
-import { bucketsIn } from './buckets.js';
+import { bucketsIn, readBuckets } from './buckets.js';
 import { choice, labelled, openDialog, textInput } from './dialog.js';
 import { h } from './dom.js';
-import { createBoard, listSaved, panelsOf, readSaved, savePanel, setPanels } from './saved.js';
+import { changePanels, createBoard, listSaved, readSaved, savePanel } from './saved.js';
 import { address, bucketOf, view } from './view.js';
 
 /** @typedef {import('./saved.js').Panel} Panel */
@@ -18,12 +18,24 @@ export async function bucketsOfPanel(panel) {
   return named.length ? named : [bucketOf(params)];
 }
 
+/** Returns a check that throws once if a panel would hide its board from some of the board's readers. */
+export function readersCheck() {
+  let accepted = '';
+  return async (/** @type {string} */ name, /** @type {Panel} */ panel) => {
+    const [board, { user }] = await Promise.all([readSaved(name), readBuckets()]);
+    const added = panel.buckets.filter((one) => !board.buckets.includes(one)).join(' and ');
+    if (!user || !added || accepted === `${name} ${added}`) return;
+    accepted = `${name} ${added}`;
+    throw new Error(`Users who may not read ${added} will lose the whole board. Save again to accept that.`);
+  };
+}
+
 /** @param {Omit<Panel, 'buckets'> & {buckets?: string[]}} panel @param {boolean} [isSaved] it can only go on a board */
 export function openSaveDialog(panel, isSaved = false) {
   const title = textInput(panel.title, { required: true, maxlength: 100 });
   const boardTitle = textInput('', { maxlength: 100 });
   const boardRow = labelled('Title of the new board', boardTitle);
-  const place = choice([[newBoard, 'a new board']], { onchange: showPlace });
+  const place = choice([[newBoard, 'a new board']], { onchange: showPlace, required: true });
   if (!isSaved) place.prepend(h('option', { value: alone, selected: true }, 'the list of saved items'));
   function showPlace() {
     boardRow.hidden = place.value !== newBoard;
@@ -40,6 +52,7 @@ export function openSaveDialog(panel, isSaved = false) {
     () => {}, // saving reports the same
   );
 
+  const checkReaders = readersCheck();
   async function submit() {
     const params = new URLSearchParams(panel.params);
     const buckets = panel.buckets?.length ? panel.buckets : await bucketsOfPanel(panel);
@@ -49,10 +62,10 @@ export function openSaveDialog(panel, isSaved = false) {
       location.hash = address('boards', null);
       return;
     }
-    const board = place.value === newBoard ? null : await readSaved(place.value);
-    const { name } = await (board
-      ? setPanels(board, [...panelsOf(board), whole])
-      : createBoard(boardTitle.value.trim(), whole));
+    if (place.value !== newBoard) await checkReaders(place.value, whole);
+    const { name } = await (place.value === newBoard
+      ? createBoard(boardTitle.value.trim(), whole)
+      : changePanels(place.value, (panels) => [...panels, whole]));
     location.hash = address('boards', null, { name, from: params.get('to') ? null : params.get('from') });
   }
   openDialog(

@@ -49,15 +49,12 @@ export function panelsOf(saved) {
 export const addressOf = ({ kind, params }, changes) =>
   address(pageOf[kind], new URLSearchParams(params), changes);
 
-/** A title as a name in the catalog. @param {string} title @param {string} otherwise */
-export const nameOf = (title, otherwise) =>
-  title
-    .toLowerCase()
-    .normalize('NFKD')
-    .replace(/\p{M}/gu, '')
-    .replace(/[^a-z0-9]+/g, '-')
-    .slice(0, 48)
-    .replace(/^-|-$/g, '') || otherwise;
+/** A title as a name in the catalog, which has only Latin letters. @param {string} title @param {string} otherwise */
+export function nameOf(title, otherwise) {
+  const plain = title.toLowerCase().normalize('NFKD').replace(/\p{M}/gu, '');
+  const name = (/[a-z]/.test(plain) ? plain : `${otherwise} ${plain}`).replace(/[^a-z0-9]+/g, '-');
+  return name.slice(0, 48).replace(/^-|-$/g, '');
+}
 
 /** Takes the first free name, and so replaces nothing. @param {string} kind @param {string} title @param {string[]} buckets @param {object} content @returns {Promise<Saved>} */
 async function create(kind, title, buckets, content) {
@@ -84,11 +81,16 @@ export const savePanel = ({ kind, title, buckets, params }) => create(kind, titl
 /** @param {string} title @param {Panel} panel */
 export const createBoard = (title, panel) => create('board', title, panel.buckets, { panels: [panel] });
 
-/** The node refuses this if the board has changed since it was read. @param {Saved} board @param {Panel[]} panels @returns {Promise<Saved>} */
-export function setPanels(board, panels) {
+/**
+ * Changes the panels that a board has now, so that the changes of other users stay.
+ * @param {string} name @param {(panels: Panel[]) => Panel[]} change @returns {Promise<Saved>}
+ */
+export async function changePanels(name, change) {
+  const board = await readSaved(name);
+  const panels = change(panelsOf(board));
   if (panels.length > maxPanels) throw new Error(`A board has at most ${maxPanels} panels.`);
   const buckets = panels.length ? [...new Set(panels.flatMap((one) => one.buckets))] : board.buckets;
-  const { name, kind, title, version } = board;
+  const { kind, title, version } = board;
   return send('PUT', pathOf(name), {
     kind,
     title,

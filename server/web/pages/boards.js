@@ -1,13 +1,13 @@
 // What people have saved, and one board: its panels over the time that is chosen above.
 
-import { every, messageOf } from '../lib/api.js';
+import { every, messageOf, Refusal } from '../lib/api.js';
 import { confirmRemoval } from '../lib/dialog.js';
 import { h, patch } from '../lib/dom.js';
 import { lasting, of } from '../lib/numbers.js';
 import { openPanelDialog } from '../lib/panel-dialog.js';
 import { panelViews, refreshSecondsOf } from '../lib/panels.js';
 import { openSaveDialog } from '../lib/save-dialog.js';
-import { addressOf, listSaved, panelsOf, readSaved, removeSaved, setPanels } from '../lib/saved.js';
+import { addressOf, changePanels, listSaved, panelsOf, readSaved, removeSaved } from '../lib/saved.js';
 import { head, table } from '../lib/table.js';
 import { when } from '../lib/time.js';
 import { refresh, start } from '../lib/view.js';
@@ -52,7 +52,16 @@ export function open(main, params) {
       panels.length ? '' : h('p', { class: 'none' }, advice),
     );
   }
-  const end = every(rereadSeconds, read, (error) => error && patch(headline, messageOf(error)));
+  const end = every(rereadSeconds, read, (error) => {
+    if (!error) return;
+    const isGone = error instanceof Refusal && [403, 404].includes(error.status);
+    patch(headline, messageOf(error), isGone && h('small', {}, ' It was removed, or needs a bucket that you may not read.'));
+    if (!isGone) return;
+    closePanels();
+    version = -1;
+    patch(tools);
+    patch(body);
+  });
   return () => {
     end();
     closePanels();
@@ -63,8 +72,9 @@ const advice = 'Choose Save on Now, Search, or Query to keep what it shows, or t
 
 /** @param {Saved} board */
 function addButton(board) {
-  const add = (/** @type {Panel} */ panel) => setPanels(board, [...panelsOf(board), panel]).then(refresh);
-  const onclick = () => openPanelDialog('New panel', { kind: 'chart', title: '', params: '' }, add);
+  const add = (/** @type {Panel} */ panel) =>
+    changePanels(board.name, (panels) => [...panels, panel]).then(refresh);
+  const onclick = () => openPanelDialog('New panel', board.name, { kind: 'chart', title: '', params: '' }, add);
   return h('button', { onclick }, 'Add a panel');
 }
 
@@ -76,26 +86,40 @@ function panelOf(board, panel, at, params) {
   const view = panelViews[panel.kind](panel.title, own);
   if (!board.editable || board.kind !== 'board') return view;
 
-  const others = panelsOf(board).toSpliced(at, 1);
   const wrong = h('span', { class: 'wrong', role: 'status' });
-  /** @param {number} place @param {Panel} changed */
-  const put = (place, changed) => setPanels(board, others.toSpliced(place, 0, changed)).then(refresh);
-  const move = (/** @type {number} */ place) =>
-    put(place, panel).catch((error) => patch(wrong, messageOf(error)));
-  const edit = () => openPanelDialog('Edit the panel', panel, (changed) => put(at, changed));
+  const isThis = (/** @type {Panel} */ one) => JSON.stringify(one) === JSON.stringify(panel);
+  /** Another user may have moved the panel. @param {(panels: Panel[], place: number) => Panel[]} change `place`: -1 if it is gone */
+  const apply = (change) =>
+    changePanels(board.name, (panels) => change(panels, isThis(panels[at]) ? at : panels.findIndex(isThis))).then(refresh);
+  /** @param {number} by */
+  const move = (by) =>
+    apply((panels, place) =>
+      place < 0 ? panels : panels.toSpliced(place, 1).toSpliced(Math.max(0, place + by), 0, panel),
+    ).catch((error) => patch(wrong, messageOf(error)));
+  function edit() {
+    let isWarned = false;
+    openPanelDialog(`Edit the panel ${panel.title}`, board.name, panel, (changed) =>
+      apply((panels, place) => {
+        if (place >= 0) return panels.with(place, changed);
+        if (isWarned) return panels.toSpliced(at, 0, changed);
+        isWarned = true;
+        throw new Error('Another user has changed or removed this panel. Save again to add yours as a new one.');
+      }),
+    );
+  }
   /** @param {string} text @param {() => void} onclick */
   const button = (text, onclick) =>
     h('button', { class: 'quiet small', 'aria-label': `${text}: ${panel.title}`, onclick }, text);
   const remove = () =>
-    confirmRemoval(`the panel ${panel.title}`, () => setPanels(board, others).then(refresh));
+    confirmRemoval(`the panel ${panel.title}`, () => apply((panels, place) => panels.filter((_, one) => one !== place)));
   view.element.firstElementChild?.after(
     h(
       'div',
       { class: 'actions' },
       wrong,
       button('Edit', edit),
-      at > 0 && button('Move up', () => move(at - 1)),
-      at < others.length && button('Move down', () => move(at + 1)),
+      at > 0 && button('Move up', () => move(-1)),
+      at < panelsOf(board).length - 1 && button('Move down', () => move(1)),
       button('Remove', remove),
     ),
   );

@@ -18,6 +18,8 @@ let home;
 const open = (name, params = {}) => page.goto(`${home}#/${name}?${new URLSearchParams(params)}`);
 const press = (name) => page.getByRole('button', { name, exact: true }).click();
 const inRange = 'FROM steady WHERE time >= $1 AND time < $2';
+const api = async (method, path, body) =>
+  (await fetch(`${home}v1/${path}`, { method, body: body && JSON.stringify(body) })).json();
 const instancesOf = async (name) => {
   const { sql } = await (await fetch(`${home}v1/alerts/${name}`)).json();
   const body = JSON.stringify({ sql });
@@ -106,6 +108,60 @@ test('a typed query survives another range and another zone', async () => {
     await page.click('.zone');
     await reads('.answer', new RegExp(`^${sql.slice(-2)}\\b`));
   }
+});
+
+test('a typed filter survives another range, and a dialog survives Back', async () => {
+  await open('search', { bucket: 'steady', from: '-5m' });
+  await reads('.headline', /^60\d events/);
+  await page.fill('.filter input', 'status:50');
+  await page.getByRole('link', { name: '1 h', exact: true }).click();
+  await reads('.headline', /^[12],\d+ events\./);
+  assert.equal(await page.inputValue('.filter input'), 'status:50');
+  await page.fill('.filter input', '');
+
+  await press('Save');
+  await page.getByLabel('Title', { exact: true }).fill('Half a thought');
+  await page.goBack();
+  await reads('.headline', /^\d{3} events/);
+  await page.goForward();
+  await reads('.headline', /^[12],\d+ events/);
+  await press('Save');
+  assert.equal(await page.getByLabel('Title', { exact: true }).inputValue(), 'Half a thought');
+  await press('Cancel');
+});
+
+test('a panel is saved beside the changes of another user, and needs a bucket that exists', async () => {
+  const titles = async () => JSON.parse((await api('GET', 'saved/shared')).content).panels.map(({ title }) => title);
+  async function store(...some) {
+    const panels = some.map((title) => ({ kind: 'search', title, params: 'bucket=steady' }));
+    const { version = 0 } = await api('GET', 'saved/shared');
+    await api('PUT', 'saved/shared', { kind: 'board', buckets: ['steady'], content: JSON.stringify({ panels }), version });
+  }
+  const save = () => page.click('dialog .main');
+  await store('a');
+  await open('boards', { name: 'shared' });
+  await press('Edit: a');
+  await page.getByLabel('Title', { exact: true }).fill('mine');
+  await page.getByLabel('Bucket').fill('stady');
+  await save();
+  await reads('dialog [role=alert]', /stady/);
+  await page.getByLabel('Bucket').fill('steady');
+  await store('theirs', 'a');
+  await save();
+  await press('Edit: mine');
+  assert.deepEqual(await titles(), ['theirs', 'mine']);
+
+  await page.getByLabel('Title', { exact: true }).fill('again');
+  await store('theirs', 'changed');
+  await save();
+  await reads('dialog [role=alert]', /Another user has changed or removed this panel/);
+  await save();
+  await reads('.panels', /again/);
+  assert.deepEqual(await titles(), ['theirs', 'again', 'changed']);
+
+  await fetch(`${home}v1/saved/shared`, { method: 'DELETE' });
+  await reads('.headline', /It was removed/);
+  assert.equal(await page.locator('main button').count(), 0);
 });
 
 test('the link of a search keeps the seconds that it shows', async () => {

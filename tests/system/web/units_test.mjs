@@ -38,7 +38,7 @@ import { contrasted, differing, fieldsOf, measured, unique } from '../../../serv
 import { seriesOf } from '../../../server/web/lib/series.js';
 import { count, digits } from '../../../server/web/lib/numbers.js';
 import { among, name, question, sql } from '../../../server/web/lib/sql.js';
-import { panelsOf } from '../../../server/web/lib/saved.js';
+import { nameOf, panelsOf } from '../../../server/web/lib/saved.js';
 import { beatStore } from '../../../server/web/lib/tail-list.js';
 import { thresholdOf } from '../../../server/web/lib/threshold.js';
 import { timeOf } from '../../../server/web/lib/time-text.js';
@@ -319,6 +319,11 @@ test('a firing alert leads to a filter that loses none of its events', () => {
     lead({ anomalies: { bucket: 'shop' }, link: '#/now?q=type:order&by=country' }, labels),
     wanted,
   );
+});
+
+test('a title without Latin letters gets the name of its kind', () => {
+  const names = ['Ошибки 5', 'Ошибки', 'Café 5', ''].map((title) => nameOf(title, 'board'));
+  assert.deepEqual(names, ['board-5', 'board', 'cafe-5', 'board']);
 });
 
 test('a board that another client wrote shows the panels that make sense', () => {
