@@ -101,7 +101,9 @@ export function textBesideChart(instance) {
 
 /** What keeps an alert from working. @param {any} alert @returns {string} */
 export const troubleOf = ({ status }) =>
-  inPageWords(status?.trouble || (status?.delivery_trouble ? `not delivered: ${status.delivery_trouble}` : ''));
+  inPageWords(
+    status?.trouble || (status?.delivery_trouble ? `not delivered: ${status.delivery_trouble}` : ''),
+  );
 
 /** Why the state of an alert may be wrong. @param {any} alert @returns {string[]} */
 export const warningsOf = (alert) => alert.status?.warnings ?? [];

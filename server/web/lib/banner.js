@@ -35,7 +35,7 @@ function sourceOf(signal) {
 }
 
 /** Each line once, with the panels that it is about. */
-export function bannerLines() {
+function bannerLines() {
   const all = /** @type {const} */ (['missing', 'warnings']).flatMap((kind) =>
     [...sources.values()].flatMap(({ subject, [kind]: { shown, fresh } }) =>
       [...(fresh ?? []), ...shown].map((text) => ({ subject, text })),
@@ -45,7 +45,9 @@ export function bannerLines() {
   return texts
     .filter((text) => !isAboutAny(text, explained))
     .map((text) => {
-      const subjects = new Set(all.flatMap((one) => (topicOf(one.text) === topicOf(text) ? one.subject : [])));
+      const subjects = new Set(
+        all.flatMap((one) => (topicOf(one.text) === topicOf(text) ? one.subject : [])),
+      );
       const about = subjects.has('') ? '' : ` for ${[...subjects].join(', ')}`;
       return `Warning${about}: ${inPageWords(text)}`;
     });
@@ -107,4 +109,9 @@ export function resetBanner(isAnother) {
 }
 
 export const bannerElement = () =>
-  (element ??= h('aside', { class: 'warnings', 'aria-live': 'polite', 'aria-label': 'Warnings', hidden: true }));
+  (element ??= h('aside', {
+    class: 'warnings',
+    'aria-live': 'polite',
+    'aria-label': 'Warnings',
+    hidden: true,
+  }));

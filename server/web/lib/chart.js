@@ -66,7 +66,8 @@ export function counterOf(source) {
       const sum = counts.reduce((a, b) => a + b, 0);
       return { name, counts, sum, seconds: seconds.get(name)?.sort((a, b) => a - b) };
     });
-    const stepsUntil = (/** @type {number} */ time) => Math.max(0, Math.min(steps, Math.floor((time - from) / step)));
+    const stepsUntil = (/** @type {number} */ time) =>
+      Math.max(0, Math.min(steps, Math.floor((time - from) / step)));
     const final = !range.live && openFrom >= range.to + secondsUntilFinal + 2 * lateSeconds && !partial;
     return {
       from,

@@ -28,7 +28,14 @@ export const rowName = (by) =>
 /** @param {import('./chart.js').Source} of */
 export function countsOf({ bucket, by, where, withSeconds }) {
   /** @type {Counts} */
-  let kept = { names: new Map(), seconds: new Map(), openFrom: 0, settledTo: 0, partial: false, warnings: [] };
+  let kept = {
+    names: new Map(),
+    seconds: new Map(),
+    openFrom: 0,
+    settledTo: 0,
+    partial: false,
+    warnings: [],
+  };
   let step = 0;
   let first = 0;
   let allDueAt = 0;

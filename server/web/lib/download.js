@@ -123,7 +123,11 @@ export function openDownloadDialog(range, chosen, characters) {
   ]);
   format.value = chosen.length ? 'csv' : 'ndjson';
   const bar = h('progress', { 'aria-label': 'Progress', hidden: true });
-  const state = h('p', { class: 'none' }, 'The oldest event comes first. If events are missing, no file is saved.');
+  const state = h(
+    'p',
+    { class: 'none' },
+    'The oldest event comes first. If events are missing, no file is saved.',
+  );
   const end = new AbortController();
 
   /** @param {number} done @param {number} all */

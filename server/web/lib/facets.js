@@ -52,7 +52,8 @@ async function countValues({ name, hasArrays }, { events, all }, wanted, signal)
   for (const [value, events] of rows)
     for (const one of hasArrays ? elementsOf(value) : [value])
       counts.set(one, (counts.get(one) ?? 0) + events);
-  const remark = hasArrays && rows.length === limit ? `Counted in the ${count(limit)} commonest lists only.` : '';
+  const remark =
+    hasArrays && rows.length === limit ? `Counted in the ${count(limit)} commonest lists only.` : '';
   return { values: [...counts].sort((a, b) => b[1] - a[1]), all, remark };
 }
 

@@ -30,11 +30,7 @@ function readingsOf(filter, term, nearest) {
       if (level && /level|severity/i.test(term.field)) readings.push(`${levelField}:${level}`);
     }
     if (term.field && kind !== 'regex' && !/\s/.test(text) && more.length === 0)
-      readings.push(
-        `${name}:${text}*`,
-        `${name}:*${text}*`,
-        `${name}:${text.replace(/x+$/i, '*')}`,
-      );
+      readings.push(`${name}:${text}*`, `${name}:*${text}*`, `${name}:${text.replace(/x+$/i, '*')}`);
     if (kind !== 'regex' && /^\/.+\/$/.test(text)) readings.push(`${name}~${text}`);
     if (term.field) readings.push(inQuotes(typed));
   }

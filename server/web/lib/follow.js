@@ -74,7 +74,14 @@ export function follower({ bucket, where }, { begin, take, skip }) {
 
   /** @param {AbortSignal} signal */
   function request(signal) {
-    const query = new URLSearchParams({ complete: '1', with: 'key', wait, bucket, from: String(from), cursor });
+    const query = new URLSearchParams({
+      complete: '1',
+      with: 'key',
+      wait,
+      bucket,
+      from: String(from),
+      cursor,
+    });
     if (where.length) query.set('where', written(join(where, ' AND ')));
     if (compresses) query.set('compress', '1');
     return reach(`v1/events?${query}`, { signal });

@@ -49,8 +49,7 @@ export function fieldsOf(events) {
   const walk = (/** @type {any} */ value, /** @type {string} */ path) => {
     if (value && typeof value === 'object' && !Array.isArray(value)) {
       for (const [name, inner] of Object.entries(value))
-        if (path || !(known.has(name) || isInternal(name)))
-          walk(inner, memberName(path, name));
+        if (path || !(known.has(name) || isInternal(name))) walk(inner, memberName(path, name));
       return;
     }
     const texts = elementTexts(Array.isArray(value) ? value.slice(0, mostElements) : [value]);

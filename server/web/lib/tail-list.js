@@ -99,7 +99,9 @@ export function tailList(bucket, changed) {
     const found = store.beats
       .filter(({ time, leftOut }) => !leftOut && time > reached - stateSeconds)
       .reduce((sum, { all }) => sum + all, 0);
-    return store.beats.some(({ all }) => all) ? `${of(found, 'event')} in the last ${stateSeconds} seconds` : '';
+    return store.beats.some(({ all }) => all)
+      ? `${of(found, 'event')} in the last ${stateSeconds} seconds`
+      : '';
   }
 
   /** Space works anywhere but on a control. @param {KeyboardEvent} event */
@@ -245,7 +247,10 @@ function moreOf({ time, all, entries, leftOut, lacks }) {
   const search = (text, to) =>
     h('a', { href: link('search', { from: Math.ceil(time), to, q: view().params.get('q') }) }, text);
   if (leftOut)
-    return search(`${all < Infinity ? of(all, 'event') : 'Events'} until ${second(leftOut)} not shown`, leftOut);
+    return search(
+      `${all < Infinity ? of(all, 'event') : 'Events'} until ${second(leftOut)} not shown`,
+      leftOut,
+    );
   return [
     all > entries.length && search(`${of(all - entries.length, 'more event')} in this second`, time + 1),
     ' ',

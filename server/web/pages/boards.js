@@ -55,7 +55,11 @@ export function open(main, params) {
   const end = every(rereadSeconds, read, (error) => {
     if (!error) return;
     const isGone = error instanceof Refusal && [403, 404].includes(error.status);
-    patch(headline, messageOf(error), isGone && h('small', {}, ' It was removed, or needs a bucket that you may not read.'));
+    patch(
+      headline,
+      messageOf(error),
+      isGone && h('small', {}, ' It was removed, or needs a bucket that you may not read.'),
+    );
     if (!isGone) return;
     closePanels();
     version = -1;
@@ -74,7 +78,8 @@ const advice = 'Choose Save on Now, Search, or Query to keep what it shows, or t
 function addButton(board) {
   const add = (/** @type {Panel} */ panel) =>
     changePanels(board.name, (panels) => [...panels, panel]).then(refresh);
-  const onclick = () => openPanelDialog('New panel', board.name, { kind: 'chart', title: '', params: '' }, add);
+  const onclick = () =>
+    openPanelDialog('New panel', board.name, { kind: 'chart', title: '', params: '' }, add);
   return h('button', { onclick }, 'Add a panel');
 }
 
@@ -90,7 +95,9 @@ function panelOf(board, panel, at, params) {
   const isThis = (/** @type {Panel} */ one) => JSON.stringify(one) === JSON.stringify(panel);
   /** Another user may have moved the panel. @param {(panels: Panel[], place: number) => Panel[]} change `place`: -1 if it is gone */
   const apply = (change) =>
-    changePanels(board.name, (panels) => change(panels, isThis(panels[at]) ? at : panels.findIndex(isThis))).then(refresh);
+    changePanels(board.name, (panels) =>
+      change(panels, isThis(panels[at]) ? at : panels.findIndex(isThis)),
+    ).then(refresh);
   /** @param {number} by */
   const move = (by) =>
     apply((panels, place) =>
@@ -103,7 +110,9 @@ function panelOf(board, panel, at, params) {
         if (place >= 0) return panels.with(place, changed);
         if (isWarned) return panels.toSpliced(at, 0, changed);
         isWarned = true;
-        throw new Error('Another user has changed or removed this panel. Save again to add yours as a new one.');
+        throw new Error(
+          'Another user has changed or removed this panel. Save again to add yours as a new one.',
+        );
       }),
     );
   }
@@ -111,7 +120,9 @@ function panelOf(board, panel, at, params) {
   const button = (text, onclick) =>
     h('button', { class: 'quiet small', 'aria-label': `${text}: ${panel.title}`, onclick }, text);
   const remove = () =>
-    confirmRemoval(`the panel ${panel.title}`, () => apply((panels, place) => panels.filter((_, one) => one !== place)));
+    confirmRemoval(`the panel ${panel.title}`, () =>
+      apply((panels, place) => panels.filter((_, one) => one !== place)),
+    );
   view.element.firstElementChild?.after(
     h(
       'div',

@@ -17,7 +17,8 @@ async function serveSources(page) {
   const isSource = ({ pathname }) => /(\/|\.js|\.css)$/.test(pathname) && !pathname.includes('/v1/');
   await page.route(isSource, (route) => {
     // A proxy may serve the dashboard under any path.
-    const name = /(\/(lib|pages|style))?\/[^/]+$/.exec(new URL(route.request().url()).pathname)?.[0] ?? '/index.html';
+    const name =
+      /(\/(lib|pages|style))?\/[^/]+$/.exec(new URL(route.request().url()).pathname)?.[0] ?? '/index.html';
     return route.fulfill({ path: fileURLToPath(new URL(`../../../server/web${name}`, import.meta.url)) });
   });
   return page;

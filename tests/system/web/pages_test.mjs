@@ -137,10 +137,14 @@ test('Data says what buckets hold, how collectors fare, and what is used of a qu
 test('Data names the writer that holds a bucket back', async () => {
   await ring.carillon('bucket', 'create', 'clicks');
   const key = `${Math.floor(Date.now() / 1000) - 600}:1:web7:click::chunk9000000000`;
-  const seal = (more) => fetch(`${home}v1/chunks/${key}?bucket=clicks&commit=1&seal=7${more}`, { method: 'PUT' });
+  const seal = (more) =>
+    fetch(`${home}v1/chunks/${key}?bucket=clicks&commit=1&seal=7${more}`, { method: 'PUT' });
   assert.equal((await seal('')).status, 200);
   await open('#/data');
-  await reads('#writers tbody', /^writer 7 \(127.0.0.1, cell web7\)\s+clicks dc 1\s+behind[^]*collector \S+\s+events dc 1\s+ok/);
+  await reads(
+    '#writers tbody',
+    /^writer 7 \(127.0.0.1, cell web7\)\s+clicks dc 1\s+behind[^]*collector \S+\s+events dc 1\s+ok/,
+  );
   await reads('.headline', /^Complete seconds of clicks wait for writer 7 \(127.0.0.1, cell web7\): 10 min/);
   assert.equal((await seal('&leaves=1')).status, 200);
   await reads('#writers tbody', /^collector/);
@@ -346,7 +350,10 @@ test('an admin starts a new node by the command of the page, and replaces the de
   await open('#/ring');
   await page.click('text=Add a node');
   await ring.startByCommand('node4', await page.innerText('#start-command'));
-  await reads('.more', /node4 is running but holds no data yet: to put it in the place of node3, stage “replace”/);
+  await reads(
+    '.more',
+    /node4 is running but holds no data yet: to put it in the place of node3, stage “replace”/,
+  );
 
   // Who is only silent for a moment is expected back, and not forgotten when it is replaced.
   await reads('.members', /node3\s+dead for/);

@@ -64,7 +64,9 @@ test('bins are final only as far as a live writer has sealed them', async () => 
     await page.goto(`${home}#/now?${new URLSearchParams({ bucket: 'posted', ...range })}`);
     const picture = page.locator('.lane.of-count svg:has(.sound[d^=M])').first();
     const share = await picture.evaluate((svg) => {
-      const ends = [...svg.querySelectorAll('.stroke')].map((path) => path.getBBox()).map((box) => box.x + box.width);
+      const ends = [...svg.querySelectorAll('.stroke')]
+        .map((path) => path.getBBox())
+        .map((box) => box.x + box.width);
       return Math.max(...ends) / svg.clientWidth;
     });
     await page.goto(`${home}#/query?${new URLSearchParams({ sql, ...range })}`);
