@@ -221,13 +221,14 @@ Status AlertSink::Post(const std::string& url, const std::string& body) {
 }
 
 // Alertmanagers share their alerts, so one that accepts the message is enough.
-Status AlertSink::Notify() {
-  const std::optional<std::string> body = NotificationOf(alert_, state_);
+Status AlertSink::Notify(const Alert& alert) {
+  const std::optional<std::string> body = NotificationOf(alert, state_);
   if (!body) return OkStatus();
   Status trouble;
   for (const std::string& url : alert_.Urls()) {
     const Status sent = Post(url, *body);
     if (sent.ok()) {
+      if (IsMuted(alert, state_)) continue;  // the body had no change
       for (AlertChange& change : state_.changes) change.is_sent = true;
     } else {
       const std::string origin = ParseUrlOrigin(url).value_or(UrlOrigin()).ToString();
@@ -241,16 +242,19 @@ Status AlertSink::Notify() {
 void AlertSink::Deliver() {
   const Status stored =
       Annotate(StoreHistory(), "cannot store the history of the alert's state changes");
-  const Status sent = Notify();
+  const Status sent = Notify(alert_);
   state_.delivery_trouble = Message(sent.ok() ? stored : sent);
 }
 
 // The stored state makes the next round of the alert's owner fail before it sends anything.
 Status AlertSink::Finish() {
   constexpr int kMaxAttempts = 10;
+  // No evaluation follows that could send the changes after a mute.
+  Alert unmuted = alert_;
+  unmuted.muted_until = 0;
   for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
     RETURN_IF_ERROR(ReadState());
-    if (state_.instances.empty() && !HasNews(alert_, state_)) return OkStatus();
+    if (state_.instances.empty() && !HasNews(unmuted, state_)) return OkStatus();
     AlertState last = state_;
     EndAllInstances(alert_, store_->NowSeconds(), &last);
     // Only this call sends the changes.
@@ -259,7 +263,7 @@ Status AlertSink::Finish() {
     if (!StoreState(fence)) continue;
     state_ = std::move(last);
     (void)StoreHistory();  // best effort: nobody could try again
-    return Notify();
+    return Notify(unmuted);
   }
   return Aborted(
       "the alert's state keeps changing, because another node is also running the alert");

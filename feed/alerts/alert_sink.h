@@ -40,8 +40,8 @@ class AlertSink final : public Sink {
   static FollowerSpec SpecOf(const Alert& alert);
 
   // Called when the alert has been deleted: ends its pending and firing rows, and sends the last
-  // notification. Any node may call it, and only AlertServices::post needs to be set. After an
-  // error, a receiver may not have been notified.
+  // notification, even during a mute. Any node may call it, and only AlertServices::post needs to
+  // be set. After an error, a receiver may not have been notified.
   Status Finish();
 
   StatusOr<std::uint64_t> Load(const Checkpoint& /*checkpoint*/) override { return 0; }
@@ -59,7 +59,7 @@ class AlertSink final : public Sink {
   bool StoreState(const AlertState& state);
   Status StoreHistory();
   Status Post(const std::string& url, const std::string& body);
-  Status Notify();
+  Status Notify(const Alert& alert);  // `alert_`, with or without its mute
   void Deliver();
 
   BucketStore* const store_;

@@ -289,12 +289,31 @@ std::optional<std::uint64_t> RangeEndOf(const Alert& alert, const AlertState& st
   return next <= latest ? next : state.read_until;
 }
 
+bool IsMuted(const Alert& alert, const AlertState& state) {
+  return state.evaluated_at < alert.muted_until;
+}
+
+std::vector<const AlertInstance*> RowsKnownAsFiring(const AlertState& state) {
+  std::vector<const AlertInstance*> known;
+  const auto add_if_sent = [&](const AlertInstance& row) {
+    const auto is_unsent = [&](const AlertChange& one) { return IsUnsentFiring(one, row); };
+    if (std::ranges::none_of(state.changes, is_unsent)) known.push_back(&row);
+  };
+  for (const AlertChange& one : state.changes) {
+    if (!one.is_sent && one.instance.phase == AlertPhase::kResolved) add_if_sent(one.instance);
+  }
+  for (const AlertInstance& one : state.instances) {
+    if (one.phase == AlertPhase::kFiring) add_if_sent(one);
+  }
+  return known;
+}
+
 bool HasNews(const Alert& alert, const AlertState& state) {
+  if (IsMuted(alert, state)) return false;
   const bool is_over =
       std::ranges::count(state.instances, AlertPhase::kFiring, &AlertInstance::phase) == 0;
-  const bool is_muted = state.evaluated_at < alert.muted_until;
   return std::ranges::any_of(state.changes, [&](const AlertChange& one) {
-    return !one.is_sent && (is_over || (!is_muted && !one.is_minor));
+    return !one.is_sent && (is_over || !one.is_minor);
   });
 }
 
@@ -305,7 +324,7 @@ std::uint64_t NextRoundAt(const Alert& alert, const AlertState& state) {
   std::uint64_t due_at =
       state.evaluated_at +
       (is_well ? alert.every_seconds : std::min(alert.every_seconds, kRetrySeconds));
-  if (state.evaluated_at < alert.muted_until) due_at = std::min(due_at, alert.muted_until);
+  if (IsMuted(alert, state)) due_at = std::min(due_at, alert.muted_until);
   if (alert.delay_seconds == 0 || state.read_until == 0 || !state.trouble.empty()) return due_at;
   // An alert that is behind catches up with one round a second.
   const std::uint64_t complete_at = state.read_until + alert.every_seconds + alert.delay_seconds;

@@ -107,7 +107,12 @@ void EndAllInstances(const Alert& alert, std::uint64_t now, AlertState* state);
 // if evaluations are late or fail for a short time.
 std::optional<std::uint64_t> RangeEndOf(const Alert& alert, const AlertState& state,
                                         std::uint64_t now);
-// Whether the state has an unsent change that requires a notification.
+// Whether the alert was muted at its last evaluation. Its unsent changes wait for the mute's end.
+bool IsMuted(const Alert& alert, const AlertState& state);
+// The rows that the receiver last heard of as firing, also if they are resolved since. The pointers
+// point into `state`.
+std::vector<const AlertInstance*> RowsKnownAsFiring(const AlertState& state);
+// Whether the state has an unsent change that requires a notification now.
 bool HasNews(const Alert& alert, const AlertState& state);
 
 // Returns when the alert's next evaluation is due. After a failure it is due within 30 s.

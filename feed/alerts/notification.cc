@@ -50,21 +50,30 @@ void WriteForAlertmanager(const Alert& alert, const AlertInstance& instance, std
   json->Field("endsAt", Rfc3339(ends_at)).EndObject();
 }
 
-std::optional<std::string> AlertmanagerBody(const Alert& alert, const AlertState& state) {
-  if (state.evaluated_at < alert.muted_until && !HasNews(alert, state)) return std::nullopt;
-  // Alertmanager knows an alert by its labels, so only the newest news of each is sent.
-  std::map<AlertLabels, const AlertInstance*> newest;
+// The rows of the unsent changes, and then the firing rows.
+std::vector<const AlertInstance*> ChangedOrFiring(const AlertState& state) {
+  std::vector<const AlertInstance*> rows;
   for (const AlertChange& change : state.changes) {
-    if (!change.is_sent) newest[change.instance.row.labels] = &change.instance;
+    if (!change.is_sent) rows.push_back(&change.instance);
   }
   for (const AlertInstance& instance : state.instances) {
-    if (instance.phase == AlertPhase::kFiring) newest[instance.row.labels] = &instance;
+    if (instance.phase == AlertPhase::kFiring) rows.push_back(&instance);
+  }
+  return rows;
+}
+
+std::optional<std::string> AlertmanagerBody(const Alert& alert, const AlertState& state) {
+  const bool is_muted = IsMuted(alert, state);
+  // Alertmanager knows an alert by its labels, so only the newest news of each is sent.
+  std::map<AlertLabels, const AlertInstance*> newest;
+  for (const AlertInstance* row : is_muted ? RowsKnownAsFiring(state) : ChangedOrFiring(state)) {
+    newest[row->row.labels] = row;
   }
   if (newest.empty()) return std::nullopt;
   JsonWriter json;
   json.BeginArray();
   for (const auto& [labels, instance] : newest) {
-    const std::uint64_t ends_at = instance->phase == AlertPhase::kFiring
+    const std::uint64_t ends_at = is_muted || instance->phase == AlertPhase::kFiring
                                       ? state.evaluated_at + LifetimeOfRound(alert)
                                       : instance->resolved_at;
     WriteForAlertmanager(alert, *instance, ends_at, &json);

@@ -186,6 +186,48 @@ class AlertTest(backups.BackupTest):
             [first], [last] = receiver.bodies[0], receiver.bodies[-1]
             self.assertLess(last["endsAt"], first["endsAt"])
 
+    def test_a_mute_holds_a_resolution_back_until_it_ends(self):
+        node = self.start()
+        receivers = {"webhook": self.webhook(), "alertmanager": self.webhook()}
+        webhook, alertmanager = receivers.values()
+
+        def define(*options):
+            for name, receiver in receivers.items():
+                node.output("alert", "create", name, FAILING, "--every", "2s", "--delay", "0",
+                            "--as", name, "--to", receiver.url, "--replace", *options)
+
+        def mute(duration):
+            for name in receivers:
+                node.output("alert", "mute", name, "--for", duration)
+
+        def is_past_its_resolution(name):
+            status = status_of(node, name)
+            return 0 < int(status["changes"][-1]["resolved_at"]) < int(status["evaluated_at"])
+
+        def ends():
+            return [row["endsAt"] for body in alertmanager.bodies for row in body]
+
+        def states():
+            return [one["state"] for body in webhook.bodies for one in body["changes"]]
+
+        load(node, [{"http": {"route": "/pay"}, "n": 1}])
+        define("--resolve-after", "1h")
+        self.wait_until(lambda: webhook.bodies and alertmanager.bodies, "both are notified")
+        self.wait_until(lambda: all(status_of(node, name)["evaluated_at"] >
+                                    status_of(node, name)["changes"][-1]["fired_at"]
+                                    for name in receivers), "the deliveries are recorded")
+        mute("1h")
+        define()  # only this definition, which is muted, resolves the row at once
+        load(node, [{"http": {"route": "/pay"}, "n": -1}])
+        self.wait_until(lambda: all(map(is_past_its_resolution, receivers)), "both are resolved")
+        renewals = len(ends())
+        self.wait_until(lambda: len(ends()) > renewals, "the row does not expire in Alertmanager")
+        self.assertEqual((states(), ends()), (["firing"], sorted(ends())))
+
+        mute("0")
+        self.wait_until(lambda: states() == ["firing", "resolved"], "the webhook is notified")
+        self.wait_until(lambda: ends() != sorted(ends()), "Alertmanager is notified")
+
     def test_a_replacement_says_that_the_alert_stays_muted(self):
         node = self.start()
         create = ("alert", "create", "beat", "SELECT 1 AS up", "--replace")

@@ -201,6 +201,23 @@ TEST_F(AlertStateTest, AMutedAlertAnnouncesOnlyRowsThatOutlastTheMute) {
   EXPECT_THAT(NotificationOf(alert_, state_).value_or(""), HasSubstr(R"("text":"a firing `k=y`")"));
 }
 
+TEST_F(AlertStateTest, AMuteKeepsTheRowsThatAlertmanagerHasAndAddsNone) {
+  alert_.for_seconds = 0;
+  alert_.format = AlertFormat::kAlertmanager;
+  Round("x");
+  Round("x");
+  alert_.muted_until = now_ + 60;
+  const AlertRow y{.labels = {{"k", "y"}}};
+  Advance(alert_, {.rows = {y}}, now_ += 30, &state_);
+  const std::string muted = NotificationOf(alert_, state_).value_or("");
+  EXPECT_THAT(muted, HasSubstr(R"("endsAt":"2027-01-15T08:03:00Z")"));
+  EXPECT_THAT(muted, testing::Not(HasSubstr(R"("k":"y")")));
+  Advance(alert_, {.rows = {y}}, now_ += 30, &state_);
+  const std::string later = NotificationOf(alert_, state_).value_or("");
+  EXPECT_THAT(later, HasSubstr(R"("endsAt":"2027-01-15T08:01:00Z")"));
+  EXPECT_THAT(later, HasSubstr(R"("k":"y")"));
+}
+
 TEST_F(AlertStateTest, RangesFollowEachOtherThoughRoundsAreLateOrFail) {
   alert_.every_seconds = 3;
   alert_.delay_seconds = 6;
