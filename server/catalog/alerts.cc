@@ -4,6 +4,7 @@
 #include <mutex>
 #include <set>
 
+#include "base/hash.h"
 #include "base/model/warning_kind.h"
 #include "feed/alerts/alert_records.h"
 #include "feed/alerts/alert_sink.h"
@@ -91,6 +92,25 @@ Status RequireUrlRight(const CatalogCall& call) {
   return RequireAdmin(call, kAlertKind, kEveryBucket);
 }
 
+// The path of a URL may be a secret.
+std::vector<std::string> UrlsShownTo(const CatalogCall& call, const Alert& alert) {
+  std::vector<std::string> urls = alert.Urls();
+  if (urls.empty() || RequireUrlRight(call).ok()) return urls;
+  for (std::string& url : urls) url = ParseUrlOrigin(url).value_or(UrlOrigin()).ToString();
+  return urls;
+}
+
+// A hash of the definition, so that an alert has a version whichever release has stored it. It is
+// below 2^53, for JavaScript. A replacement keeps the mute, so a mute is no conflict. The URLs are
+// secret, and a change of them changes `id`.
+std::uint64_t VersionOfAlert(Alert alert) {
+  constexpr int kDroppedBits = 12;
+  alert.muted_until = 0;
+  alert.url.clear();
+  alert.more_urls.clear();
+  return (Hash64(EncodeAlert(alert)) >> kDroppedBits) + 1;
+}
+
 void WriteAlertMessage(const CatalogCall& call, const Alert& alert, v1::Alert* message) {
   message->set_name(alert.name);
   message->set_sql(alert.sql);
@@ -108,17 +128,15 @@ void WriteAlertMessage(const CatalogCall& call, const Alert& alert, v1::Alert* m
   message->set_delay_seconds(alert.delay_seconds);
   message->set_resolve_after_seconds(alert.resolve_after_seconds);
   message->set_muted_until(alert.muted_until);
-  for (const std::string& url : alert.Urls()) {
-    std::string* const shown =
-        message->url().empty() ? message->mutable_url() : message->add_more_urls();
-    *shown =
-        RequireUrlRight(call).ok() ? url : ParseUrlOrigin(url).value_or(UrlOrigin()).ToString();
+  for (const std::string& url : UrlsShownTo(call, alert)) {
+    *(message->url().empty() ? message->mutable_url() : message->add_more_urls()) = url;
   }
   message->set_format(std::string(ToString(alert.format)));
   message->set_summary(alert.summary);
   message->set_link(alert.link);
   message->set_owner(alert.owner);
   message->set_id(alert.id);
+  message->set_version(VersionOfAlert(alert));
 }
 
 void WriteInstanceMessage(const AlertInstance& instance, v1::AlertInstance* message) {
@@ -267,12 +285,48 @@ Status PrepareAlertBuckets(CatalogHost* host) {
                             kAlertStateBucket);
 }
 
-// The stored alert `name`, if the caller may change it.
+// The stored alert `name`, if the caller may change it. `version` 0: any.
 StatusOr<Alert> FindAlertToChange(const CatalogCall& call, const Definitions& all,
-                                  const std::string& name) {
+                                  const std::string& name, std::uint64_t version = 0) {
   ASSIGN_OR_RETURN(const Definition* const one, FindDefinition(call, kAlertKind, all, name));
   RETURN_IF_ERROR(RequireAdminOf(call, kAlertKind, *one));
-  return DecodeAlert(one->line);
+  ASSIGN_OR_RETURN(Alert alert, DecodeAlert(one->line));
+  if (version == 0 || version == VersionOfAlert(alert)) return alert;
+  return Aborted("alert {} has changed since it was read: load it again", name);
+}
+
+// The stored alert that `request` replaces. nullopt: the request creates a new one.
+StatusOr<std::optional<Alert>> FindAlertToReplace(const CatalogCall& call, const Definitions& all,
+                                                  const v1::CreateAlertRequest& request) {
+  const bool exists = all.by_name.contains(request.name());
+  if (request.version() == 0 && !(request.replace() && exists)) {
+    RETURN_IF_ERROR(CheckRoomFor(kAlertKind, all, request.name()));
+    return std::optional<Alert>();
+  }
+  if (!exists) return Aborted("alert {} was removed since it was read", request.name());
+  ASSIGN_OR_RETURN(Alert old, FindAlertToChange(call, all, request.name(), request.version()));
+  return std::optional(std::move(old));
+}
+
+// Checks the receivers of `alert`. A caller who may not choose them may keep those of the version
+// that it has read, for the same query. It knows only their origins, so this completes the URLs.
+Status CheckReceivers(const CatalogCall& call, const v1::CreateAlertRequest& request,
+                      Alert* alert) {
+  if (alert->Urls().empty()) return OkStatus();
+  if (const Status may_choose = RequireUrlRight(call); !may_choose.ok()) {
+    if (request.version() == 0) return may_choose;
+    ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kAlertKind));
+    ASSIGN_OR_RETURN(const std::optional<Alert> old, FindAlertToReplace(call, all, request));
+    if (!old || old->sql != alert->sql || old->anomalies != alert->anomalies ||
+        UrlsShownTo(call, *old) != alert->Urls()) {
+      return may_choose;
+    }
+    alert->url = old->url;
+    alert->more_urls = old->more_urls;
+    alert->format = old->format;
+  }
+  for (const std::string& url : alert->Urls()) RETURN_IF_ERROR(call.allowed_hosts.Check(url));
+  return OkStatus();
 }
 
 // Whether the rows of `old`, and what its receivers know of them, also hold for `changed`.
@@ -317,10 +371,7 @@ const DefinitionKind kAlertKind = {.type = kAlertType,
 Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& request,
                    v1::CreateAlertResponse* response) {
   ASSIGN_OR_RETURN(Alert alert, AlertOfRequest(request, call.store()->NowSeconds()));
-  for (const std::string& url : alert.Urls()) {
-    RETURN_IF_ERROR(RequireUrlRight(call));
-    RETURN_IF_ERROR(call.allowed_hosts.Check(url));
-  }
+  RETURN_IF_ERROR(CheckReceivers(call, request, &alert));
   ASSIGN_OR_RETURN(sql::NameRules rules, NameRulesOfNew(call, alert));
   std::set<std::string> of_sql = WarningsOfAlertSql(alert);
   rules.on_warning = [&](const std::string& warning) { of_sql.insert(warning); };
@@ -332,12 +383,7 @@ Status CreateAlert(const CatalogCall& call, const v1::CreateAlertRequest& reques
   const Alert requested = alert;
   const auto decide = [&](const Definitions& all,
                           std::uint64_t serial) -> StatusOr<std::optional<std::string>> {
-    old.reset();
-    if (request.replace() && all.by_name.contains(alert.name)) {
-      ASSIGN_OR_RETURN(old, FindAlertToChange(call, all, alert.name));
-    } else {
-      RETURN_IF_ERROR(CheckRoomFor(kAlertKind, all, alert.name));
-    }
+    ASSIGN_OR_RETURN(old, FindAlertToReplace(call, all, request));
     alert.anomalies = requested.anomalies;
     if (alert.anomalies && old && old->anomalies) {
       alert.anomalies = WithStoredDefaults(*alert.anomalies, *old->anomalies);
@@ -433,8 +479,15 @@ Status MuteAlert(const CatalogCall& call, const v1::MuteAlertRequest& request,
 Status RemoveAlert(const CatalogCall& call, const v1::RemoveAlertRequest& request,
                    v1::RemoveAlertResponse* response) {
   ASSIGN_OR_RETURN(const Definitions all, ReadDefinitions(call.store(), kAlertKind));
-  const StatusOr<Alert> old = FindAlertToChange(call, all, request.name());
-  RETURN_IF_ERROR(RemoveDefinition(call, kAlertKind, request.name()));
+  const StatusOr<Alert> old = FindAlertToChange(call, all, request.name(), request.version());
+  if (request.version() == 0) {
+    RETURN_IF_ERROR(RemoveDefinition(call, kAlertKind, request.name()));
+  } else {
+    RETURN_IF_ERROR(old.status());
+    // Only the keys that were read are removed, so a version that is stored meanwhile stays.
+    RETURN_IF_ERROR(
+        RemoveChunks(call.store(), kAlertRulesBucket, all.by_name.at(request.name()).keys));
+  }
   if (!old.ok()) return OkStatus();  // it was unreadable, so it did not run
   if (const std::optional<std::string> warning = FinishAlert(call, *old))
     response->add_warnings(*warning);

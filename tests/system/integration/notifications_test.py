@@ -228,6 +228,55 @@ class AlertTest(backups.BackupTest):
         self.wait_until(lambda: states() == ["firing", "resolved"], "the webhook is notified")
         self.wait_until(lambda: ends() != sorted(ends()), "Alertmanager is notified")
 
+    def test_a_change_names_the_version_that_it_has_read(self):
+        node = self.start()
+        path, beat = "/v1/alerts/beat", {"sql": "SELECT 1 AS up"}
+        first = self.http(node, 201, "PUT", path, beat)["version"]
+        self.assertEqual(self.http(node, 200, "POST", path + "/mute", {"seconds": 60})["version"],
+                         first)
+        second = self.http(node, 201, "PUT", path, {**beat, "summary": "a", "version": first})
+        stale = {**beat, "summary": "b", "version": first, "replace": True}
+        self.assertEqual(self.http(node, 409, "PUT", path, stale)["code"], "ABORTED")
+        self.http(node, 409, "DELETE", f"{path}?version={first}")
+        self.assertEqual(self.http(node, 200, "GET", path), second)
+
+        # A program that knows no versions changes only the receiver.
+        third = self.http(node, 201, "PUT", path,
+                          {**beat, "summary": "a", "url": self.webhook().url, "replace": True})
+        self.http(node, 409, "PUT", path, {**beat, "version": second["version"]})
+        self.http(node, 200, "DELETE", f"{path}?version={third['version']}")
+        removed = self.http(node, 409, "PUT", path, {**stale, "version": third["version"]})
+        self.assertIn("was removed", removed["detail"])
+        self.http(node, 404, "GET", path)
+
+    def test_the_admin_of_a_bucket_keeps_a_receiver_but_chooses_none(self):
+        node, url = self.start(), self.webhook().url
+        path, alert = "/v1/alerts/errors", {"sql": FAILING, "url": url}
+        self.http(node, 201, "PUT", path, alert)
+        node.output("user", "create", "ann", stdin=b"correct horse")
+        ann = {"CARILLON_TOKEN": self.token_of(node, "ann")}
+        node.output("user", "create", "bob", "--admin", "events", "--no-password", environment=ann)
+        bob = {"Authorization": "Bearer " + self.token_of(node, "bob")}
+        with node.client() as client:
+            read = client.request("GET", path, headers=bob).json()
+            self.assertEqual(read["url"] + "/in", url)
+            edit = {**alert, "url": read["url"], "summary": "new", "version": read["version"]}
+            for change, status in (({"url": read["url"] + "/other"}, 403),
+                                   ({"sql": FAILING + " LIMIT 5"}, 403),
+                                   ({"version": 0, "replace": True}, 403), ({}, 201), ({}, 409)):
+                answer = client.request("PUT", path, json.dumps({**edit, **change}), bob)
+                self.assertEqual(answer.status, status, (change, answer))
+        shown = json.loads(node.output("alert", "show", "errors", "--format", "json",
+                                       environment=ann))
+        self.assertEqual((shown["url"], shown["summary"]), (url, "new"))
+
+    def token_of(self, node, user):
+        file = os.path.join(self.root, "password")
+        with open(file, "w", encoding="utf-8") as out:
+            out.write("correct horse")
+        ann = {"CARILLON_USER": "ann", "CARILLON_PASSWORD_FILE": file}
+        return node.output("user", "token", user, environment=ann).decode().strip()
+
     def test_a_replacement_says_that_the_alert_stays_muted(self):
         node = self.start()
         create = ("alert", "create", "beat", "SELECT 1 AS up", "--replace")
