@@ -28,9 +28,10 @@ Status ImportUsers(const UserSection& imported, ClusterState* next) {
     RETURN_IF_ERROR(CheckUser(name, user));
     const auto [added, is_new] = next->users.users.emplace(name, user);
     if (!is_new) continue;
-    // A token names one user.
-    std::erase_if(added->second.tokens,
-                  [&](const auto& token) { return !taken.insert(token.first).second; });
+    // A token names one user. A session may have ended since the backup.
+    std::erase_if(added->second.tokens, [&](const auto& token) {
+      return IsSession(token.second) || !taken.insert(token.first).second;
+    });
     next->users.changed = next->version;
   }
   return next->users.changed == next->version ? CheckChangedUsers(*next) : OkStatus();

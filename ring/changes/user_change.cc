@@ -1,9 +1,15 @@
 #include "ring/changes/user_change.h"
 
 #include <algorithm>
+#include <functional>
+#include <ranges>
+#include <span>
+#include <vector>
 
 namespace carillon {
 namespace {
+
+constexpr char kSessionNote[] = "dashboard session";
 
 // "read+write shop, admin *"
 std::string DescribeRights(const Grants& grants) {
@@ -36,6 +42,31 @@ Status NoUser(const std::string& name) {
   return NotFound("no user '{}'", name);
 }
 
+// Removes the oldest sessions of `users`, so that at most `limit` remain.
+void KeepNewestSessions(std::span<User* const> users, std::size_t limit) {
+  struct Session {
+    std::uint64_t created;
+    User* user;
+    TokenHash hash;
+  };
+  std::vector<Session> sessions;
+  for (User* const user : users) {
+    for (const auto& [hash, token] : user->tokens) {
+      if (IsSession(token)) sessions.push_back({token.created, user, hash});
+    }
+  }
+  std::ranges::stable_sort(sessions, std::greater(), &Session::created);
+  for (const Session& old : sessions | std::views::drop(limit)) old.user->tokens.erase(old.hash);
+}
+
+// Removes the oldest sessions of `user`, so that at most `limit` remain, and one more token fits.
+void MakeRoomForToken(User* user, std::size_t limit) {
+  const auto others = static_cast<std::size_t>(
+      std::ranges::count_if(user->tokens, [](const auto& one) { return !IsSession(one.second); }));
+  const std::size_t room = others < kMaxTokensOfUser ? kMaxTokensOfUser - others - 1 : 0;
+  KeepNewestSessions({&user, 1}, std::min(limit, room));
+}
+
 // `change` is made to the users of the next version.
 template <typename Change>
 StatusOr<ClusterState> WithUsersChanged(const ClusterState& state, std::string note,
@@ -56,12 +87,21 @@ StatusOr<ClusterState> NextOf(const ClusterState& state, const std::string& name
                           [&](std::map<std::string, User>* users) -> Status {
                             const auto found = users->find(name);
                             if (found == users->end()) return NoUser(name);
-                            RETURN_IF_ERROR(change(&found->second));
-                            return CheckUser(name, found->second);
+                            User* const user = &found->second;
+                            RETURN_IF_ERROR(change(user));
+                            const User& old = state.users.users.at(name);
+                            if (user->password != old.password || user->grants != old.grants) {
+                              KeepNewestSessions({&user, 1}, 0);
+                            }
+                            return CheckUser(name, *user);
                           });
 }
 
 }  // namespace
+
+bool IsSession(const TokenRecord& token) {
+  return token.note == kSessionNote && token.expires == token.created + kSessionSeconds;
+}
 
 StateVersion GenerationOfUser(const ClusterState& state, const std::string& name) {
   const auto found = state.user_generations.find(name);
@@ -147,11 +187,13 @@ StatusOr<ClusterState> WithPassword(const ClusterState& state, const std::string
 
 StatusOr<ClusterState> WithTokenAdded(const ClusterState& state, const std::string& name,
                                       const TokenHash& hash, const TokenRecord& token) {
+  if (IsSession(token)) return InvalidArgument("the note '{}' is reserved", token.note);
   for (const auto& [other, user] : state.users.users) {
     if (user.tokens.contains(hash)) return AlreadyExists("token {} already exists", KeyIdOf(hash));
   }
   return NextOf(state, name, fmt::format("user {}: token {} created", name, KeyIdOf(hash)),
                 [&](User* user) {
+                  MakeRoomForToken(user, kMaxSessionsOfUser);
                   user->tokens[hash] = token;
                   return OkStatus();
                 });
@@ -170,6 +212,37 @@ StatusOr<ClusterState> WithTokenRemoved(const ClusterState& state, const std::st
         std::erase_if(user->tokens, begins);
         return OkStatus();
       });
+}
+
+StatusOr<ClusterState> WithSessionAdded(const ClusterState& state, const std::string& name,
+                                        const TokenHash& hash, std::uint64_t now) {
+  const auto add = [&](std::map<std::string, User>* users) -> Status {
+    if (!users->contains(name)) return NoUser(name);
+    std::vector<User*> all;
+    for (User& user : *users | std::views::values) {
+      std::erase_if(user.tokens, [now](const auto& one) {
+        return IsSession(one.second) && one.second.expires <= now;
+      });
+      all.push_back(&user);
+    }
+    User* const user = &users->at(name);
+    MakeRoomForToken(user, kMaxSessionsOfUser - 1);
+    KeepNewestSessions(all, kMaxSessions - 1);
+    if (user->tokens.size() >= kMaxTokensOfUser) {
+      return FailedPrecondition("user '{}' has {} tokens, and a session needs one more: revoke one",
+                                name, kMaxTokensOfUser);
+    }
+    user->tokens[hash] = {.note = kSessionNote, .created = now, .expires = now + kSessionSeconds};
+    return OkStatus();
+  };
+  return WithUsersChanged(state, fmt::format("user {} logged in", name), add);
+}
+
+StatusOr<ClusterState> WithSessionRemoved(const ClusterState& state, const std::string& name,
+                                          const TokenHash& hash) {
+  return NextOf(state, name, fmt::format("user {} logged out", name), [&](User* user) -> Status {
+    return user->tokens.erase(hash) == 1 ? OkStatus() : NotFound("'{}' has no such session", name);
+  });
 }
 
 }  // namespace carillon

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -10,8 +12,14 @@
 // A cluster with users always has an admin of all buckets who can log in. A change that would take
 // away the last such admin's permission or last login fails with FAILED_PRECONDITION. NOT_FOUND: no
 // such user. INVALID_ARGUMENT: an invalid field. RESOURCE_EXHAUSTED: a limit of user_section.h is
-// exceeded.
+// exceeded. A change of a user's password or permissions removes that user's sessions.
 namespace carillon {
+
+// The session of a browser is stored as a token with a reserved note (server/access/session.h).
+inline constexpr std::uint64_t kSessionSeconds = std::uint64_t{12} * 3600;
+inline constexpr std::size_t kMaxSessionsOfUser = 32;
+inline constexpr std::size_t kMaxSessions = 2'000;  // of all users: 160 KB of the cluster state
+bool IsSession(const TokenRecord& token);
 
 // Checks the rules at the top of this file, such as that an admin remains, for a state whose users
 // were changed by other code.
@@ -33,12 +41,22 @@ StatusOr<ClusterState> WithRightsRevoked(const ClusterState& state, const std::s
 StatusOr<ClusterState> WithPassword(const ClusterState& state, const std::string& name,
                                     const std::string& password);
 
-// ALREADY_EXISTS: a user already has the token.
+// ALREADY_EXISTS: a user already has the token. A user at the limit of tokens loses its oldest
+// session.
 StatusOr<ClusterState> WithTokenAdded(const ClusterState& state, const std::string& name,
                                       const TokenHash& hash, const TokenRecord& token);
 // Removes the user's token whose hash begins with `id` (KeyIdOf). INVALID_ARGUMENT: several match.
 StatusOr<ClusterState> WithTokenRemoved(const ClusterState& state, const std::string& name,
                                         std::string_view id);
+
+// Adds a session that begins at `now`, in seconds since 1970. Removes the expired sessions of all
+// users, and the oldest session if a limit is reached. FAILED_PRECONDITION: the user's other tokens
+// leave no room.
+StatusOr<ClusterState> WithSessionAdded(const ClusterState& state, const std::string& name,
+                                        const TokenHash& hash, std::uint64_t now);
+// NOT_FOUND: the user has no such session.
+StatusOr<ClusterState> WithSessionRemoved(const ClusterState& state, const std::string& name,
+                                          const TokenHash& hash);
 
 // The version that created a user, which tells it from earlier users of its name. 0: there is no
 // such user, or it was created before 0.7.0.

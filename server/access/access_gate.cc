@@ -14,6 +14,7 @@
 #include "net/login/password.h"
 #include "net/login/token.h"
 #include "net/tls/tls_door.h"
+#include "server/access/session.h"
 
 namespace carillon {
 namespace {
@@ -84,9 +85,9 @@ bool ChangesSomething(std::string_view call, Need need) {
 
 // Whether a call only shows the state of the node, by which an admin learns what is wrong with it.
 bool ShowsNodeStatus(std::string_view call) {
-  constexpr std::array<std::string_view, 11> kStatusCalls{
+  constexpr std::array<std::string_view, 12> kStatusCalls{
       "livez", "readyz",  "healthz",     "web",      "GetClusterView", "ring",
-      "index", "metrics", "GetActivity", "activity", "GetMetrics"};
+      "index", "metrics", "GetActivity", "activity", "GetMetrics",     "session"};
   return std::ranges::contains(kStatusCalls, call);
 }
 
@@ -114,6 +115,8 @@ StatusOr<Visit> AccessGate::Enter(const Shown& shown, std::string_view call, std
   if (!is_open) RETURN_IF_ERROR(CheckStateIsTrusted());
   auto caller = Identify(shown);
   if (!caller.ok() && is_open) caller = Nobody(false, false);
+  // A session that is on its way to this node is no refusal.
+  if (caller.status().code() == StatusCode::kUnavailable) return caller.status();
   if (!caller.ok()) return Noted(visit, visit.object, caller.status());
   visit.caller = *std::move(caller);
   RETURN_IF_ERROR(CheckAgain(visit));
@@ -136,6 +139,10 @@ void AccessGate::Report(const Visit& visit, const Status& status, const std::str
   if (rule != nullptr && rule->is_audited) Write(visit, visit.object, status, note);
 }
 
+void AccessGate::Audit(const Visit& visit, const Status& status) const {
+  Write(visit, visit.object, status, {});
+}
+
 Status AccessGate::Noted(const Visit& visit, const std::string& object, Status status) const {
   if (!status.ok()) Write(visit, object, status, {});
   return status;
@@ -155,6 +162,11 @@ void AccessGate::Write(const Visit& visit, const std::string& object, const Stat
 StatusOr<CallerRef> AccessGate::Identify(const Shown& shown) {
   const auto state = options_.state();
   if (state->users.users.empty() && options_.openness.while_no_users) return Nobody(false, false);
+  if (!shown.session_key.empty() && !state->users.users.empty()) {
+    ASSIGN_OR_RETURN(Caller caller,
+                     CallerOfSession(*state, shown.session_key, shown.cookies, Now()));
+    return std::make_shared<const Caller>(std::move(caller));
+  }
   if (shown.certificate.starts_with(kNodeCertificate) && shown.authorization.empty()) {
     return std::make_shared<const Caller>(
         Caller{.kind = Caller::Kind::kMember,

@@ -24,6 +24,9 @@ struct Shown {
   std::string_view authorization;  // the header (net/login/authorization.h)
   std::string_view certificate;    // a name that the cluster's authority has signed: "user:ann"
   std::string_view address;        // of the other end: an IP, with or without a port
+  // The two halves of a browser's session (session.h). With a key, only the session counts.
+  std::string_view session_key = {};
+  std::string_view cookies = {};  // the header Cookie
 };
 
 // Authenticates and authorizes every RPC, HTTP route, and frame. Threads: any.
@@ -56,7 +59,8 @@ class AccessGate {
   // Authenticates the caller. A caller without credentials is anonymous, which is not an error:
   // some calls need no login. UNAUTHENTICATED: the credentials are wrong; the message does not
   // reveal whether the user exists. RESOURCE_EXHAUSTED: too many wrong passwords came from that
-  // address. Cost: 1 us; 1 to 2 ms for a password that is not cached.
+  // address. UNAVAILABLE: the session is newer than this node's cluster state. Cost: 1 us; 1 to
+  // 2 ms for a password that is not cached.
   StatusOr<CallerRef> Identify(const Shown& shown);
 
   // These check the caller's permission on `object`, a bucket or user, against the newest cluster
@@ -106,6 +110,9 @@ class AccessGate {
   // Writes the result of an audited call to the audit log, and ignores other calls. `note`: what
   // the call changed.
   void Report(const Visit& visit, const Status& status, const std::string& note = {}) const;
+  // Writes the result of any call to the audit log: for a call that authenticates its caller
+  // itself. `visit.caller` may be null.
+  void Audit(const Visit& visit, const Status& status) const;
 
  private:
   StatusOr<CallerRef> IdentifyHeader(const ClusterState& state, const Shown& shown);

@@ -48,7 +48,12 @@ constexpr AccessRule kRoutes[] = {
     {"readyz", Need::kNothing},
     {"healthz", Need::kNothing},
     {"index", Need::kLogin},
-    {"web", Need::kLogin},
+    // The dashboard's files have the login form, and no data.
+    {"web", Need::kNothing},
+    // The route checks the password in its body, and audits the result.
+    {"login", Need::kNothing},
+    {"session", Need::kLogin},
+    {"logout", Need::kLogin, kAudited},
     {"levels", Need::kLogin},
     {"events", Need::kRead},
     {"post_events", Need::kWrite},

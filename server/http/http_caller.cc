@@ -45,7 +45,9 @@ StatusOr<Visit> EnterByHttp(AccessGate* gate, const RouteMatch& match,
                             const RequestSource& source) {
   return gate->Enter({.authorization = source.authorization,
                       .certificate = source.certificate,
-                      .address = source.address},
+                      .address = source.address,
+                      .session_key = source.session_key,
+                      .cookies = source.cookies},
                      match.route->name, ObjectOf(match));
 }
 

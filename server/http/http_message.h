@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -28,6 +29,10 @@ struct HttpRequest {
   std::optional<std::string> idempotency_key;  // the first one
   bool has_more_idempotency_keys = false;
   bool has_content_range = false;
+  // Only for RouteKind::kSession: the header Host, and whether the client's own connection has TLS,
+  // to this node or to a proxy.
+  std::string host;
+  bool is_https = false;
   Bytes body;
   Visit visit;  // as the gate has let it in
   // Has `gone` called if the client closes its end before it is answered. To be called only by the
@@ -56,5 +61,8 @@ inline constexpr char kJsonType[] = "application/json";
 inline constexpr char kNdjsonType[] = "application/x-ndjson";
 inline constexpr char kCrcHeader[] = "X-Carillon-Crc32c";
 inline constexpr char kIdempotencyHeader[] = "Idempotency-Key";
+// The dashboard sends it with each request: the key of its session, or kNoSessionKey.
+inline constexpr char kSessionHeader[] = "X-Carillon-Session";
+inline constexpr std::string_view kNoSessionKey = "none";
 
 }  // namespace carillon

@@ -37,7 +37,27 @@ bool IsSame(std::string_view origin, std::string_view host) {
   return false;
 }
 
-bool IsHealthCheck(const HttpRoute& route) {
+Status CheckSameOrigin(const RequestSource& source, std::string_view action) {
+  if (!source.origin || IsSame(*source.origin, source.host)) return OkStatus();
+  return Denied("a page from '{}' may not {} at '{}'; a proxy must forward the Host header",
+                *source.origin, action, source.host);
+}
+
+bool NeedsJson(const HttpRoute& route, const RequestSource& source) {
+  switch (route.kind) {
+    case RouteKind::kChange:
+      return false;
+    case RouteKind::kRingChange:
+      return true;
+    case RouteKind::kQuestion:
+      return source.origin.has_value();
+    case RouteKind::kSession:
+      return route.max_body_bytes > 0;
+  }
+  return true;
+}
+
+bool NeedsNoLogin(const HttpRoute& route) {
   const AccessRule* rule = FindAccessRule(route.name);
   return rule != nullptr && rule->need == Need::kNothing;
 }
@@ -53,11 +73,7 @@ Status RequestGuard::CheckHost(std::string_view host) const {
 
 Status RequestGuard::CheckOrigin(const RequestSource& source) const {
   if (!source.origin) return OkStatus();
-  if (!IsSame(*source.origin, source.host)) {
-    return Denied(
-        "a page from '{}' may not make changes at '{}'; a proxy must forward the Host header",
-        *source.origin, source.host);
-  }
+  RETURN_IF_ERROR(CheckSameOrigin(source, "make changes"));
   return CheckHost(source.host);
 }
 
@@ -79,16 +95,19 @@ Status RequestGuard::CheckRingChange(const RequestSource& source) const {
 std::optional<HttpResponse> RequestGuard::Refusal(const HttpRoute& route,
                                                   const RequestSource& source) const {
   // No browser leaves out the Host.
-  if (!source.is_logged_in && !source.host.empty() && !IsHealthCheck(route)) {
+  if (!source.is_logged_in && !source.host.empty() && !NeedsNoLogin(route)) {
     if (const Status known = CheckHost(source.host); !known.ok()) return Problem(known);
   }
+  if (route.kind == RouteKind::kSession || !source.session_key.empty()) {
+    if (const Status same = CheckSameOrigin(source, "log in"); !same.ok()) return Problem(same);
+  }
   if (route.method == "GET") return std::nullopt;
-  const bool is_question = route.kind == RouteKind::kQuestion;
   const bool is_ring_change = route.kind == RouteKind::kRingChange;
-  Status status = is_question ? OkStatus() : CheckOrigin(source);
+  const bool is_change = is_ring_change || route.kind == RouteKind::kChange;
+  Status status = is_change ? CheckOrigin(source) : OkStatus();
   if (status.ok() && is_ring_change && !source.is_logged_in) status = CheckRingChange(source);
   if (!status.ok()) return Problem(status);
-  if (!is_ring_change && !(is_question && source.origin)) return std::nullopt;
+  if (!NeedsJson(route, source)) return std::nullopt;
   const std::string type = Lower(source.content_type.substr(0, source.content_type.find(';')));
   if (type == kJsonType) return std::nullopt;
   return Problem(415, InvalidArgument("Content-Type is '{}'; expected {}", type, kJsonType));

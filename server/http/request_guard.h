@@ -19,6 +19,8 @@ struct RequestSource {
   bool is_forwarded = false;          // a proxy says that it passed the request on
   bool is_local = false;              // the other end of the connection is this machine
   std::string authorization;          // the header; empty: none
+  std::string session_key;            // empty: none
+  std::string cookies;                // the header, if there is a session key
   std::string certificate;            // the name in the client's verified certificate; empty: none
   std::string address;                // the IP of the other end
   bool is_logged_in = false;          // the gate has authenticated the caller (http_caller.h)
@@ -34,11 +36,14 @@ struct HostNames {
 // a login, only this machine may change the ring.
 //
 // A site can point its own name here (DNS rebinding), but cannot make the browser send another
-// name. So a request without a login needs a Host that the node knows, unless it is a health check.
+// name. So a request without a login needs a Host that the node knows, unless its route is open
+// to everybody: a health check, a file of the dashboard, or the login.
 //
 // A browser's change is accepted only if its Origin equals its Host, and the node knows that Host.
 // Programs send no Origin. A proxy must forward the browser's Host; its other headers never grant
 // access.
+//
+// A login, and each request of a session, is accepted only if its Origin equals its Host.
 //
 // A query changes nothing. A page must send a query as JSON, which browsers allow across sites only
 // with a CORS permission that the node never gives. Threads: any.

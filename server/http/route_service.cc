@@ -7,6 +7,7 @@
 #include "base/reason.h"
 #include "net/http/http_connection.h"
 #include "server/http/problem_json.h"
+#include "server/http/web_route.h"
 
 namespace carillon {
 namespace {
@@ -36,7 +37,20 @@ RequestSource RequestSourceOf(const HttpExchange& exchange) {
                        .certificate = socket.certificate(),
                        .address = socket.address()};
   if (request.Count("Origin") > 0) source.origin = request.Header("Origin");
+  if (const std::string_view key = request.Header(kSessionHeader);
+      !key.empty() && key != kNoSessionKey) {
+    source.session_key = key;
+    source.cookies = request.Header("Cookie");
+  }
   return source;
+}
+
+// The Origin decides, because a proxy may add or remove TLS without saying so.
+bool ClientHasTls(const HttpExchange& exchange) {
+  const IncomingRequest& request = exchange.request;
+  if (request.Count("Origin") > 0) return request.Header("Origin").starts_with("https://");
+  return exchange.connection->socket().is_encrypted() ||
+         request.Header("X-Forwarded-Proto").starts_with("https");
 }
 
 std::shared_ptr<Budget> StreamBudget(std::size_t limit) {
@@ -97,6 +111,7 @@ void RouteService::RouteExchange::Clear() {
   HttpExchange::Clear();
   match = {};
   visit = {};
+  has_login_form = false;
   outcome = OkStatus();
   bucket.clear();
   gone = nullptr;
@@ -116,12 +131,15 @@ void RouteService::ReceiveHead(HttpExchange* exchange) {
     return Respond(exchange, Problem(MakeStatus(StatusCode::kPermissionDenied,
                                                 "this node requires https://, not http://")));
   }
-  auto found = host_->routes().Find(request.method(), request.target());
+  auto found = host_->routes().Find(request.method(),
+                                    TargetOfBrowser(request.target(), request.Header("Accept")));
   if (auto* refusal = std::get_if<HttpResponse>(&found)) {
     return Respond(exchange, std::move(*refusal));
   }
   RouteMatch& match = static_cast<RouteExchange*>(exchange)->match;
   match = std::move(std::get<RouteMatch>(found));
+  static_cast<RouteExchange*>(exchange)->has_login_form =
+      request.Count(kSessionHeader) > 0 || match.route->kind == RouteKind::kSession;
   RequestSource source = RequestSourceOf(*exchange);
   auto visit = EnterByHttp(context_.core->gate(), match, source);
   if (!visit.ok()) return Respond(exchange, Problem(visit.status()));
@@ -153,6 +171,10 @@ void RouteService::Receive(HttpExchange* received) {
   if (incoming.Count(kIdempotencyHeader) > 0) {
     request.idempotency_key = incoming.Header(kIdempotencyHeader);
     request.has_more_idempotency_keys = incoming.Count(kIdempotencyHeader) > 1;
+  }
+  if (exchange->match.route->kind == RouteKind::kSession) {
+    request.host = incoming.Header("Host");
+    request.is_https = ClientHasTls(*exchange);
   }
   request.when_client_goes = [exchange](std::function<void()> gone) {
     exchange->gone = std::move(gone);
@@ -186,7 +208,10 @@ void RouteService::Respond(HttpExchange* answered, HttpResponse response) {
   exchange->BeginAnswer(response.status, response.content_type);
   bool says_how_long = false;
   for (const auto& [name, value] : response.headers) {
-    exchange->AddHeader(name, value);
+    // A browser opens its own prompt for the scheme Basic.
+    const bool is_for_form = exchange->has_login_form && name == "WWW-Authenticate";
+    exchange->AddHeader(name,
+                        is_for_form ? R"(Session realm="Carillon")" : std::string_view(value));
     says_how_long = says_how_long || name == "Cache-Control";
   }
   if (!says_how_long) exchange->AddHeader("Cache-Control", "no-store");

@@ -62,7 +62,8 @@ class RouteService final : public HttpService {
 
     RouteMatch match;
     Visit visit;
-    Status outcome;  // of the response
+    bool has_login_form = false;  // the client is a page that asks for the password itself
+    Status outcome;               // of the response
     std::string bucket;
     std::function<void()> gone;  // called if it ends without a response; may be null
   };

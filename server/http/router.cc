@@ -20,6 +20,7 @@
 #include "server/http/query_string.h"
 #include "server/http/ring_route.h"
 #include "server/http/seconds_route.h"
+#include "server/http/session_route.h"
 #include "server/http/tenants_route.h"
 #include "server/http/web_route.h"
 
@@ -141,6 +142,9 @@ std::vector<HttpRoute> NodeRoutes() {
        RouteKind::kRingChange},
       {"POST", "/v1/ring/abort", "ring_abort", kMaxRingBodyBytes, HandleRingAbort,
        RouteKind::kRingChange},
+      {"GET", "/v1/session", "session", 0, HandleSession},
+      {"POST", "/v1/session", "login", kMaxLoginBodyBytes, HandleLogin, RouteKind::kSession},
+      {"DELETE", "/v1/session", "logout", 0, HandleLogout, RouteKind::kSession},
       {"GET", "/metrics", "metrics", 0, HandleMetrics},
       {"GET", "/livez", "livez", 0, HandleLive},
       {"GET", "/readyz", "readyz", 0, HandleReady},

@@ -44,7 +44,7 @@ struct RouteContext {
 using RouteHandler = void (*)(const RouteContext& context, HttpRequest request, Reply reply);
 
 // What a request other than GET is for: RequestGuard lets few change the ring.
-enum class RouteKind { kChange, kRingChange, kQuestion };
+enum class RouteKind { kChange, kRingChange, kQuestion, kSession };
 
 // Where a request names the bucket that it is about, if it is about one.
 enum class RouteObject { kBucketOfQuery, kBucketOfPath, kChunkOfPath };

@@ -63,11 +63,12 @@ HttpResponse WebFileResponse(const WebFile& file, const HttpRequest& request) {
   return response;
 }
 
-void HandleIndex(const RouteContext& context, HttpRequest request, Reply reply) {
-  const WebFile* page = FindWebFile(kIndexPath);
-  if (page != nullptr && PrefersType(request.accept, "text/html", "text/plain")) {
-    return reply(WebFileResponse(*page, request));
-  }
+std::string_view TargetOfBrowser(std::string_view target, std::string_view accept) {
+  const bool is_root = target == "/" || target.starts_with("/?");
+  return is_root && PrefersType(accept, "text/html", "text/plain") ? kIndexPath : target;
+}
+
+void HandleIndex(const RouteContext& context, HttpRequest /*request*/, Reply reply) {
   const SharedState state = context.core->node()->state();
   const Member* self = state->FindMember(context.core->self());
   HttpResponse response =

@@ -15,7 +15,11 @@ bool TakesGzip(std::string_view accept_encoding);
 // The file, or 304 when the client has it already.
 HttpResponse WebFileResponse(const WebFile& file, const HttpRequest& request);
 
-// "/": the dashboard for browsers, and a list of the routes for other clients, such as curl.
+// Returns the path of the dashboard's page if a browser asks for "/", and otherwise `target`. The
+// page needs no login, unlike HandleIndex. `accept` is the header.
+std::string_view TargetOfBrowser(std::string_view target, std::string_view accept);
+
+// "/" for clients other than browsers, such as curl: the node's name, and a list of the routes.
 void HandleIndex(const RouteContext& context, HttpRequest request, Reply reply);
 // Serves any other file of server/web/ by its path.
 void HandleWebFile(const RouteContext& context, HttpRequest request, Reply reply);

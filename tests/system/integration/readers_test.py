@@ -30,7 +30,7 @@ OTHERS = {
 }
 # Parts of the HTTP API that have nothing to do with events, by the second part of their path.
 OTHER_PARTS = """copies saved jobs dictionaries cluster nodes activity sizes tenants collectors ring
-    levels writers""".split()
+    levels writers session""".split()
 OTHER_ROUTES = {
     "list the chunks of one manifest": "GET /v1/seconds/{second}",
     "write": "POST /v1/events, POST /v1/seconds/{second}, PUT /v1/chunks/{key}",

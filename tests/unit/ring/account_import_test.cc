@@ -55,6 +55,12 @@ TEST_F(AccountImportTest, ARepeatedImportBringsNoKeyBack) {
   EXPECT_EQ(state_.tenants, before.tenants);
 }
 
+TEST_F(AccountImportTest, BringsNoSessionBack) {
+  saved_ = *WithSessionAdded(saved_, "ann", TokenHash{2}, 100);
+  ASSERT_EQ(Import(), OkStatus());
+  EXPECT_EQ(state_.users.users.at("ann"), AdminWithToken(1));
+}
+
 TEST_F(AccountImportTest, JoinsOtherUsersOnlyWhenAskedTo) {
   state_ = *WithUserCreated(state_, "bob", AdminWithToken(1));
   EXPECT_THAT(std::string(Message(Import())), testing::HasSubstr("already has the user 'bob'"));

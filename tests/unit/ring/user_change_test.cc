@@ -55,6 +55,39 @@ TEST_F(UserChangeTest, AUserThatIsCreatedAgainHasAnotherGeneration) {
   EXPECT_EQ(GenerationOfUser(state_, "ann"), StateVersion());
 }
 
+TEST_F(UserChangeTest, SessionsGiveWayToTokens) {
+  ASSERT_TRUE(Apply(WithUserCreated(state_, "ann", Admin())).ok());
+  for (std::uint8_t n = 0; n < 2; ++n) {
+    ASSERT_TRUE(Apply(WithSessionAdded(state_, "ann", HashWith(n, 1), 100 + n)).ok());
+  }
+  const TokenRecord session = UserOf("ann").tokens.at(HashWith(0, 1));
+  EXPECT_EQ(WithTokenAdded(state_, "ann", HashWith(0), session).status().code(),
+            StatusCode::kInvalidArgument);
+  for (std::uint8_t n = 1; n < kMaxTokensOfUser; ++n) {
+    ASSERT_TRUE(Apply(WithTokenAdded(state_, "ann", HashWith(n), {})).ok());
+  }
+  EXPECT_FALSE(UserOf("ann").tokens.contains(HashWith(0, 1)));
+  EXPECT_TRUE(UserOf("ann").tokens.contains(HashWith(1, 1)));
+  ASSERT_TRUE(Apply(WithTokenAdded(state_, "ann", HashWith(0), {})).ok());
+  EXPECT_EQ(WithSessionAdded(state_, "ann", HashWith(2, 1), 102).status().code(),
+            StatusCode::kFailedPrecondition);
+}
+
+TEST_F(UserChangeTest, AFullClusterLosesItsOldestSession) {
+  ASSERT_TRUE(Apply(WithUserCreated(state_, "ann", Admin())).ok());
+  ASSERT_TRUE(Apply(WithSessionAdded(state_, "ann", HashWith(1), 100)).ok());
+  TokenRecord newer = UserOf("ann").tokens.at(HashWith(1));
+  ++newer.created;
+  ++newer.expires;
+  for (std::size_t n = 1; n < kMaxSessions; ++n) {
+    state_.users.users[fmt::format("u{}", n / 2)].tokens[HashWith(n % 2, 1)] = newer;
+  }
+  const StatusOr<ClusterState> next = WithSessionAdded(state_, "u1", HashWith(2), 102);
+  ASSERT_TRUE(next.ok()) << ToString(next.status());
+  EXPECT_TRUE(next->users.users.at("ann").tokens.empty());
+  EXPECT_EQ(next->users.users.at("u1").tokens.size(), 3);
+}
+
 TEST_F(UserChangeTest, AStateWithoutUsersHasTheBytesOfBefore) {
   EXPECT_EQ(EncodeClusterState(state_).substr(0, 2), Bytes("\6\0", 2));
   state_ = NextVersionOf(state_, "version 2, as in the example");
