@@ -6,6 +6,7 @@
 #include <set>
 #include <thread>
 
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/dynamic_message.h>
@@ -122,62 +123,64 @@ bool Expected(const std::string& role, Need need) {
   return allowed.at(need).contains(role);
 }
 
-// docs/reference/CALLS.md: who may do what, as the gate decides it.
+// docs/reference/CALLS.md: a row for each permission, with the calls that need it.
 std::string RightsPage() {
-  UserSection section;
-  for (const Role& role : kRoles) {
-    if (!role.name.empty()) section.users[role.name] = {.password = "x", .grants = role.grants};
-  }
-  const auto row = [&](const std::string& door, std::string_view call) {
-    std::string line = fmt::format("| {} |", door);
-    for (const Role& role : kRoles) {
-      Caller caller{.name = role.name, .password = "x"};
-      if (!role.name.empty()) caller.kind = Caller::Kind::kPassword;
-      const bool may = CheckCall(section, {}, caller, call, kBucket, 0).ok();
-      line += may ? " yes |" : "  |";
-    }
-    return line + "\n";
-  };
-  const std::string head =
-      "| anonymous | `read` | `write` | `admin` | other bucket | `read *` | `write *` | `admin *` "
-      "|\n"
-      "|---|---|---|---|---|---|---|---|---|\n";
-  std::string page =
-      "# Permissions of each call\n\n"
-      "These tables show who may make each call in a cluster that has users. A call that names a "
-      "bucket\n"
-      "acts on the bucket B. \"yes\" means that the call is allowed; an empty cell, that it is "
-      "refused.\n\n"
-      "| column | the caller |\n"
-      "|---|---|\n"
-      "| anonymous | has not logged in |\n"
-      "| `read`, `write`, `admin` | has that permission on B only |\n"
-      "| other bucket | has all permissions on another bucket, and none on B |\n"
-      "| `read *`, `write *`, `admin *` | has that permission on every bucket |\n\n"
-      "* Some calls, such as SQL queries, name their bucket in the body. The node checks the "
-      "permissions\n"
-      "  on that bucket once it has read the name.\n"
-      "* A call about a view, hook, group, or export also needs a permission on the bucket that\n"
-      "  the definition reads. [Permissions](../operating/RIGHTS.md#definitions) lists them.\n"
-      "* Users may also change their own password and tokens.\n"
-      "* Only nodes may make the calls in the last table.\n\n"
-      "A test generates this page: `CARILLON_WRITE_GOLDEN=1 build/release/bin/server_test`.\n\n";
-  page += "| gRPC " + head;
+  const std::pair<std::string_view, std::set<Need>> rows[] = {
+      {"none", {Need::kNothing}},
+      {"a login", {Need::kLogin, Need::kUsers}},
+      {"the user's own login, or `admin *`", {Need::kSelf, Need::kOwner}},
+      {"`read` or `write`", {Need::kReadOrWrite}},
+      {"`read`", {Need::kRead, Need::kReadSome}},
+      {"`write`", {Need::kWrite, Need::kWriteSome}},
+      {"`admin`", {Need::kAdmin, Need::kAdminSome, Need::kNewBucket}},
+      {"`read *`", {Need::kReadAll}},
+      {"`write *`", {Need::kWriteAll}},
+      {"`admin *`", {Need::kAdminAll, Need::kNewHook, Need::kFirstUser}},
+      {"to be a node", {Need::kMember}}};
+  using Names = std::vector<std::pair<std::string, Need>>;
+  const auto need_of = [](std::string_view call) { return FindAccessRule(call)->need; };
+  Names calls;
   for (const MethodDescriptor* method : AllMethods()) {
-    page += row(fmt::format("`{}.{}`", method->service()->name(), method->name()), method->name());
+    calls.emplace_back(fmt::format("`{}`", method->name()), need_of(method->name()));
   }
-  page += row("a commit that removes chunks", kRemoveChunks);
-  page += "\n| HTTP " + head;
+  for (const std::string& name : AllFrameMethods()) {
+    if (need_of(name) == Need::kMember) calls.emplace_back("`" + name + "`", Need::kMember);
+  }
+  calls.emplace_back("a commit that removes chunks", need_of(kRemoveChunks));
+  Names routes = {{"the dashboard's files", need_of("web")}};
   for (const HttpRoute& route : NodeRoutes()) {
     if (route.name == "web") continue;
-    page += row(fmt::format("`{} {}{}{}`", route.method, route.path,
-                            route.action.empty() ? "" : "NAME", route.action),
-                route.name);
+    const bool has_parameter = route.path.size() > 1 && route.path.ends_with('/');
+    routes.emplace_back(fmt::format("`{} {}{}{}`", route.method, route.path,
+                                    has_parameter ? "*" : "", route.action),
+                        need_of(route.name));
   }
-  page += row("files of the dashboard", "web") + "\n| between nodes " + head;
-  for (const std::string& name : AllFrameMethods()) {
-    if (FindAccessRule(name)->need == Need::kMember) page += row("`" + name + "`", name);
+  std::string page = R"(# Permissions of each call
+
+In a cluster with users, each call needs this [permission](../operating/USERS.md#permissions) on the
+bucket that it names or reads. `read *` means `read` on all buckets, and the metrics need `read` on
+any bucket. A call about a view, hook, group, or alert has
+[further rules](../operating/USERS.md#definitions).
+
+A test generates this page: `CARILLON_WRITE_GOLDEN=1 build/release/bin/server_test`.
+
+| permission | gRPC and frames | HTTP |
+|---|---|---|
+)";
+  std::size_t listed = 0;
+  for (const auto& [permission, needs] : rows) {
+    page += fmt::format("| {} |", permission);
+    for (const Names* names : {&calls, &routes}) {
+      std::vector<std::string> cell;
+      for (const auto& [name, need] : *names) {
+        if (needs.contains(need)) cell.push_back(name);
+      }
+      listed += cell.size();
+      page += fmt::format(" {} |", fmt::join(cell, ", "));
+    }
+    page += "\n";
   }
+  EXPECT_EQ(listed, calls.size() + routes.size()) << "a Need has no row";
   return page;
 }
 
