@@ -106,7 +106,7 @@ tests:
           - exp_labels: {severity: page, certificate: node, instance: n1}
             exp_annotations:
               summary: "The node certificate of n1 expires within 14 days"
-              next: "Renew it as docs/operating/TLS.md describes"
+              next: "Renew it as docs/operating/USERS.md describes"
       - {eval_time: 20m, alertname: CarillonConnectionsFull}
       - {eval_time: 9m, alertname: CarillonAllNodesDown}
       - eval_time: 20m

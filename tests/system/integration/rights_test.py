@@ -1,4 +1,4 @@
-"""Runs each command with the right that RIGHTS.md names for it, and with all other rights.
+"""Runs each command with the right that USERS.md names for it, and with all other rights.
 
 The commands come from the program's help, and their rights from the manual. A new command needs
 an entry in the manual's table "Commands", and a line in `examples`.
@@ -212,7 +212,7 @@ def examples():
 
 def documented_rights():
     """The right of each entry of the table "Commands"."""
-    with open(os.path.join(support.REPOSITORY, "docs/operating/RIGHTS.md"), encoding="utf-8") as f:
+    with open(os.path.join(support.REPOSITORY, "docs/operating/USERS.md"), encoding="utf-8") as f:
         section = f.read().partition("## Commands\n")[2].partition("\n## ")[0]
     rows = re.findall(r"^\| (.+) \| (.+) \|$", section, re.MULTILINE)
     return {name: right.replace("`", "") for right, names in rows
@@ -232,7 +232,7 @@ class RightsTest(support.NodeTest):
         self.assertLessEqual(set(rights.values()), {"none", *USERS})
         undocumented = [command for command in commands_of_program()
                         if not any(f"{name} ".startswith(f"{command} ") for name in rights)]
-        self.assertEqual(undocumented, [], "add them to docs/operating/RIGHTS.md")
+        self.assertEqual(undocumented, [], "add them to docs/operating/USERS.md")
         self.assertCountEqual([name for name, _, _ in examples()], set(rights) - NOT_RUN)
 
     def test_each_command_needs_its_documented_right_and_no_more(self):
