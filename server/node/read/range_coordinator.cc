@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -43,6 +44,15 @@ std::vector<ChunkKey> ApplyFilter(const ChunkFilter& filter, std::vector<Second>
 // Whether a page must be read again, and cannot yet.
 bool IsBehind(const PageReads& page, const Scene& scene) {
   return page.stale_ring() && scene.state->version <= page.version();
+}
+
+// With all members up but one, a page is partial only for a moment: during a handoff, until a node
+// that has started knows what it holds, or until a new cluster state arrives.
+bool IsPartialBriefly(const Scene& scene) {
+  const auto members = std::views::iota(std::size_t{0}, scene.state->members.size());
+  return std::ranges::count_if(members, [&](std::size_t member) {
+           return !scene.IsUp(static_cast<MemberIndex>(member));
+         }) <= 1;
 }
 
 }  // namespace
@@ -106,13 +116,13 @@ void ListCoordinator::Conclude(Outbox* out) {
   }
   Status status = page_.StatusUnlessPartial(input_.allow_partial);
   if (!status.ok()) return Fail(std::move(status), out);
+  const bool reads_again = page_.partial() && !input_.allow_partial &&
+                           (!input_.handles_partial || IsPartialBriefly(scene));
+  if (reads_again && retry_.Schedule(out)) return;
   std::optional<Shortfall> shortfall;
   if (!input_.handles_partial)
     shortfall = ShortfallOfPage(page_, input_.bucket, input_.range, scene);
-  if (shortfall && !input_.allow_partial) {
-    if (!page_.partial() || !retry_.Schedule(out)) Fail(shortfall->Refusal(), out);
-    return;
-  }
+  if (shortfall && !input_.allow_partial) return Fail(shortfall->Refusal(), out);
   std::vector<Second> seconds = page_.TakeSeconds();
   INVARIANT(!page_.partial() || std::ranges::none_of(seconds, &Second::complete));
   for (Second& second : seconds) second.complete = second.complete && !shortfall;

@@ -189,6 +189,25 @@ TEST_F(WholeListTest, CountsANodeThatDoesNotKnowYetWhatItHoldsForOthersAsSilent)
   EXPECT_TRUE(list->partial);
 }
 
+TEST_F(WholeListTest, ReadsAPartialPageAgainForACallerThatHandlesLosses) {
+  ScanReply fresh;
+  fresh.gaps.hints_unknown = true;
+  replies_ = {{2, {}}, {3, {}}, {4, fresh}, {5, fresh}};
+  Step(ListSecondsInput{.request = RequestId(1),
+                        .bucket = "events",
+                        .range = {Epoch(kNow - 10), Epoch(kNow)},
+                        .filter = {},
+                        .handles_partial = true});
+  AnswerAll();
+  EXPECT_FALSE(Listed());
+  replies_[4] = replies_[5] = {};
+  Pass(milliseconds(20));
+  AnswerAll();
+  const auto list = Listed();
+  ASSERT_TRUE(list);
+  EXPECT_FALSE(list->partial);
+}
+
 TEST_F(WholeListTest, AScanThatBeganBeforeTheFirstLookSaysThatItMayLackForeignLines) {
   Start({.state = Share(ClusterState(state_)), .acceptor = {}, .lives = {54, 55}});
   Pass(milliseconds(2));
