@@ -156,7 +156,7 @@ class Checker {
         Find(true, where, fmt::format("{} bytes: {}", item.limit - item.offset, item.reason));
         continue;
       }
-      if (item.header.type == RecordType::kSync) durable = std::max(durable, item.offset);
+      if (item.header.IsSyncMark()) durable = std::max(durable, item.offset);
       if (!item.value_status.ok()) {
         suspects_.push_back({ttl_class,
                              item.header,

@@ -63,7 +63,7 @@ class WriteLayout {
 };
 
 std::size_t ArenaBytes(std::span<const RecordToAppend> records) {
-  std::size_t bytes = kRecordHeaderBytes + kRecordAlignment;  // the sync mark
+  std::size_t bytes = 0;
   for (const RecordToAppend& record : records) {
     bytes += kRecordHeaderBytes + record.key.size() + kRecordAlignment;
     if (record.header.value_bytes < kCopyBelowBytes) bytes += record.header.value_bytes;
@@ -155,13 +155,9 @@ Status LogStream::Reserve(std::uint64_t bytes) {
   return status;
 }
 
-RecordHeader LogStream::SyncMarkHeader() {
-  return {.type = RecordType::kSync, .sequence = shared_->next_sequence++};
-}
-
 StatusOr<std::vector<RecordLocation>> LogStream::Append(std::span<RecordToAppend> records,
                                                         std::uint64_t now_seconds) {
-  std::uint64_t bytes = kRecordHeaderBytes;
+  std::uint64_t bytes = 0;
   for (const RecordToAppend& record : records) bytes += record.header.RecordBytes();
   if (file_ != nullptr && dirty_ever_ && size_ + bytes > shared_->segment_bytes) {
     RETURN_IF_ERROR(Seal().status());
@@ -171,17 +167,12 @@ StatusOr<std::vector<RecordLocation>> LogStream::Append(std::span<RecordToAppend
 
   WriteLayout layout(ArenaBytes(records));
   std::uint64_t offset = size_;
-  // The mark vouches only for what is synced: after an unsynced batch there is none.
-  const bool marks = !needs_sync_;
-  INVARIANT(!marks || synced_ == size_);
-  if (marks) {
-    layout.Add(SyncMarkHeader(), {}, nullptr, salt_, offset);
-    offset += kRecordHeaderBytes;
-  }
+  INVARIANT(needs_sync_ || synced_ == size_);
   std::vector<RecordLocation> locations;
   locations.reserve(records.size());
   for (RecordToAppend& record : records) {
     record.header.sequence = shared_->next_sequence++;
+    record.header.follows_sync = !needs_sync_ && offset == size_;
     const auto record_bytes = static_cast<std::uint32_t>(record.header.RecordBytes());
     layout.Add(record.header, record.key, record.value, salt_, offset);
     locations.push_back({.segment = entry_.id, .offset = offset, .record_bytes = record_bytes});
@@ -201,7 +192,6 @@ StatusOr<std::vector<RecordLocation>> LogStream::Append(std::span<RecordToAppend
     entry_.summary.Add(record.header);
     entry_.has_drops = entry_.has_drops || record.header.Kills();
   }
-  if (marks) marked_upto_ = size_ + kRecordHeaderBytes;
   size_ = offset;
   shared_->segments->NoteWritten(entry_.id, size_);
   needs_sync_ = true;
@@ -227,7 +217,8 @@ Status LogStream::Mark() {
   if (!needs_mark()) return OkStatus();
   RETURN_IF_ERROR(Reserve(kRecordHeaderBytes));
   WriteLayout layout(kRecordHeaderBytes);
-  layout.Add(SyncMarkHeader(), {}, nullptr, salt_, size_);
+  layout.Add({.type = RecordType::kSync, .sequence = shared_->next_sequence++}, {}, nullptr, salt_,
+             size_);
   if (const Status status = file_->WriteAt(size_, layout.pieces()); !status.ok()) {
     GiveUp();
     return status;

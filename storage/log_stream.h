@@ -35,7 +35,7 @@ struct LogShared {
 
 // The log of one ttl class: appends to one segment, seals it, begins the next.
 //
-// A batch begins with a sync mark (a record that says that all before it is on disk; none after an
+// The first record of a batch is a sync mark (it says that all before it is on disk; not after an
 // unsynced batch), so that recovery can tell a torn tail from damage. After a failed write the
 // batch is cut off again and the segment closed; after a failed Sync the stream must not be used
 // any more. Threads: one caller at a time.
@@ -95,7 +95,6 @@ class LogStream {
   Status WriteSeal();
   Status SyncFile(WritableFile* file);
   void GiveUp();
-  RecordHeader SyncMarkHeader();
 
   LogShared* shared_;
   const std::uint32_t ttl_class_;
@@ -105,7 +104,7 @@ class LogStream {
   std::uint64_t size_ = 0;    // of whole records
   std::uint64_t synced_ = 0;  // of size_
   std::uint64_t allocated_ = 0;
-  std::uint64_t marked_upto_ = 0;  // end of the last sync mark
+  std::uint64_t marked_upto_ = 0;  // end of the last record of the type kSync
   bool needs_sync_ = false;
   bool sync_wanted_ = false;
   std::uint64_t size_when_asked_ = 0;

@@ -212,6 +212,7 @@ StatusOr<SegmentReplay> Replayer::Replay(const SegmentReader& reader, std::uint6
       if (!item.clean) suspects.push_back(std::move(item));
       break;
     }
+    if (item.header.IsSyncMark()) durable = std::max(durable, item.offset);
     if (item.kind == ScanItem::Kind::kRecord && item.value_status.ok()) {
       // Before it is applied: a drop also takes the damage that it explains out of quarantine.
       RETURN_IF_ERROR(QuarantineAll(&suspects, segment, &update, &replay));
@@ -234,7 +235,6 @@ StatusOr<SegmentReplay> Replayer::Replay(const SegmentReader& reader, std::uint6
     replay.summary.Add(item.header);
     replay.has_drops = replay.has_drops || item.header.Kills();
     replay.sealed = item.header.type == RecordType::kSeal;
-    if (item.header.type == RecordType::kSync) durable = std::max(durable, item.offset);
     if (replay.sealed) durable = item.limit;
     if (update.changes() > kRecordsPerUpdate) {
       RETURN_IF_ERROR(index_->Apply(&update));

@@ -16,6 +16,7 @@ constexpr std::uint32_t kRecordMagic = 0x524c5243;  // "CRLR"
 constexpr std::string_view kSegmentSuffix = ".seg";
 constexpr std::uint8_t kDecidedFlag = 1;  // of claims
 constexpr std::uint8_t kRemovesFlag = 1;  // of records
+constexpr std::uint8_t kFollowsSyncFlag = 2;
 
 std::uint32_t HeadCrc(ByteSpan fields, ByteSpan key, std::uint64_t salt, std::uint64_t offset) {
   char seed[16];
@@ -86,7 +87,8 @@ void AppendRecordHead(const RecordHeader& header, ByteSpan key, std::uint64_t sa
   Bytes fields;
   fields.reserve(kRecordHeaderBytes - 8);
   fields.push_back(static_cast<char>(header.type));
-  fields.push_back(static_cast<char>(header.removes ? kRemovesFlag : 0));
+  fields.push_back(static_cast<char>((header.removes ? kRemovesFlag : 0) |
+                                     (header.follows_sync ? kFollowsSyncFlag : 0)));
   PutFixed(&fields, header.key_bytes);
   PutFixed(&fields, header.value_bytes);
   PutFixed(&fields, header.sequence);
@@ -109,7 +111,9 @@ StatusOr<RecordHeader> DecodeRecordHead(ByteSpan bytes, std::uint64_t salt, std:
   const auto crc = decoder.Fixed<std::uint32_t>();
   const auto type = decoder.Fixed<std::uint8_t>();
   RecordHeader header;
-  header.removes = (decoder.Fixed<std::uint8_t>() & kRemovesFlag) != 0;
+  const auto flags = decoder.Fixed<std::uint8_t>();
+  header.removes = (flags & kRemovesFlag) != 0;
+  header.follows_sync = (flags & kFollowsSyncFlag) != 0;
   header.type = static_cast<RecordType>(type);
   header.key_bytes = decoder.Fixed<std::uint16_t>();
   header.value_bytes = decoder.Fixed<std::uint32_t>();

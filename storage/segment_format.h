@@ -56,12 +56,15 @@ struct RecordHeader {
   std::uint32_t value_crc = 0;      // CRC32C of the value
   std::uint16_t ring_position = 0;  // top 16 bits of the key's hash; of claims: of the first
   bool removes = false;             // a chunk that older records have
+  bool follows_sync = false;        // every byte before this record was on disk when it was written
   friend bool operator==(const RecordHeader&, const RecordHeader&) = default;
 
   // Header, key, value, padding: how far the next record is.
   std::uint64_t RecordBytes() const;
   // Says that older records are dead: an index made anew without it would bring them back.
   bool Kills() const { return removes || type == RecordType::kDrop; }
+  // Whether the record says that all before it is on disk. That holds even if its value is bad.
+  bool IsSyncMark() const { return follows_sync || type == RecordType::kSync; }
 };
 
 // Appends the 48 header bytes and the key for a record that begins at `offset` of a segment with

@@ -111,7 +111,7 @@ std::uint64_t SpaceSurvey::Tally::LiveBytes() const {
   const std::uint64_t records = segment.summary.records;
   const std::uint64_t shared = std::min(entries, records - std::min(records, chunks));
   if (HasDeadChunks()) return bytes + (std::min(seconds, shared) * max_head_bytes);
-  const std::uint64_t marks = 2 * (chunks + shared + 1);  // before a write, and when it rests
+  const std::uint64_t marks = 2 * (chunks + shared + 1);  // at rest, and before 0.10.0 at a write
   return bytes + (shared * max_head_bytes) + (marks * kRecordHeaderBytes);
 }
 

@@ -25,6 +25,7 @@ class Scan {
   // A record whose header is right.
   Status HandleRecord(ScanItem item) {
     result_.next_number = std::max(result_.next_number, item.header.sequence + 1);
+    if (item.header.IsSyncMark()) durable_ = item.offset;
     if (!item.value_status.ok()) {
       AddBad(item.offset, std::string(Message(item.value_status)));
       return OkStatus();
@@ -32,7 +33,6 @@ class Scan {
     for (Bad& bad : bad_) AddDamage(std::move(bad.reason));
     bad_.clear();
     result_.end = item.limit;
-    if (item.header.type == RecordType::kSync) durable_ = item.offset;
     if (item.header.type == RecordType::kSeal) {
       durable_ = item.limit;
       result_.sealed = true;
