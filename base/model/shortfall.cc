@@ -27,6 +27,8 @@ std::string RemedyOf(const Shortfall& shortfall) {
       return "put back what you can and run " + CommandToCloseLoss(shortfall.bucket);
     case Shortfall::Cause::kEarlyRemoval:
       return "begin at " + TextOfEdge(shortfall.seconds.limit);
+    case Shortfall::Cause::kMissingWriter:
+      return "let the writer send those seconds, dismiss it with carillon seconds --dismiss";
     case Shortfall::Cause::kExpiry:
       break;
   }

@@ -27,7 +27,8 @@ struct Shortfall {
     kUndecodableChunk,
     kLoss,
     kEarlyRemoval,
-    kExpiry
+    kExpiry,
+    kMissingWriter  // only for a caller that has asked for complete seconds
   };
 
   Cause cause = Cause::kReplicasDown;

@@ -180,7 +180,7 @@ StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
   TableNames names(&parts_, &query.request, query.cancelled);
   QueryRequest request = query.request;
   request.find_types = [&names](const sql::TableName& from) { return names.FindTypes(from); };
-  ASSIGN_OR_RETURN(const std::vector<std::string> of_writers, BindCompleteTo(parts_, &request));
+  RETURN_IF_ERROR(BindCompleteTo(parts_, &request));
   StatusOr<QueryAnswer> answer =
       QueryRun(parts_, request, query.cancelled, query.progress).Answer();
   // The replies of the nodes count in the memory of all queries.
@@ -195,7 +195,6 @@ StatusOr<QueryAnswer> QueryService::Answer(const Waiting& query) const {
     return sql::WithAdviceToEstimate(names.WithNearestType(answer.status()), request.sql);
   }
   names.AddTo(&*answer);
-  answer->warnings.append_range(of_writers);
   RETURN_IF_ERROR(sql::CheckAnswerSize(answer->result, options_.limits));
   for (std::string& warning : sql::WarningsOf(answer->result)) {
     answer->warnings.push_back(std::move(warning));

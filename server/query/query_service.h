@@ -12,6 +12,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/model/shortfall.h"
 #include "base/time/clock.h"
 #include "net/frames/frame_links.h"
 #include "query/parser/sql.h"
@@ -45,6 +46,8 @@ struct QueryRequest {
   // respond.
   bool takes_partial = false;
   bool checks_losses = true;  // false: a loss does not make the result partial
+  // Set by the service: the seconds that lack a writer, if the SQL calls complete_to().
+  std::vector<Shortfall> missing_writers = {};
   // Checks that the caller may read the query's bucket, or else the view that the SQL names (empty:
   // none). Null allows everything.
   std::function<Status(const std::string& bucket, const std::string& view)> may_read = {};

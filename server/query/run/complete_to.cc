@@ -4,7 +4,7 @@
 #include <map>
 
 #include <absl/strings/ascii.h>
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 
 #include "base/model/completeness.h"
 #include "base/model/settled.h"
@@ -52,9 +52,9 @@ StatusOr<std::string> BucketOfTable(const std::string& table, const QueryRequest
   return bucket;
 }
 
-// As a reader of complete seconds would decide. Adds a warning if that second lacks a writer.
+// As a reader of complete seconds would decide.
 StatusOr<Epoch> FindNewestComplete(BucketStore* store, const std::string& bucket,
-                                   bool allow_partial, std::vector<std::string>* warnings) {
+                                   bool allow_partial) {
   const std::uint64_t now = store->NowSeconds();
   ASSIGN_OR_RETURN(
       const SecondsAnswer page,
@@ -65,26 +65,36 @@ StatusOr<Epoch> FindNewestComplete(BucketStore* store, const std::string& bucket
   const Epoch limit = std::max(sealed.limit, page.waited_to);
   Epoch newest(std::max<std::uint64_t>(limit.value(), 1) - 1);
   if (!sealed.has_live_writer()) newest = SettledTo(newest, now);
-  const std::vector<std::string> without =
-      NamesOfMissing(page.without, EpochsFrom(0, newest.value() + 1));
-  if (!without.empty()) {
-    warnings->push_back(
-        fmt::format("the newest seconds of {} lack the writers {}: see carillon seconds --writers",
-                    bucket, fmt::join(without, ", ")));
-  }
   return newest;
+}
+
+Status AddMissingWriters(BucketStore* store, const std::string& bucket, Epoch newest,
+                         QueryRequest* request) {
+  ASSIGN_OR_RETURN(
+      const SecondsAnswer page,
+      store->ListSeconds(
+          bucket, EpochsFrom(0, newest.value() + 1),
+          {.allow_partial = request->allow_partial, .max_chunks = 1, .lost = LostChunks::kListed}));
+  for (const MissingWriter& writer : page.without) {
+    request->missing_writers.push_back(
+        {.cause = Shortfall::Cause::kMissingWriter,
+         .bucket = bucket,
+         .seconds = writer.seconds,
+         .detail = fmt::format("these seconds lack the writer {}", writer.name)});
+  }
+  return OkStatus();
 }
 
 }  // namespace
 
-StatusOr<std::vector<std::string>> BindCompleteTo(const NodeContext& parts, QueryRequest* request) {
-  std::vector<std::string> warnings;
+Status BindCompleteTo(const NodeContext& parts, QueryRequest* request) {
   std::map<std::string, std::size_t> parameters;  // by bucket
   for (const CompleteToCall& call : FindCompleteToCalls(request->sql)) {
     ASSIGN_OR_RETURN(const std::string bucket, BucketOfTable(call.table, *request));
     if (!parameters.contains(bucket)) {
       ASSIGN_OR_RETURN(const Epoch newest,
-                       FindNewestComplete(parts.store, bucket, request->allow_partial, &warnings));
+                       FindNewestComplete(parts.store, bucket, request->allow_partial));
+      RETURN_IF_ERROR(AddMissingWriters(parts.store, bucket, newest, request));
       const auto limit = static_cast<std::int64_t>(newest.value() + 1);
       request->parameters.push_back(sql::Value::Time((limit * kSecondUs) - 1));
       parameters[bucket] = request->parameters.size();
@@ -93,7 +103,7 @@ StatusOr<std::vector<std::string>> BindCompleteTo(const NodeContext& parts, Quer
     const std::size_t size = call.end - call.begin;
     request->sql.replace(call.begin, size, fmt::format(" ${:<{}}", parameters[bucket], size - 2));
   }
-  return warnings;
+  return OkStatus();
 }
 
 }  // namespace carillon

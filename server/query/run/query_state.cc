@@ -182,6 +182,12 @@ Status QueryState::CheckWhole() {
   }
   if (std::optional<Shortfall> loss = FindLossOf(*this)) shortfalls.push_back(*std::move(loss));
   if (unreadable_chunks > 0) shortfalls.push_back(first_unreadable);
+  const auto missing = std::ranges::find_if(request->missing_writers, [&](const Shortfall& one) {
+    const EpochRange range = SecondsToRead();
+    return one.bucket == source->bucket &&
+           std::max(one.seconds.first, range.first) < std::min(one.seconds.limit, range.limit);
+  });
+  if (missing != request->missing_writers.end()) shortfalls.push_back(*missing);
   for (const Shortfall& shortfall : shortfalls) {
     if (!request->allow_partial && !request->takes_partial) return shortfall.Refusal();
     answer.partial = true;

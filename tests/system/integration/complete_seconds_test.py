@@ -185,9 +185,15 @@ class CompleteSecondsTest(support.NodeTest):
         for _ in range(2):
             self.time.shift_wall_clock(65)
             self.put("fast", int(self.time.now()) - 1 - self.first)
-        counted, warning = count()
-        self.assertEqual(counted, 5)
-        self.assertIn(b"lack the writers slow", warning)
+        whole = "SELECT count(*) FROM events WHERE time > '-1h' AND time <= complete_to('events')"
+        refused = self.assert_done(self.node.cli("sql", whole), 3)
+        self.assertEqual(refused.stdout, b"")
+        self.assertIn(b"lack the writer slow", refused.stderr)
+        rest = self.assert_done(self.node.cli("sql", "--format", "csv", "--partial", whole), 3)
+        self.assertEqual(rest.stdout.split()[1], b"5")
+        self.assert_done(self.node.cli("sql", f"{whole} AND epoch <= {self.first + 1}"))
+        self.assert_done(self.node.cli("seconds", "--dismiss", "slow"))
+        self.assertEqual(count(), (5, b""))
         for call, cause in (("complete_to()", b"complete_to('events')"),
                             ("complete_to('nothing')", b"nothing")):
             self.assertIn(cause, self.node.cli("sql", f"SELECT {call}").stderr)
