@@ -14,9 +14,10 @@ namespace {
 
 // A node that has just started can lack the watermarks in its first lists.
 constexpr Duration kNoWriterPatience = std::chrono::seconds(1);
-// Lists are frequent from kFastBefore before the expected advance until kFastAfter after it.
+// Lists are frequent from kFastBefore before the expected advance. While it is overdue, the pauses
+// grow, and add at most one part in kDelayPerPause to the writer's own delay.
 constexpr Duration kFastBefore = std::chrono::milliseconds(100);
-constexpr Duration kFastAfter = std::chrono::seconds(3);
+constexpr int kDelayPerPause = 8;
 // One early advance is forgotten at this rate, for each later advance.
 constexpr Duration kAdvanceDrift = std::chrono::milliseconds(10);
 // A pause is this many times as long as the list before it, so busy nodes get fewer lists.
@@ -124,8 +125,9 @@ void TailMarks::HandleSealed(Epoch limit, Instant now) {
 Instant TailMarks::NextListAt(const List& list) const {
   const Instant now = list.answered_at;
   const Instant slow = now + kSlowInterval;
-  if (list.partial || idle_since_ || now > advance_at_ + kFastAfter) return slow;
-  const Instant fast = now + std::max(kFastInterval, kPausePerListTime * (now - list.asked_at));
+  if (list.partial || idle_since_) return slow;
+  const Instant fast = now + std::max({kFastInterval, kPausePerListTime * (now - list.asked_at),
+                                       (now - advance_at_) / kDelayPerPause});
   return std::min(slow, std::max(fast, advance_at_ - kFastBefore));
 }
 
