@@ -94,9 +94,12 @@ Status CheckWholeFrame(ByteSpan value) {
 }
 
 StatusOr<Bytes> DecodeSized(ByteSpan value, std::size_t raw_bytes, const Dictionary* dictionary) {
-  Bytes raw(raw_bytes, '\0');
-  const std::size_t decoded = ZSTD_decompressDCtx(Decompressor(dictionary), raw.data(), raw.size(),
-                                                  value.data(), value.size());
+  Bytes raw;
+  std::size_t decoded = 0;
+  raw.resize_and_overwrite(raw_bytes, [&](char* data, std::size_t size) {
+    decoded = ZSTD_decompressDCtx(Decompressor(dictionary), data, size, value.data(), value.size());
+    return ZSTD_isError(decoded) ? 0 : decoded;
+  });
   if (ZSTD_isError(decoded)) return Damaged(value, ZSTD_getErrorName(decoded));
   if (decoded != raw_bytes)
     return Damaged(value, "the zstd frame states a wrong size for its uncompressed data");

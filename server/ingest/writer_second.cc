@@ -1,6 +1,7 @@
 #include "server/ingest/writer_second.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -60,13 +61,33 @@ Status TooManyChunks() {
 // Sorts the events of a body by type and subtype.
 class WriterLines {
  public:
-  struct Run {
-    Bytes lines;
-    std::uint64_t events = 0;
+  // The events of one type. They are copied only if they are not consecutive lines of the body.
+  class Run {
+   public:
+    void Add(std::string_view line, ByteSpan body) {
+      const char* const body_end = body.data() + body.size();
+      const char* const line_end = line.data() + line.size();
+      const bool is_line_of_body = !std::less()(line.data(), body.data()) &&
+                                   std::less()(line_end, body_end) && *line_end == '\n';
+      if (events_++ == 0 && is_line_of_body) in_body_ = line.substr(0, 0);
+      if (is_line_of_body && line.data() == in_body_.data() + in_body_.size()) {
+        in_body_ = {in_body_.data(), line_end + 1};
+        return;
+      }
+      copy_.append(std::exchange(in_body_, {})).append(line).push_back('\n');
+    }
+
+    ByteSpan lines() const { return copy_.empty() ? in_body_ : copy_; }
+    std::uint64_t events() const { return events_; }
+
+   private:
+    ByteSpan in_body_;
+    Bytes copy_;
+    std::uint64_t events_ = 0;
   };
   using Name = std::pair<std::string, std::string>;  // type and subtype
 
-  explicit WriterLines(const WriterRules* rules) : rules_(rules) {}
+  WriterLines(ByteSpan body, const WriterRules* rules) : body_(body), rules_(rules) {}
 
   Status Add(std::size_t line, const StatusOr<JsonValue>& value) {
     const Status filed = value.ok() ? File(*value) : value.status();
@@ -100,11 +121,11 @@ class WriterLines {
     hash_ = (hash_ * kOdd) + Hash64(line);  // whatever the bucket's limit is
     RETURN_IF_ERROR(CheckEvent(line, rules_->max_chunk_bytes));
     if (last_ == nullptr || last_->first != name_) last_ = &*runs_.try_emplace(name_).first;
-    last_->second.lines.append(line).push_back('\n');
-    ++last_->second.events;
+    last_->second.Add(line, body_);
     return OkStatus();
   }
 
+  const ByteSpan body_;
   const WriterRules* const rules_;
   PostCounts counts_;
   std::map<Name, Run> runs_;
@@ -136,7 +157,7 @@ Status Validate(const WriterSecond& second, const PostTarget& target) {
 }
 
 StatusOr<WriterChunks> CutWriterSecond(ByteSpan body, SharedBytes frame, const WriterRules& rules) {
-  WriterLines lines(&rules);
+  WriterLines lines(body, &rules);
   RETURN_IF_ERROR(ForEachLogValue(body, std::bind_front(&WriterLines::Add, &lines)));
   const WriterSecond& second = rules.second;
   const WriterKeys keys{.request = Hash64(fmt::format("{}:{}:{}:{}", second.writer, second.part,
@@ -155,10 +176,11 @@ StatusOr<WriterChunks> CutWriterSecond(ByteSpan body, SharedBytes frame, const W
                        .type = name.first,
                        .subtype = name.second,
                        .number = keys.Number(keys.FirstPlace(), 0)};
-    if (!frame.view().empty() && frame.size() <= rules.max_chunk_bytes && run.lines == body) {
-      cut.chunks.push_back(MakeCheckedChunk(key, frame, run.events, body));
+    const bool is_body = run.lines().data() == body.data() && run.lines().size() == body.size();
+    if (!frame.view().empty() && frame.size() <= rules.max_chunk_bytes && is_body) {
+      cut.chunks.push_back(MakeCheckedChunk(key, frame, run.events(), body));
     } else {
-      cut.chunks.append_range(keys.Cut(key, keys.FirstPlace(), run.lines));
+      cut.chunks.append_range(keys.Cut(key, keys.FirstPlace(), run.lines()));
     }
     if (cut.chunks.size() > kMaxChunksPerCommit) return TooManyChunks();
   }
