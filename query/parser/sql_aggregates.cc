@@ -83,19 +83,29 @@ bool KeepsSpelling(std::string_view name, const Aggregate& aggregate) {
          (name == "any_value" || (orders && IsNamedAsCode(*aggregate.argument)));
 }
 
+std::uint64_t HashOfSlots(const Expression& expression) {
+  std::uint64_t hash = expression.slot;
+  for (const Expression& one : expression.arguments) hash = (hash * 1'000'003) + HashOfSlots(one);
+  return hash;
+}
+
 // Equal aggregates share a state, and so do an exact and an approximate count of the same values:
 // partial results depend on that. So do all exact percentiles of the same values; the caller adds
 // its fraction.
-std::uint32_t AddAggregate(Aggregate aggregate, Query* query) {
+std::uint32_t AddAggregate(Aggregate aggregate, ListIndex<Aggregate>* index, Query* query) {
   const auto are_alike = [](AggregateKind a, AggregateKind b) {
     return (IsDistinct(a) && IsDistinct(b)) || (a == b && a == AggregateKind::kExactQuantiles);
   };
-  const auto found = std::ranges::find_if(query->aggregates, [&](const Aggregate& other) {
-    return other == aggregate ||
-           (are_alike(other.kind, aggregate.kind) && other.argument == aggregate.argument &&
-            other.filter == aggregate.filter);
-  });
-  const auto number = static_cast<std::uint32_t>(found - query->aggregates.begin());
+  const auto hash = [](const Aggregate& one) {
+    return one.argument ? HashOfSlots(*one.argument) : 0;
+  };
+  const std::size_t number =
+      index->Find(query->aggregates, aggregate, hash, [&](const Aggregate& other) {
+        return other == aggregate ||
+               (are_alike(other.kind, aggregate.kind) && other.argument == aggregate.argument &&
+                other.filter == aggregate.filter);
+      });
+  const auto found = query->aggregates.begin() + static_cast<std::ptrdiff_t>(number);
   if (found == query->aggregates.end()) {
     query->aggregates.push_back(std::move(aggregate));
   } else if (aggregate.kind == AggregateKind::kDistinct) {
@@ -103,7 +113,7 @@ std::uint32_t AddAggregate(Aggregate aggregate, Query* query) {
   } else if (aggregate.kind == AggregateKind::kMin && aggregate.argument->kind == Kind::kNull) {
     found->argument->kind = Kind::kNull;  // any_value has come first
   }
-  return number;
+  return static_cast<std::uint32_t>(number);
 }
 
 }  // namespace
@@ -176,7 +186,7 @@ StatusOr<Expression> ExpressionReader::Register(const AggregateCall& call, Aggre
   }
   if (folded_) return FoldElements(aggregate, std::move(value), call.node.location());
   value.op = Op::kAggregate;
-  value.slot = AddAggregate(std::move(aggregate), query_);
+  value.slot = AddAggregate(std::move(aggregate), &aggregate_index_, query_);
   return value;
 }
 

@@ -1,6 +1,7 @@
 // Columns and fields in the expressions of SQL.
 #include <algorithm>
 
+#include <absl/hash/hash.h>
 #include <fmt/ranges.h>
 
 #include "base/reason.h"
@@ -71,11 +72,13 @@ Kind KindOfSource(Column::Source source) {
 
 Expression ExpressionReader::ColumnOf(Column column) {
   std::vector<Column>& columns = query_->columns;
-  const auto found = std::find(columns.begin(), columns.end(), column);
-  Expression slot = Expression::Slot(static_cast<std::uint32_t>(found - columns.begin()),
-                                     KindOfSource(column.source));
+  const std::size_t found = column_index_.Find(
+      columns, column, [](const Column& one) { return absl::HashOf(one.path.parts, one.number); },
+      [&](const Column& one) { return one == column; });
+  Expression slot =
+      Expression::Slot(static_cast<std::uint32_t>(found), KindOfSource(column.source));
   slot.text = std::make_shared<const std::string>(NameOfColumn(column));
-  if (found == columns.end()) columns.push_back(std::move(column));
+  if (found == columns.size()) columns.push_back(std::move(column));
   return slot;
 }
 

@@ -8,6 +8,7 @@
 #include <simdjson.h>
 
 #include "query/functions/warnings.h"
+#include "query/parser/list_index.h"
 #include "query/parser/sql.h"
 #include "query/parser/sql_scope.h"
 #include "query/stages/window.h"
@@ -323,6 +324,8 @@ class ExpressionReader {
   Query* const query_;
   Scope* const scope_;
   SelectReader* const select_;
+  ListIndex<Column> column_index_;        // of `query_`
+  ListIndex<Aggregate> aggregate_index_;  // of `query_`
   std::vector<Node> named_windows_;
   std::vector<Window> windows_;
   std::vector<NamedElement> elements_;  // of the subqueries around the expression, outermost first
