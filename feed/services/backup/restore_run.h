@@ -11,6 +11,7 @@
 #include "client/client.h"
 #include "feed/services/backup/bucket_restore.h"
 #include "feed/services/backup/check.h"
+#include "feed/services/cluster/remaining_loss.h"
 
 namespace carillon::backup {
 
@@ -44,7 +45,7 @@ class RestoreRun {
     // After the restore: the events of its result that the cluster's deletions have taken out
     // again, and what RefillTarget::DescribeRest says.
     std::uint64_t deleted_events = 0;
-    std::vector<std::string> rest = {};
+    RemainingLoss rest = {};
   };
 
   // All pointers outlive it.

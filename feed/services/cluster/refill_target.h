@@ -47,7 +47,7 @@ class RefillTarget final : public ClusterSide {
   std::uint64_t deleted_events() const { return deleted_events_; }
 
   // As DescribeRemainingLoss, with the lost chunks that its commits have met.
-  std::vector<std::string> DescribeRest(const EpochRange& range, const CopyFilter& filter) {
+  RemainingLoss DescribeRest(const EpochRange& range, const CopyFilter& filter) {
     return DescribeRemainingLoss(this, range, filter, refused_);
   }
 

@@ -38,9 +38,9 @@ void LostTally::Add(const ChunkInfo& chunk) {
              .limit = std::max(seconds.limit, Epoch(chunk.key.epoch.value() + 1))};
 }
 
-std::vector<std::string> DescribeRemainingLoss(ClusterSide* bucket, const EpochRange& range,
-                                               const CopyFilter& filter,
-                                               const std::map<ChunkKey, ChunkInfo>& refused) {
+RemainingLoss DescribeRemainingLoss(ClusterSide* bucket, const EpochRange& range,
+                                    const CopyFilter& filter,
+                                    const std::map<ChunkKey, ChunkInfo>& refused) {
   const std::string& name = bucket->bucket();
   Status counted = bucket->GetBucket().status();
   const BucketEdges now = bucket->edges().value_or(BucketEdges());
@@ -65,17 +65,19 @@ std::vector<std::string> DescribeRemainingLoss(ClusterSide* bucket, const EpochR
                     Counted(lost.events, "event"), Counted(lost.chunks, "lost chunk"),
                     TimeText(lost.seconds.first.value()), TimeText(lost.seconds.limit.value())));
   }
-  if (open.empty()) return sentences;
+  if (open.empty()) return {.sentences = std::move(sentences)};
   if (!counted.ok()) {
     sentences.push_back(
         fmt::format("cannot count the lost chunks of bucket {}: {}", name, Message(counted)));
   } else if (lost.chunks == 0) {
-    sentences.push_back(fmt::format("bucket {} lists no lost chunk in these seconds", name));
+    return {.sentences = {fmt::format("bucket {} lists no lost chunk in these seconds; {}", name,
+                                      AdviceToCloseLoss(name))},
+            .is_warning = false};
   }
   sentences.back() += "; events whose manifest is lost cannot be counted";
   for (const BucketLoss& loss : open) sentences.push_back(DescribeLoss(name, loss));
   sentences.back() += "; " + AdviceToCloseLoss(name);
-  return sentences;
+  return {.sentences = std::move(sentences)};
 }
 
 }  // namespace carillon

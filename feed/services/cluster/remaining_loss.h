@@ -19,12 +19,17 @@ struct LostTally {
   void Add(const ChunkInfo& chunk);
 };
 
-// Returns sentences on what `bucket` still lacks in `range`, and on how to close its losses there.
-// None if it has no loss. `refused`: chunks that commits have proved lost; a list finds only those
-// of recorded losses. Cost: a list of the seconds of these losses.
-std::vector<std::string> DescribeRemainingLoss(ClusterSide* bucket, const EpochRange& range,
-                                               const CopyFilter& filter,
-                                               const std::map<ChunkKey, ChunkInfo>& refused);
+struct RemainingLoss {
+  std::vector<std::string> sentences;  // none: the bucket has no loss
+  bool is_warning = true;              // false: no chunk is lost, and only closing the loss is left
+};
+
+// Says what `bucket` still lacks in `range`, and how to close its losses there. `refused`: chunks
+// that commits have proved lost; a list finds only those of recorded losses. Cost: a list of the
+// seconds of these losses.
+RemainingLoss DescribeRemainingLoss(ClusterSide* bucket, const EpochRange& range,
+                                    const CopyFilter& filter,
+                                    const std::map<ChunkKey, ChunkInfo>& refused);
 
 // "if no other backup, cluster, or file has more of them, close the loss: COMMAND".
 std::string AdviceToCloseLoss(const std::string& bucket);

@@ -433,7 +433,9 @@ StatusOr<ReplicationService::PassResult> ReplicationService::CopyOnce(Replicatio
                     Counted(totals.lost, "chunk"), ToString(totals.last_lost),
                     CommandToCloseLoss(options.bucket)));
   }
-  for (const std::string& rest : target.DescribeRest(copy.range, copy.filter)) console_.Warn(rest);
+  for (const std::string& rest : target.DescribeRest(copy.range, copy.filter).sentences) {
+    console_.Warn(rest);
+  }
   const bool lacks_chunks = totals.left_out + totals.lost > 0 || has_losses;
   return PassResult{totals, totals.conflicts.empty() && !lacks_chunks && to_repeat.empty()};
 }

@@ -86,7 +86,7 @@ void AddBucketCloseLoss(Command* bucket, Session* session) {
   };
   auto options = std::make_shared<Options>();
   Command verb = bucket->AddVerb(
-      {"close-loss", "", "End the warnings about events that a bucket may have lost",
+      {"close-loss", "", "Accept what a bucket has lost, so that reads succeed again",
        "Run it after a restore, a replication, or a load has put the events back. It counts\n"
        "the listed chunks that are still lost, and asks before it gives them up; they then\n"
        "count as expired. It deletes nothing from backups, exports, or other clusters.\n\n"

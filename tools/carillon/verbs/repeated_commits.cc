@@ -146,7 +146,7 @@ std::vector<std::string> RepeatedCommits::DescribeRefill() const {
   std::vector<std::string> sentences;
   if (refilled_.chunks > 0) {
     ClusterSide target(SystemEnvironment(), client_, bucket_);
-    sentences = DescribeRemainingLoss(&target, refilled_.seconds, {}, {});
+    sentences = DescribeRemainingLoss(&target, refilled_.seconds, {}, {}).sentences;
     sentences.insert(sentences.begin(),
                      fmt::format("put back {} in {}", Counted(refilled_.events, "event"),
                                  Counted(refilled_.chunks, "lost chunk")));

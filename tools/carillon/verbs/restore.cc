@@ -272,7 +272,13 @@ Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& o
           fmt::format("left out {} that bucket {} has deleted: the copy has missed that deletion",
                       Counted(bucket.deleted_events, "event"), bucket.name));
     }
-    for (const std::string& sentence : bucket.rest) PrintWarning(sentence);
+    for (const std::string& sentence : bucket.rest.sentences) {
+      if (bucket.rest.is_warning) {
+        PrintWarning(sentence);
+      } else {
+        PrintError(sentence);
+      }
+    }
     done.chunks += one.chunks;
     done.value_bytes += one.value_bytes;
     done.left_out += one.left_out;
