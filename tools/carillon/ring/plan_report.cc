@@ -117,7 +117,7 @@ std::string FormatPartitions(const std::vector<PartitionId>& partitions) {
   return text;
 }
 
-std::string PlanText(const PlannedChange& planned) {
+std::string ChangesText(const PlannedChange& planned) {
   const ChangePlan& plan = planned.plan;
   const bool bytes_known = plan.bytes_known;
   std::string text = MembersTable(planned, bytes_known);
@@ -133,6 +133,11 @@ std::string PlanText(const PlannedChange& planned) {
   }
   text += RacksLine(planned);
   for (const std::string& risk : plan.risks) text += fmt::format("risk: {}\n", risk);
+  return text;
+}
+
+std::string PlanText(const PlannedChange& planned) {
+  const std::string text = ChangesText(planned);
   if (planned.id.empty()) return text + "preview only: the plan is not saved\n";
   return text + fmt::format("plan {} is saved; carry it out with:\n  carillon ring commit {}\n",
                             planned.id, planned.id);

@@ -88,7 +88,7 @@ StatusOr<StateVersion> CommitResize(Session* session, ClusterAdmin* admin,
     if (now.state->version > state.version) return Aborted("{}", Message(planned.status()));
   }
   RETURN_IF_ERROR(planned.status());
-  if (!session->json()) RETURN_IF_ERROR(session->out().Write(PlanText(*planned)));
+  if (!session->json()) RETURN_IF_ERROR(session->out().Write(ChangesText(*planned)));
   return CommitPlan(session, admin, planned->id, "");
 }
 
