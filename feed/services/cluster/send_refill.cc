@@ -44,7 +44,9 @@ class RefillPace {
  private:
   // 0: there is none, or it cannot be read.
   std::uint64_t ReadQuota() {
-    const auto listed = catalog_->Call(v1::ListBucketsRequest());
+    v1::ListBucketsRequest request;
+    request.set_name(bucket_);
+    const auto listed = catalog_->Call(request);
     if (!listed.ok()) return 0;
     const auto found = std::ranges::find(listed->buckets(), bucket_, &v1::Bucket::name);
     return found == listed->buckets().end() ? 0 : found->properties().quota_bytes_per_second();
