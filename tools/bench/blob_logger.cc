@@ -1,5 +1,6 @@
 #include "tools/bench/blob_logger.h"
 
+#include <algorithm>
 #include <thread>
 #include <utility>
 
@@ -34,12 +35,18 @@ Status BlobLogger::Send(std::size_t connection, const char* method, const std::s
   }
 }
 
+std::size_t BlobLogger::LoggersOf(const Commit& second) const {
+  return is_spread_ ? second.chunks.size() : std::min(second.chunks.size(), kConnections);
+}
+
 std::string BlobLogger::PathOf(const Commit& second, std::size_t chunk) const {
   ChunkKey key = second.chunks[chunk].key;
   const std::uint64_t writer = second.seal.value_or(Seal()).writer + chunk;
   if (is_named_) {
-    return fmt::format("/v1/writers/{}/{}?bucket={}&type={}&subtype={}", writer, key.epoch,
-                       second.bucket, key.type, key.subtype);
+    const std::size_t loggers = LoggersOf(second);
+    return fmt::format("/v1/writers/{}/{}?bucket={}&type={}&subtype={}&part={}&more={:d}",
+                       writer - chunk + (chunk % loggers), key.epoch, second.bucket, key.type,
+                       key.subtype, chunk / loggers, chunk + loggers < second.chunks.size());
   }
   key.number += std::uint64_t{1} << 32;
   std::string path = fmt::format("/v1/chunks/{}?commit=1&bucket={}", ToString(key), second.bucket);
@@ -50,7 +57,7 @@ std::string BlobLogger::PathOf(const Commit& second, std::size_t chunk) const {
 }
 
 Status BlobLogger::Leave() {
-  for (std::size_t i = 0; i < last_.chunks.size(); ++i) {
+  for (std::size_t i = 0; i < LoggersOf(last_); ++i) {
     const std::uint64_t writer = last_.seal.value_or(Seal()).writer + i;
     RETURN_IF_ERROR(
         Send(0, "DELETE", fmt::format("/v1/writers/{}?bucket={}", writer, last_.bucket), {}));

@@ -14,8 +14,9 @@ namespace carillon {
 // Threads: one caller at a time.
 class BlobLogger {
  public:
-  // With `is_spread`, each chunk of a second comes from a logger of its own. With `is_named`, it
-  // does so too, and goes to /v1/writers/NAME/EPOCH instead of /v1/chunks/KEY.
+  // With `is_spread`, each chunk of a second comes from a logger of its own. Otherwise 40 loggers
+  // share the chunks. With `is_named`, a logger sends its chunks as the parts of its second, to
+  // /v1/writers/NAME/EPOCH instead of /v1/chunks/KEY.
   BlobLogger(HttpNodes nodes, bool is_spread, bool is_named);
 
   // Sends `values` under the keys of `second`, with a large chunk number, and waits for all
@@ -28,10 +29,11 @@ class BlobLogger {
   std::uint64_t repeats() const { return repeats_; }
 
  private:
-  static constexpr std::size_t kConnections = 50;
+  static constexpr std::size_t kConnections = 40;         // one for each logger
   static constexpr std::size_t kSpreadConnections = 250;  // the loggers share them
 
   Status Send(std::size_t connection, const char* method, const std::string& path, ByteSpan value);
+  std::size_t LoggersOf(const Commit& second) const;
   std::string PathOf(const Commit& second, std::size_t chunk) const;
 
   const HttpNodes nodes_;

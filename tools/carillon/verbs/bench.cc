@@ -232,8 +232,8 @@ const VerbText kBenchSteadyText = {
         "  bare      the nodes rest, and a bare program does the main job, for --seconds\n\n"
         "With --seconds below 10, the stored data shrinks in proportion.\n\n"
         "By default the logger wakes the readers. With --follow they use the C++ client, or HTTP\n"
-        "with compress=1 and follow=1 or complete=1. With the last, each blob comes from a named\n"
-        "logger, which seals its second. A follower has a second when it has as many chunks as\n"
+        "with compress=1 and follow=1 or complete=1. With the last, 40 named loggers each send\n"
+        "their second in five parts. A follower has a second when it has as many chunks as\n"
         "were sent up to that second.\n\n"
         "With --loggers, the events have 1 KB, and the blobs are spread over\n"
         "their second and over 250 connections.",
