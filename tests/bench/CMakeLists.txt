@@ -14,3 +14,7 @@ target_link_libraries(index_bench PRIVATE carillon_options storage)
 # The least that a put with three synced copies, and a checked read, can cost.
 add_executable(bare_put EXCLUDE_FROM_ALL bare_put.cc)
 target_link_libraries(bare_put PRIVATE carillon_options base)
+# The least that compressing, parsing, sending, and storing events can cost.
+add_executable(bare_steps EXCLUDE_FROM_ALL bare_steps.cc)
+target_link_libraries(bare_steps PRIVATE carillon_options base simdjson::simdjson
+  zstd::libzstd_shared)
