@@ -1,9 +1,9 @@
 // Reads events with their second and type. Of a very large one only the start comes at first.
 
 import { chunkLines, probe } from './api.js';
-import { parseJson } from './json.js';
+import { jsonText, parseJson } from './json.js';
 import { addLogColumns, knowLineFields } from './log-columns.js';
-import { among, field, isLogColumn, join, name, sql } from './sql.js';
+import { among, field, isLogColumn, join, levelField, messageField, name, sql } from './sql.js';
 
 /** @typedef {{at: string, rank: number | null}} Cursor the place of an event: its exact time, and its order among those of that time */
 /**
@@ -14,6 +14,7 @@ import { among, field, isLogColumn, join, name, sql } from './sql.js';
  * @property {any} event null: too large to come along
  * @property {Map<string, any>} [values] of the fields that were asked for
  * @property {import('./log-columns.js').LogColumns} [columns] once `addLogColumns` has added them
+ * @property {any} [brief] of a large event, the short parts that give its columns
  * @property {string} start of its text, when it is too large
  * @property {number} size characters of its text
  * @property {(signal?: AbortSignal) => Promise<any>} whole the event, read when it is wanted
@@ -85,6 +86,28 @@ async function read(range, order, limit, run) {
 export const readEvents = (range, order, limit, signal) =>
   read(range, order, limit, (query) => probe(query, signal));
 
+/** The node finds the level and the message of events that have not come along. @param {Range} range @param {Read[]} reads @param {AbortSignal} signal */
+async function addColumnsOfLarge({ bucket, where = [] }, reads, signal) {
+  const large = reads.filter(({ event }) => !event);
+  if (large.length === 0) return;
+  const seconds = large.map(({ time }) => Math.floor(time));
+  const isIn = sql`epoch IN (${join(
+    [...new Set(seconds)].map((one) => sql`${one}`),
+    ', ',
+  )})`;
+  const range = { bucket, from: Math.min(...seconds), to: Math.max(...seconds) + 1 };
+  // Without them, the row has the start of the event.
+  const answer = await probe(
+    sql`SELECT random(), _level, left(_message::text, ${startCharacters})
+      ${among({ ...range, where: [isIn, sql`length(event::text) > ${wholeCharacters}`, ...where] })}`,
+    signal,
+  ).catch(() => null);
+  const found = new Map(
+    answer?.rows.map(([rank, level, message]) => [rank, { [levelField]: level, [messageField]: message }]),
+  );
+  for (const one of large) one.columns = found.get(one.cursor?.rank) ?? {};
+}
+
 /**
  * Events that are shown as rows.
  * @param {Range} range @param {Order} order @param {number} limit @param {AbortSignal} signal
@@ -93,6 +116,7 @@ export const readEvents = (range, order, limit, signal) =>
 export async function readRows(range, order, limit, signal, ask) {
   const found = await read(range, order, limit, (query) => ask(query, signal));
   await addLogColumns(found.events);
+  await addColumnsOfLarge(range, found.events, signal);
   signal.throwIfAborted();
   return found;
 }
@@ -131,5 +155,10 @@ export function readOf(bucket, { key, text }) {
     const line = lines.find((one) => one.length === size && one.startsWith(start));
     return line && parsed(line);
   };
-  return { ...filed, event: null, start, whole };
+  // A stack trace has its exception at one of its ends.
+  const cut = (/** @type {string} */ _, /** @type {unknown} */ value) =>
+    typeof value === 'string' && value.length > 4000
+      ? `${value.slice(0, 2000)}…${value.slice(-2000)}`
+      : value;
+  return { ...filed, event: null, brief: JSON.parse(jsonText(event), cut), start, whole };
 }

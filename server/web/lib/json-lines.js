@@ -49,12 +49,16 @@ export async function findJsonLines(params) {
   const start = continues ? Math.max(from, old.to - lateSeconds) : from;
   if (start >= to) return;
   const where = [...whereOf(type === undefined ? '' : having('', 'type', type)), isJsonLineIn(lineFields())];
-  const names = lineFields().map((one) => sql`CASE WHEN event.${name(one)} IS NOT NULL THEN ${one} END`);
+  // An object looks the same as a string of JSON, once it is text.
+  const names = lineFields().map(
+    (one) => sql`CASE WHEN jsonb_typeof(event.${name(one)}) = 'string' THEN ${one}
+      WHEN event.${name(one)} IS NOT NULL THEN '' END`,
+  );
   // The page's own query reports a failure.
   const answer = await probe(
     sql`SELECT coalesce(${join(names, ', ')}) ${among({ bucket, from: start, to, where })} GROUP BY 1`,
   ).catch(() => null);
   if (!answer) return;
   if (!answer.partial) searched.set(key, { from: continues ? old.from : from, to });
-  add(bucket, answer.rows.flat());
+  add(bucket, answer.rows.flat().filter(Boolean));
 }

@@ -104,9 +104,9 @@ export async function learnFields(events) {
 
 /** Gives events the columns that their rows need. @param {import('./events.js').Read[]} reads */
 export async function addLogColumns(reads) {
-  const whole = reads.filter(({ event }) => event);
-  const events = whole.map(({ event }) => event);
+  const whole = reads.filter(({ event, brief }) => event ?? brief);
+  const events = whole.map(({ event, brief }) => event ?? brief);
   const [found] = await Promise.all([columnsOfEvents(events, whole), learnFields(events)]);
-  for (const read of reads) read.columns = {};
+  for (const read of reads) Object.assign(read, { columns: {}, brief: undefined });
   whole.forEach((read, at) => (read.columns = found[at] ?? {}));
 }

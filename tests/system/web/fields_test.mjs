@@ -94,12 +94,32 @@ test('a field that the key hides, or that needs quotes, leads to its event', asy
   await reads('.facet:has([title*=dc])', /eu\s+1/);
   await page.click('.results .event summary');
   for (const value of Object.values(odd)) {
-    await page.locator('.tree').getByRole('link', { name: String(value), exact: true }).click();
+    await page
+      .locator('.tree')
+      .getByRole('link', { name: String(value), exact: true })
+      .click();
     await page.click('.results .event:not([open]) > summary');
   }
   await reads('.headline', /^1 event matches/);
   const filter = '"type":"Payment Failed" "dc":eu "cell":west 2fa:true "Customer Name":Ann';
   assert.equal(await page.inputValue('.filter input'), filter);
+});
+
+test('a message that is an object does not end the correction of a field', async () => {
+  const searched = page.waitForResponse((one) => Boolean(one.request().postData()?.includes('jsonb_typeof')));
+  await open('search', { bucket: 'odd', q: '"Customer Nam":Ann' });
+  assert.deepEqual((await (await searched).json()).rows, [['']]);
+  await reads('.notes', /"Customer Name":Ann matches 1 event/);
+});
+
+test('the row of a large event has its level and its message', async () => {
+  const event = { type: 'large', level: 'error', msg: 'the bank is silent', body: 'x'.repeat(50000) };
+  await open('tail', { bucket: 'odd', q: 'type:large' });
+  await reads('.state', /Waiting/);
+  await ring.load([{ ...event, timestamp: Date.now() / 1000 }], '--bucket', 'odd');
+  await reads('.event', /ERROR\s+the bank is silent\s+50,\d+ characters/);
+  await open('search', { bucket: 'odd', q: 'type:large' });
+  await reads('.event', /ERROR\s+the bank is silent\s+50,\d+ characters/);
 });
 
 test('suggestions, columns, rows, and shares have dotted names and elements', async () => {
