@@ -1,12 +1,20 @@
 // The buttons that edit, mute, and remove an alert.
 
+import { followingSummary } from './alert-sql.js';
 import { alertPath, isMuted } from './alerts.js';
-import { call, post, send } from './api.js';
+import { call, post, Refusal, send } from './api.js';
 import { readBuckets } from './buckets.js';
-import { choice, confirmRemoval, labelled, openDialog, textInput } from './dialog.js';
+import {
+  choice,
+  confirmRemoval,
+  hasDialog,
+  labelled,
+  openDialog,
+  setDialogAside,
+  textInput,
+} from './dialog.js';
 import { h } from './dom.js';
 import { lasting } from './numbers.js';
-import { thresholdOf } from './threshold.js';
 import { address, refresh } from './view.js';
 
 /** A menu of times that also has the present one. @param {number[]} offered seconds @param {number} chosen @param {string} [word] before each */
@@ -33,7 +41,11 @@ export async function mayAlert(buckets) {
   openDialog(
     { title: 'You may not create or change this alert' },
     h('p', {}, `That needs the permission admin on ${lacking.join(' and ')}. An admin can grant it:`),
-    h('code', {}, `carillon user grant ${user} ${lacking.map((one) => `--admin ${one}`).join(' ')}`),
+    h(
+      'code',
+      {},
+      `carillon user grant ${user} ${lacking.map((one) => `--admin ${one}`).join(' ')}`,
+    ),
   );
   return null;
 }
@@ -53,7 +65,7 @@ export function noticeFields(alert, mayNotify = true) {
         url,
         mayNotify
           ? 'The URL of Alertmanager or a webhook. Without one, nobody is notified.'
-          : 'Only an admin of all buckets can set a receiver. The alert shows in the dashboard.',
+          : `Only an admin of all buckets can set a receiver${alert.url ? ', or change the query that it hears of' : ''}.`,
       ),
     ],
     read: () => ({
@@ -64,49 +76,64 @@ export function noticeFields(alert, mayNotify = true) {
   };
 }
 
-/** @param {any} alert */
-function openEditDialog(alert) {
+const changedMeanwhile =
+  'Another user has changed this alert. The form has their version now, and what you have typed. Check it, and save again.';
+
+/** @param {any} alert @param {boolean} mayNotify @param {string} [error] */
+function openEditDialog(alert, mayNotify, error) {
   const { anomalies } = alert;
-  const query = h('textarea', { rows: 7, spellcheck: 'false', required: true });
+  const query = h('textarea', { rows: 7, spellcheck: 'false', required: true, oninput: follow });
   query.value = alert.sql;
-  const [where, by] = [textInput(anomalies?.where ?? ''), textInput(anomalies?.by ?? '')];
+  const where = textInput(anomalies?.where ?? '', { oninput: follow });
+  const by = textInput(anomalies?.by ?? '');
   const every = secondsChoice([10, 30, 60, 300], alert.every_seconds, 'every');
-  const summary = textInput(alert.summary);
-  const notice = noticeFields(alert);
-  let limit = thresholdOf(alert.sql)?.limit;
-  // The summary must not name an old threshold.
-  query.oninput = () => {
-    const [words, next] = [summary.value.split(' '), thresholdOf(query.value)?.limit];
-    if (!next || !/^-?[\d.]+$/.test(next)) return;
-    if (limit && words.includes(limit)) summary.value = words.with(words.indexOf(limit), next).join(' ');
-    limit = next;
-  };
+  const delay = textInput(String(alert.delay_seconds), { type: 'number', min: 0, required: true });
+  let isSummaryTyped = false;
+  const summary = textInput(alert.summary, { oninput: () => (isSummaryTyped = true) });
+  const notice = noticeFields(alert, mayNotify);
+  const watched = () =>
+    anomalies
+      ? { anomalies: { ...anomalies, where: where.value.trim(), by: by.value.trim() } }
+      : { sql: query.value, delay_seconds: Number(delay.value) };
+  function follow() {
+    if (!isSummaryTyped) summary.value = followingSummary(alert, { ...alert, ...watched() });
+  }
 
   async function submit() {
     const { url } = notice.read();
-    await send('PUT', alertPath(alert.name), {
-      ...(anomalies
-        ? { anomalies: { ...anomalies, where: where.value.trim(), by: by.value.trim() } }
-        : { sql: query.value, delay_seconds: alert.delay_seconds }),
-      ...notice.read(),
-      // Another receiver may take another format.
-      format: url === alert.url || (url && alert.more_urls.length) ? alert.format : '',
-      more_urls: url ? alert.more_urls : [],
-      every_seconds: Number(every.value),
-      summary: summary.value,
-      link: alert.link,
-      replace: true,
-    });
+    try {
+      await send('PUT', alertPath(alert.name), {
+        ...watched(),
+        ...notice.read(),
+        // Another receiver may take another format.
+        format: url === alert.url || (url && alert.more_urls.length) ? alert.format : '',
+        more_urls: url ? alert.more_urls : [],
+        every_seconds: Number(every.value),
+        summary: summary.value,
+        link: alert.link,
+        version: alert.version,
+      });
+    } catch (error) {
+      if (!(error instanceof Refusal && error.code === 'ABORTED')) throw error;
+      const present = await call(alertPath(alert.name)).catch((error) => {
+        throw error.status === 404 ? new Error('Another user has removed this alert.') : error;
+      });
+      setDialogAside();
+      return openEditDialog(present, mayNotify, changedMeanwhile);
+    }
     refresh();
   }
   openDialog(
-    { title: `Edit the alert ${alert.name}`, action: 'Save', submit },
+    { title: `Edit the alert ${alert.name}`, action: 'Save', submit, error },
     ...(anomalies
       ? [
           labelled('Events', where, 'A condition in SQL.'),
           labelled('Rows by', by, 'A field or an expression.'),
         ]
-      : [labelled('Query', query)]),
+      : [
+          labelled('Query', query),
+          labelled('Delay', delay, 'The seconds that an evaluation waits for late events.'),
+        ]),
     labelled('Evaluate', every),
     ...notice.rows,
     labelled('Summary', summary),
@@ -124,21 +151,26 @@ function openMuteDialog(alert) {
   }
   openDialog(
     { title: `Mute the alert ${alert.name}`, action: 'Save', submit },
-    labelled('Mute', time, 'The node still evaluates the alert, but notifies nobody.'),
+    labelled('Mute', time, 'The node still evaluates the alert, but sends no change until the mute ends.'),
   );
 }
 
 /** @param {any} alert */
 export function alertActions(alert) {
   async function remove() {
-    await call(alertPath(alert.name), { method: 'DELETE' });
+    await call(`${alertPath(alert.name)}?version=${alert.version}`, { method: 'DELETE' });
     location.hash = address('alerts', null);
   }
-  /** @param {string} text @param {() => void} act */
-  const button = (text, act) =>
-    h('button', { onclick: async () => (await mayAlert(alert.buckets)) && act() }, text);
+  /** @param {string} text @param {(mayNotify: boolean) => void} act */
+  function button(text, act) {
+    async function onclick() {
+      const may = await mayAlert(alert.buckets);
+      if (may && !hasDialog()) act(may.notify);
+    }
+    return h('button', { onclick }, text);
+  }
   return [
-    button('Edit', () => openEditDialog(alert)),
+    button('Edit', (mayNotify) => openEditDialog(alert, mayNotify)),
     button(isMuted(alert) ? 'Unmute' : 'Mute', () => openMuteDialog(alert)),
     button('Remove', () => confirmRemoval(`the alert ${alert.name}`, remove)),
   ];

@@ -1,18 +1,18 @@
 // Makes an alert of what a page shows.
 
 import { mayAlert, noticeFields } from './alert-actions.js';
-import { alertLink, countAlert, queryAlert, rememberedHours } from './alert-sql.js';
+import { alertLink, countAlert, queryAlert, rememberedHours, summaryOfEvents } from './alert-sql.js';
 import { alertPath, instanceText, isSample } from './alerts.js';
 import { parametersOf } from './answer-view.js';
 import { messageOf, post, probe, send } from './api.js';
 import { splitOf } from './chart-view.js';
 import { judgedEvents } from './chart.js';
-import { choice, labelled, openDialog, textInput } from './dialog.js';
+import { choice, hasDialog, labelled, openDialog, textInput } from './dialog.js';
 import { h, patch } from './dom.js';
 import { whereOf } from './filter-sql.js';
 import { exactNumber } from './json.js';
 import { lasting, of } from './numbers.js';
-import { ownBinSecondsOf, shapeOf } from './query-shape.js';
+import { binColumnOf, ownBinSecondsOf, shapeOf } from './query-shape.js';
 import { bucketsOfPanel } from './save-dialog.js';
 import { nameOf } from './saved.js';
 import { isTime } from './series.js';
@@ -31,7 +31,6 @@ import { inPageWords } from './warnings.js';
  * @property {object} [anomalies] @property {boolean} [hasOwnWindow] the limit's minutes do not count
  */
 
-const longestSubject = 200;
 const lastNumber = /(?<=[<>]=?\s*)-?\d[\d.]*(e[-+]?\d+)?(?=\s*$)/;
 /** Only so much of the end of a range is read to see whether its events have messages. */
 const probedSeconds = 900;
@@ -49,13 +48,6 @@ async function hasMessagesIn(params) {
 /** @param {URLSearchParams} params @param {number} rows of the page's chart @param {boolean} hasMessages @returns {Offer} */
 function offerOfEvents(params, rows, hasMessages) {
   const [bucket, filter] = [bucketOf(params), params.get('q') ?? ''];
-  // Outside of backticks, a chat would read `*` and `_` as markup.
-  const quoted = '`' + filter.slice(0, longestSubject).replaceAll('`', "'") + '`';
-  const subject = filter
-    ? `events that match ${quoted}`
-    : bucket === 'events'
-      ? 'events'
-      : `events in ${bucket}`;
   // The only row would fire beside all events, which are the same.
   const by = rows > 1 ? splitOf(params) : (params.get('by') ?? '');
   return {
@@ -67,10 +59,8 @@ function offerOfEvents(params, rows, hasMessages) {
       ['<', 'there are fewer events than'],
     ],
     sqlOf: (_, limit) => countAlert({ bucket, filter, by, hasMessages }, limit),
-    summaryOf: (condition, { above, threshold, minutes }) =>
-      condition === 'unusual'
-        ? `Unusual ${subject}`
-        : `${above ? 'More' : 'Fewer'} than ${threshold} ${subject} in ${of(minutes, 'minute')}`,
+    summaryOf: (condition, limit) =>
+      summaryOfEvents(bucket, filter, condition === 'unusual' ? undefined : limit),
     meaningOf: ({ minutes }) => `The number of events in the last ${of(minutes, 'minute')}, not a rate.`,
     anomalies: judgedEvents({ bucket, where: whereOf(filter), by }),
   };
@@ -85,9 +75,9 @@ function offerOfQuery(params, answer) {
   // The node takes only strings as labels. A number or a flag names a row if the query groups by it.
   const keys = answer ? (shapeOf(sql, answer, 0).keys ?? []).map((at) => answer.columns[at]) : [];
   const own = ownBinSecondsOf(sql);
-  const isBin = (/** @type {string} */ one) => own > 0 && /\bepoch\b/i.test(sql) && one === keys[0];
+  const bin = answer && binColumnOf(answer, keys, own);
   const others = having((value) => ['number', 'boolean'].includes(typeof value));
-  const casts = others.filter((one) => keys.includes(one) && !isBin(one));
+  const casts = others.filter((one) => keys.includes(one) && one !== bin);
   const labels = [...new Set([...strings.filter((one) => !isSample(one)), ...casts])];
   const samples = strings.filter(isSample);
   const values = having((value) => typeof value === 'number').filter((one) => !keys.includes(one));
@@ -216,9 +206,6 @@ function openAlertDialog(offer, mayNotify) {
     tried,
   );
 }
-
-/** A second click may come while the first one waits for the node. */
-const hasDialog = () => document.querySelector('dialog[open]') !== null;
 
 /** @param {() => number} [rows] how many the page's chart has */
 export function alertButton(rows = () => 0) {

@@ -42,6 +42,9 @@ export function formOf({ action, submit, error, beside = [] }, ...fields) {
 /** What was typed into the last dialog that was set aside, by the labels of its fields. */
 let draft = { key: '', values: /** @type {Map<string, string>} */ (new Map()) };
 
+/** A second click may come while the first one waits for the node. */
+export const hasDialog = () => document.querySelector('dialog[open]') !== null;
+
 /** Closes the open dialog. If the same one is opened next at the same address, it has what was typed. */
 export const setDialogAside = () => document.querySelector('dialog[open]')?.dispatchEvent(new Event('aside'));
 
@@ -59,7 +62,9 @@ function keepDraft(dialog, key) {
     draft = { key, values };
     dialog.close();
   });
-  const controls = /** @type {HTMLInputElement[]} */ ([...dialog.querySelectorAll('input, select, textarea')]);
+  const controls = /** @type {HTMLInputElement[]} */ ([
+    ...dialog.querySelectorAll('input, select, textarea'),
+  ]);
   for (const [label, value] of draft.key === key ? draft.values : []) {
     const control = controls.find((one) => labelOf(one) === label);
     if (!control) continue;

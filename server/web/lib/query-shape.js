@@ -1,5 +1,6 @@
 // What the text of a query tells about the rows that its result lacks. Pure.
 
+import { isTime } from './series.js';
 import { hasParameter, pieceOf, slice, split } from './sql-text.js';
 
 /** @typedef {import('./sql-text.js').Piece} Piece */
@@ -27,6 +28,29 @@ function binSecondsOf(sql, step) {
 
 /** The seconds of the bins that a query states without $3; 0: it has none. @param {string} sql */
 export const ownBinSecondsOf = (sql) => binSecondsOf(pieceOf(sql).text, 0);
+
+/**
+ * The start of the query's own bin around an instant, in its zone and from its origin; null: it has no such call.
+ * @param {string} sql @returns {((instant: string) => string) | null}
+ */
+export function ownBinOf(sql) {
+  const call =
+    /\b(date_(?:bin|trunc)\s*\(\s*(?:interval\s*)?'[^']*'\s*,\s*)"?time"?(\s+at\s+time\s+zone\s+'[^']*')?(\s*(?:,[^()$]*)?\))/i;
+  const [, start, zone = '', end] = call.exec(pieceOf(sql).text) ?? [];
+  // AT TIME ZONE gives a local time, and turns that back into an instant.
+  return start ? (instant) => `(${start}(${instant})${zone}${end}${zone})` : null;
+}
+
+/**
+ * The key whose values are the starts of bins, as times or as seconds since 1970.
+ * @param {import('./api.js').Answer} answer @param {string[]} keys its columns @param {number} seconds of a bin; 0: unknown
+ */
+export function binColumnOf({ columns, rows }, keys, seconds) {
+  const valuesOf = (/** @type {string} */ key) => rows.map((row) => row[columns.indexOf(key)]);
+  const isStart = (/** @type {unknown} */ one) =>
+    typeof one === 'number' && one > 1e9 && one < 1e10 && one % seconds === 0;
+  return keys.find((key) => valuesOf(key).every(isTime)) ?? keys.find((key) => valuesOf(key).every(isStart));
+}
 
 /** Whether an expression is a count or a sum, perhaps rounded or scaled. @param {string} expression @returns {boolean} */
 function isTotal(expression) {

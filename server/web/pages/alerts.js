@@ -1,7 +1,7 @@
 // Which alerts fire, and for one of them the way to its cause: its events, and what else changed at that time.
 
 import { alertActions } from '../lib/alert-actions.js';
-import { chartOfLink, leadOf } from '../lib/alert-sql.js';
+import { chartOfLink, leadOf, presentChartOf } from '../lib/alert-sql.js';
 import { valuePanel } from '../lib/alert-value.js';
 import {
   activeOf,
@@ -198,14 +198,14 @@ function linksOf(alert, instance) {
     instance && filter && h('a', { href: address('now', params) }, 'What differs'),
     filter && h('a', { href: address('search', params) }, 'Open in Search'),
     !alert.anomalies && h('a', { href: address('query', null, { sql: alert.sql }) }, 'Open in Query'),
-    lookLink(alert.link),
+    lookLink(alert),
   ].filter(Boolean);
 }
 
-/** Whoever creates an alert chooses its link. @param {string} link */
-function lookLink(link) {
-  const chart = chartOfLink(link);
-  if (chart) return h('a', { href: chart }, 'Open the original chart');
+/** Whoever creates an alert chooses its link. @param {any} alert */
+function lookLink(alert) {
+  const [{ link }, chart] = [alert, presentChartOf(alert)];
+  if (chartOfLink(link)) return chart && h('a', { href: chart }, 'Open the original chart');
   if (link.startsWith('#/')) return h('a', { href: link }, link);
   return /^https?:\/\//.test(link) ? h('a', { href: link, rel: 'noreferrer' }, link) : null;
 }

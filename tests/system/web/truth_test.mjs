@@ -1,9 +1,12 @@
 // A page shows what was asked for, says what it lacks, and keeps what a person has entered.
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { queryAlert } from '../../../server/web/lib/alert-sql.js';
 import { launch, patienceMs, readerOf } from './browser.mjs';
 import { Ring } from './ring.mjs';
 
@@ -24,13 +27,17 @@ const instancesOf = async (name) => {
   const { sql } = await (await fetch(`${home}v1/alerts/${name}`)).json();
   const body = JSON.stringify({ sql });
   const headers = { 'content-type': 'application/json' };
-  return (await (await fetch(`${home}v1/alerts/${name}/test`, { method: 'POST', headers, body })).json()).instances;
+  return (await (await fetch(`${home}v1/alerts/${name}/test`, { method: 'POST', headers, body })).json())
+    .instances;
 };
 
 before(async () => {
   [browser] = await Promise.all([launch(), ring.start()]);
   home = `http://${ring.nodes[0].http}/`;
-  page = await browser.newPage({ timezoneId: 'Europe/Berlin', permissions: ['clipboard-read', 'clipboard-write'] });
+  page = await browser.newPage({
+    timezoneId: 'Europe/Berlin',
+    permissions: ['clipboard-read', 'clipboard-write'],
+  });
   page.setDefaultTimeout(patienceMs);
   reads = readerOf(page);
   await ring.carillon('bucket', 'create', 'steady', '--n-val', '1');
@@ -87,6 +94,73 @@ test('an alert that cannot run is not created', async () => {
   assert.equal((await fetch(`${home}v1/alerts/twins`)).status, 404);
 });
 
+test('an alert on a chart by the day judges the last day of its zone', async () => {
+  const asOf = Date.parse('2026-10-26T12:00Z') / 1000;
+  for (const bin of [
+    "date_trunc('day', time, 'Europe/Berlin')",
+    "date_trunc('day', time AT TIME ZONE 'Europe/Berlin')",
+  ]) {
+    const chart = `SELECT $1, $2, (SELECT count(${bin}) ${inRange}) AS n`;
+    const sql = queryAlert({ sql: chart, labels: [], column: '' }, { minutes: 5 });
+    const body = JSON.stringify({ sql, as_of: asOf });
+    const answer = await fetch(`${home}v1/query`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+    });
+    const { rows, detail } = await answer.json();
+    assert.deepEqual(rows, [['2026-10-24T22:00:00Z', '2026-10-25T23:00:00Z', 0]], detail);
+  }
+});
+
+test('an edit keeps the changes of another user, and does not bring a removed alert back', async () => {
+  await open('search', { bucket: 'steady', q: 'status:504' });
+  await press('Alert');
+  await page.getByLabel('Name').fill('slow');
+  await page.getByLabel('Fire when').selectOption('>');
+  await page.getByLabel('Threshold').fill('5');
+  await press('Create');
+  await press('Edit');
+  const query = page.locator('dialog[open] textarea');
+  await query.fill((await query.inputValue()).replace('504', '200').replace('-310s', '-610s'));
+  const { sql, link, summary } = await api('GET', 'alerts/slow');
+  await api('PUT', 'alerts/slow', { sql, link, summary, every_seconds: 10, replace: true });
+  await press('Save');
+  await reads('dialog[open] [role=alert]', /Another user has changed this alert/);
+  await press('Save');
+  await reads('main', /More than 5 events that match `status:200` in 10 minutes[^]*evaluated every 10 s/);
+  await reads('.cause .of-now h2', /^The events that match status:200$/);
+  assert.equal(await page.locator('main a[href*="status:504"]').count(), 0);
+
+  await press('Edit');
+  await query.waitFor();
+  await api('DELETE', 'alerts/slow');
+  await press('Save');
+  await reads('dialog [role=alert]', /Another user has removed this alert/);
+  assert.equal((await api('GET', 'alerts/slow')).status, 404);
+});
+
+test('the removal of an alert whose receiver fails has a warning', async () => {
+  let status = 200;
+  const receiver = createServer((request, response) =>
+    request.resume().on('end', () => response.writeHead(status).end()),
+  );
+  await once(receiver.listen(0, '127.0.0.1').unref(), 'listening');
+  const notified = once(receiver, 'request').then(([, response]) => once(response, 'finish'));
+  const sql = "SELECT count(*) FROM steady WHERE time > '-1h'";
+  await api('PUT', 'alerts/heard', { sql, url: `http://127.0.0.1:${receiver.address().port}/` });
+  await notified;
+  await open('alerts', { name: 'heard' });
+  await reads('.headline', /has been firing/);
+  status = 500;
+  await press('Remove');
+  await page.click('dialog .main');
+  await page.locator('#alerts').waitFor();
+  await reads('.warnings', /500/);
+  await press('Close');
+  await page.locator('.warnings').waitFor({ state: 'hidden' });
+});
+
 test('a query gets the chosen range to the second, and a cut bin is faint', async () => {
   const from = Math.floor(end / 300) * 300 - 593;
   await open('query', { from, to: from + 500, sql: `SELECT count(*) ${inRange} AND type = 'web'` });
@@ -131,11 +205,17 @@ test('a typed filter survives another range, and a dialog survives Back', async 
 });
 
 test('a panel is saved beside the changes of another user, and needs a bucket that exists', async () => {
-  const titles = async () => JSON.parse((await api('GET', 'saved/shared')).content).panels.map(({ title }) => title);
+  const titles = async () =>
+    JSON.parse((await api('GET', 'saved/shared')).content).panels.map(({ title }) => title);
   async function store(...some) {
     const panels = some.map((title) => ({ kind: 'search', title, params: 'bucket=steady' }));
     const { version = 0 } = await api('GET', 'saved/shared');
-    await api('PUT', 'saved/shared', { kind: 'board', buckets: ['steady'], content: JSON.stringify({ panels }), version });
+    await api('PUT', 'saved/shared', {
+      kind: 'board',
+      buckets: ['steady'],
+      content: JSON.stringify({ panels }),
+      version,
+    });
   }
   const save = () => page.click('dialog .main');
   await store('a');
@@ -243,7 +323,10 @@ test('a plan that loses events names them, and needs a confirmation', async () =
 
 test('after a loss, Time and Data say so, and a download saves no file', async () => {
   await open('time', { bucket: 'steady', minute: end - (end % 60) - 120 });
-  await reads('.warnings', /events of steady .*may be missing: a node was given up, and the loss was accepted/);
+  await reads(
+    '.warnings',
+    /events of steady .*may be missing: a node was given up, and the loss was accepted/,
+  );
   await open('data');
   await reads('.headline.wrong', /^Events of steady may be missing/);
   await reads('.warnings', /some events cannot be read/);
@@ -254,7 +337,10 @@ test('after a loss, Time and Data say so, and a download saves no file', async (
   page.on('download', (file) => saved.push(file));
   await press('Download');
   await page.click('dialog .main');
-  assert.doesNotMatch(await reads('dialog', /no file was saved\.\s+Events of steady .*may be missing/), /--|Z\b/);
+  assert.doesNotMatch(
+    await reads('dialog', /no file was saved\.\s+Events of steady .*may be missing/),
+    /--|Z\b/,
+  );
   assert.deepEqual(saved, []);
 
   await open('search', { bucket: 'events' });

@@ -8,7 +8,9 @@ import {
   chartOfLink,
   countAlert,
   filterOfCondition,
+  followingSummary,
   leadOf,
+  presentChartOf,
   queryAlert,
 } from '../../../server/web/lib/alert-sql.js';
 import { instanceText, textBesideChart } from '../../../server/web/lib/alerts.js';
@@ -16,6 +18,7 @@ import { asCsv } from '../../../server/web/lib/answer-table.js';
 import { questionTo } from '../../../server/web/lib/buckets.js';
 import { busiest } from '../../../server/web/lib/busy.js';
 import { countLane, lanesOf } from '../../../server/web/lib/chart-lanes.js';
+import { judgedEvents } from '../../../server/web/lib/chart.js';
 import { sourceFilterOf, traceFilterOf } from '../../../server/web/lib/event-links.js';
 import { whereOf, writtenWhere } from '../../../server/web/lib/filter-sql.js';
 import { allOf, having } from '../../../server/web/lib/filter.js';
@@ -32,7 +35,7 @@ import {
   told,
   withoutLateRows,
 } from '../../../server/web/lib/news.js';
-import { shapeOf } from '../../../server/web/lib/query-shape.js';
+import { binColumnOf, shapeOf } from '../../../server/web/lib/query-shape.js';
 import { withLevelsOf } from '../../../server/web/lib/recent-levels.js';
 import { contrasted, differing, fieldsOf, measured, unique } from '../../../server/web/lib/sample.js';
 import { seriesOf } from '../../../server/web/lib/series.js';
@@ -47,6 +50,8 @@ import { exceptionOf, shownLines } from '../../../server/web/lib/traces.js';
 import { rangeOf } from '../../../server/web/lib/view.js';
 import { inPageWords } from '../../../server/web/lib/warnings.js';
 import { writerTrouble } from '../../../server/web/lib/writers.js';
+
+const filterOf = (condition) => filterOfCondition(condition).filter;
 
 test('values are parameters, and names are quoted', () => {
   const range = { bucket: 'a"b', from: 1, to: 2, where: whereOf('page:"x\' OR 1" http.status>200 50%') };
@@ -218,19 +223,25 @@ test('the link of an alert is the whole address of its page, and keeps its chart
     [chart, chart, '', ''],
   );
   assert.equal(alertLink('http://a/', 'few', `#/${'x'.repeat(5000)}`), 'http://a/#/alerts?name=few');
-  assert.deepEqual(leadOf({ anomalies: { bucket: 'shop' }, link }, {}), {
-    bucket: 'shop',
-    filter: 'type:order country:DE',
-    segment: '',
-    by: '',
-  });
+  assert.deepEqual(
+    leadOf({ anomalies: { bucket: 'shop', where: writtenWhere('type:order country:DE') }, link }, {}),
+    {
+      bucket: 'shop',
+      filter: 'type:order country:DE',
+      segment: '',
+      by: '',
+    },
+  );
 });
 
 test('what leaves a paused tail unseen is counted in one row', () => {
   const store = beatStore('events');
   const lineOf = (second) => ({ key: `${second}:1:c:web::chunk0`, text: '{}' });
   for (let second = 1000; second < 1300; ++second) {
-    store.add({ second }, Array.from({ length: 12 }, () => lineOf(second)));
+    store.add(
+      { second },
+      Array.from({ length: 12 }, () => lineOf(second)),
+    );
     if (second < 1010) store.beats.at(-1).drawn = 12;
   }
   const [gap, ...kept] = store.beats;
@@ -263,7 +274,13 @@ test('a tail adds late events, replaces a second, and marks where a writer begin
 });
 
 test('a writer that was given up stays in the headline of Data', () => {
-  const writer = (name, state) => ({ writer: name, state, bucket: 'shop', lag_seconds: 2, heard_seconds_ago: 180 });
+  const writer = (name, state) => ({
+    writer: name,
+    state,
+    bucket: 'shop',
+    lag_seconds: 2,
+    heard_seconds_ago: 180,
+  });
   const troubleOf = (...writers) => writerTrouble({ writers, partial: false });
   assert.equal(troubleOf(writer('web1', 'live')), '');
   assert.match(
@@ -289,14 +306,14 @@ test('a chart becomes the query of an alert', () => {
 
 test('a firing alert leads to a filter that loses none of its events', () => {
   assert.equal(
-    filterOfCondition(
+    filterOf(
       `time > '-5m' AND type = 'a AND b''s' AND (x = 1 OR y = 2) AND http.status >= 500 AND NOT z = 1`,
     ),
     `type:"a AND b's" http.status>=500`,
   );
-  assert.equal(filterOfCondition("a = 1 AND b = 2 OR c = 'x'"), '');
+  assert.equal(filterOf("a = 1 AND b = 2 OR c = 'x'"), '');
   assert.equal(
-    filterOfCondition("type IN ('web', 'a b') AND n NOT IN (1) AND m > 2 - 1 AND _level = 'error'"),
+    filterOf("type IN ('web', 'a b') AND n NOT IN (1) AND m > 2 - 1 AND _level = 'error'"),
     'type:web,"a b" _level:error',
   );
   const lead = (alert, labels) =>
@@ -316,9 +333,51 @@ test('a firing alert leads to a filter that loses none of its events', () => {
     wanted,
   );
   assert.deepEqual(
-    lead({ anomalies: { bucket: 'shop' }, link: '#/now?q=type:order&by=country' }, labels),
+    lead(
+      {
+        anomalies: judgedEvents({ bucket: 'shop', where: whereOf('type:order'), by: 'country' }),
+        link: '#/now?q=type:order&by=country',
+      },
+      labels,
+    ),
     wanted,
   );
+});
+
+test('the filter, the summary, and the links of an alert follow its present query', () => {
+  const filter = 'route:/api* -host:a status:504';
+  const sql = countAlert({ bucket: 'events', filter, by: '' }, { above: true, threshold: 9, minutes: 5 });
+  const link = `#/now?${new URLSearchParams({ q: filter })}`;
+  const alert = {
+    sql,
+    link,
+    buckets: ['events'],
+    summary: `More than 9 events that match \`${filter}\` in 5 minutes`,
+  };
+  const shown = (text) => {
+    const changed = { ...alert, sql: text };
+    return [leadOf(changed, {}).filter, followingSummary(alert, changed), presentChartOf(changed)];
+  };
+  assert.deepEqual(shown(sql), [filter, alert.summary, link]);
+  assert.deepEqual(shown(sql.replace('504', '200').replace('-310s', '-70s').replace('> 9', '< 3')), [
+    'route:/api* -host:a status:200',
+    'Fewer than 3 events that match `route:/api* -host:a status:200` in 1 minute',
+    '',
+  ]);
+  assert.equal(
+    shown(sql.replace('\nHAVING', ' AND lower(os) = os HAVING'))[1],
+    'More than 9 events that match the query in 5 minutes',
+  );
+  assert.equal(
+    followingSummary({ ...alert, summary: 'Over 9 timeouts' }, { sql: sql.replace('> 9', '> 3') }),
+    'Over 3 timeouts',
+  );
+});
+
+test('the column with the bins of a chart is known by its values', () => {
+  const answer = { columns: ['status', 'start', 'n'], rows: [[600, 1798269120, 5]] };
+  assert.equal(binColumnOf(answer, ['status', 'start'], 60), 'start');
+  assert.equal(binColumnOf(answer, ['status'], 60), undefined);
 });
 
 test('a title without Latin letters gets the name of its kind', () => {
@@ -517,18 +576,32 @@ test('the first problem of the list is the headline', () => {
 });
 
 test('a node is not hurt by the group that it runs, and a headline is not cut before its subject', () => {
-  const fails = problem('warning', 'c', 'group billing, which c runs, fails: no space: retrying', 'follower_fails');
+  const fails = problem(
+    'warning',
+    'c',
+    'group billing, which c runs, fails: no space: retrying',
+    'follower_fails',
+  );
   const { headline, hurt } = healthOf([fails]);
   assert.deepEqual([headline, hurt], ['Group billing, which c runs, fails: no space.', []]);
-  assert.equal(healthOf([problem('warning', 'c', 'c reports: a disk is slow')]).headline, 'c reports: a disk is slow.');
+  assert.equal(
+    healthOf([problem('warning', 'c', 'c reports: a disk is slow')]).headline,
+    'c reports: a disk is slow.',
+  );
 });
 
 test('a message of the node names controls, and has the times of the page', () => {
   setUtc(true);
   const time = '2020-02-03T04:05:06.000Z';
   for (const [message, shown] of [
-    [`events from ${time} may be missing, or accept a partial result (--partial, partial=1)`, 'events from Mon 3 Feb 04:05:06 may be missing'],
-    [`add WHERE time > now() - interval '1 hour', or allow a full scan (--all, or "all": true)`, 'add WHERE time >= $1 AND time < $2'],
+    [
+      `events from ${time} may be missing, or accept a partial result (--partial, partial=1)`,
+      'events from Mon 3 Feb 04:05:06 may be missing',
+    ],
+    [
+      `add WHERE time > now() - interval '1 hour', or allow a full scan (--all, or "all": true)`,
+      'add WHERE time >= $1 AND time < $2',
+    ],
     ['run `carillon ring repair`', 'run carillon ring repair'],
     [`run carillon restore --from ${time}`],
     [`'${time}' is no number, at character 7: ${time}`],
