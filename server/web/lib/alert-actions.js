@@ -15,6 +15,7 @@ import {
 } from './dialog.js';
 import { h } from './dom.js';
 import { lasting } from './numbers.js';
+import { currentSession } from './session.js';
 import { address, refresh } from './view.js';
 
 /** A menu of times that also has the present one. @param {number[]} offered seconds @param {number} chosen @param {string} [word] before each */
@@ -33,7 +34,7 @@ function secondsChoice(offered, chosen, word = 'after') {
 export async function mayAlert(buckets) {
   const found = await readBuckets().catch(() => null);
   if (!found || found.admin.includes('*')) return { notify: true };
-  const { admin, user, views } = found;
+  const { admin, views } = found;
   // The permission on the bucket of all alerts covers each.
   if (admin.includes('alert-rules')) return { notify: true };
   const lacking = buckets.filter((one) => !admin.includes(one) && !(views.has(one) && admin.length));
@@ -44,7 +45,7 @@ export async function mayAlert(buckets) {
     h(
       'code',
       {},
-      `carillon user grant ${user} ${lacking.map((one) => `--admin ${one}`).join(' ')}`,
+      `carillon user grant ${currentSession()?.user} ${lacking.map((one) => `--admin ${one}`).join(' ')}`,
     ),
   );
   return null;

@@ -21,23 +21,25 @@ export const ofStore = ({ name, ttl, max_chunk_bytes }) =>
   (name === 'jobs' && max_chunk_bytes === 1048573);
 
 /**
- * The buckets and the SELECT of the views that the user may see, the user's name, and where the user is an admin.
+ * The buckets and the SELECT of the views that the user may see, and where the user is an admin.
  * @param {AbortSignal} [signal]
- * @returns {Promise<{buckets: any[], views: Map<string, string>, user: string | null, admin: string[]}>}
+ * @returns {Promise<{buckets: any[], views: Map<string, string>, admin: string[]}>}
  */
 export async function readBuckets(signal) {
-  const [{ buckets, user, admin = [] }, { views }] = await Promise.all([
+  const [{ buckets, admin = [] }, { views }] = await Promise.all([
     call('v1/buckets', { signal }),
     call('v1/views', { signal }).catch(() => ({ views: [] })),
   ]);
   const selects = new Map(views.map((/** @type {any} */ view) => [view.name, view.sql]));
-  return { buckets, views: selects, user, admin };
+  return { buckets, views: selects, admin };
 }
 
 /** The buckets and views that a query reads. @param {string} query @returns {Promise<string[]>} */
 export async function bucketsIn(query) {
   const isSource = (/** @type {string} */ name) =>
-    new RegExp(`(\\bfrom|\\bjoin|,)\\s*(bucket\\.)?"?${name.replaceAll('.', '\\.')}(?![\\w.-])`, 'i').test(query);
+    new RegExp(`(\\bfrom|\\bjoin|,)\\s*(bucket\\.)?"?${name.replaceAll('.', '\\.')}(?![\\w.-])`, 'i').test(
+      query,
+    );
   /** @type {{buckets: {name: string}[]}} */
   const { buckets } = await call('v1/buckets');
   return buckets.map(({ name }) => name).filter(isSource);
@@ -47,7 +49,10 @@ export async function bucketsIn(query) {
 export async function withoutUnused(names, signal) {
   const isUnused = (/** @type {string} */ bucket) =>
     builtInBuckets.has(bucket) &&
-    probe(sql`SELECT count(*) ${among({ bucket, from: 0, to: Math.ceil(now() / 3600) * 3600 })}`, signal).then(
+    probe(
+      sql`SELECT count(*) ${among({ bucket, from: 0, to: Math.ceil(now() / 3600) * 3600 })}`,
+      signal,
+    ).then(
       ({ rows, partial }) => !rows[0]?.[0] && !partial,
       () => false,
     );

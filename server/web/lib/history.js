@@ -1,5 +1,6 @@
-// The queries that were run in this browser, the newest first.
+// The queries that were run in this browser by this user, the newest first.
 
+import { currentSession } from './session.js';
 import { kept } from './time.js';
 
 /** @typedef {{sql: string, bucket: string, at: number}} Entry */
@@ -9,10 +10,12 @@ const maxCharacters = 10000;
 /** Where the browser keeps nothing, the history lasts until the page is closed. @type {Entry[]} */
 let entries = [];
 
+const storageName = () => `queries ${currentSession()?.user ?? ''}`.trim();
+
 /** @returns {Entry[]} */
 export function queryHistory() {
   try {
-    const stored = JSON.parse(kept()?.getItem('queries') ?? 'null');
+    const stored = JSON.parse(kept()?.getItem(storageName()) ?? 'null');
     if (stored)
       entries = stored.filter((/** @type {any} */ one) => typeof one?.sql === 'string' && one.at > 0);
   } catch {
@@ -25,7 +28,7 @@ export function queryHistory() {
 function keep(next) {
   entries = next;
   try {
-    kept()?.setItem('queries', JSON.stringify(entries));
+    kept()?.setItem(storageName(), JSON.stringify(entries));
   } catch {
     // The browser's storage is full.
   }

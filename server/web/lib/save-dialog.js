@@ -1,9 +1,10 @@
 // Saves what a page shows, by itself or as a panel of a board.
 
-import { bucketsIn, readBuckets } from './buckets.js';
+import { bucketsIn } from './buckets.js';
 import { choice, labelled, openDialog, textInput } from './dialog.js';
 import { h } from './dom.js';
 import { changePanels, createBoard, listSaved, readSaved, savePanel } from './saved.js';
+import { currentSession } from './session.js';
 import { address, bucketOf, view } from './view.js';
 
 /** @typedef {import('./saved.js').Panel} Panel */
@@ -22,9 +23,9 @@ export async function bucketsOfPanel(panel) {
 export function readersCheck() {
   let accepted = '';
   return async (/** @type {string} */ name, /** @type {Panel} */ panel) => {
-    const [board, { user }] = await Promise.all([readSaved(name), readBuckets()]);
+    const board = await readSaved(name);
     const added = panel.buckets.filter((one) => !board.buckets.includes(one)).join(' and ');
-    if (!user || !added || accepted === `${name} ${added}`) return;
+    if (!currentSession()?.user || !added || accepted === `${name} ${added}`) return;
     accepted = `${name} ${added}`;
     throw new Error(`Users who may not read ${added} will lose the whole board. Save again to accept that.`);
   };

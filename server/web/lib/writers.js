@@ -4,6 +4,7 @@ import { call, messageOf, Refusal } from './api.js';
 import { ofStore, readBuckets } from './buckets.js';
 import { h } from './dom.js';
 import { count, lasting, of } from './numbers.js';
+import { may } from './session.js';
 import { head, instead, number, table } from './table.js';
 import { full } from './time.js';
 
@@ -24,6 +25,7 @@ const asked = new Map();
 
 /** In case of doubt, it has. A view has none of its own. @param {string} bucket */
 function hasLiveWriter(bucket) {
+  if (!may('read', bucket)) return false;
   const old = asked.get(bucket);
   if (old && Date.now() - old.at < rememberedMs) return old.answer;
   const answer = call(pathOf(bucket)).then(
@@ -60,10 +62,11 @@ export async function readWriters(signal) {
       found.partial ||= partial;
     } catch (error) {
       if (signal.aborted) throw error;
-      if (!(error instanceof Refusal && error.status === 403)) found.failures.push(messageOf(error));
+      found.failures.push(messageOf(error));
     }
   };
-  await Promise.all(buckets.filter((one) => !ofStore(one) && !views.has(one.name)).map(({ name }) => read(name)));
+  const readable = buckets.filter((one) => !ofStore(one) && !views.has(one.name) && may('read', one.name));
+  await Promise.all(readable.map(({ name }) => read(name)));
   found.writers.sort((a, b) => a.sealed - b.sealed || a.bucket.localeCompare(b.bucket));
   return found;
 }
@@ -77,7 +80,9 @@ function nameOf({ writer, collector, replication, user, address, cell }) {
   if (replication) return `replication from ${replication}`;
   if (!/^\d+$/.test(writer)) return writer;
   // Only its number tells it from the other loggers of its host.
-  const sender = [user && address ? `${user} at ${address}` : address, cell && `cell ${cell}`].filter(Boolean);
+  const sender = [user && address ? `${user} at ${address}` : address, cell && `cell ${cell}`].filter(
+    Boolean,
+  );
   return `writer ${writer}${sender.length ? ` (${sender.join(', ')})` : ''}`;
 }
 
@@ -89,7 +94,9 @@ export function writerTrouble({ writers, partial }) {
     return `Complete seconds of ${slowest.bucket} wait for ${nameOf(slowest)}: ${lasting(slowest.lag_seconds)} behind.`;
   const [missing, ...others] = writers.filter((one) => !isLive(one));
   if (!missing) return '';
-  const more = others.length ? `, and ${of(others.length, 'other writer is', 'other writers are')} missing` : '';
+  const more = others.length
+    ? `, and ${of(others.length, 'other writer is', 'other writers are')} missing`
+    : '';
   return `Seconds of ${missing.bucket} lack ${nameOf(missing)}, silent for ${lasting(missing.heard_seconds_ago)}${more}.`;
 }
 
@@ -98,9 +105,15 @@ const rowOf = (one) =>
   h(
     'tr',
     {},
-    h('th', { scope: 'row', title: [`writer ${one.writer}`, one.address].filter(Boolean).join(' at ') }, nameOf(one)),
+    h(
+      'th',
+      { scope: 'row', title: [`writer ${one.writer}`, one.address].filter(Boolean).join(' at ') },
+      nameOf(one),
+    ),
     h('td', {}, one.bucket, h('small', {}, ` dc ${one.dc}`)),
-    isLive(one) && !isSlow(one) ? h('td', {}, 'ok') : h('td', { class: 'wrong' }, isLive(one) ? 'behind' : 'given up'),
+    isLive(one) && !isSlow(one)
+      ? h('td', {}, 'ok')
+      : h('td', { class: 'wrong' }, isLive(one) ? 'behind' : 'given up'),
     number(one.sealed ? full(one.sealed) : '–'),
     number(one.sealed ? lasting(one.lag_seconds) : '–'),
     number(`${lasting(one.heard_seconds_ago)} ago`),

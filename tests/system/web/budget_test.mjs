@@ -58,7 +58,9 @@ function playFast() {
         const seconds = Array.from({ length: 15 }, () => second++);
         window.played = Math.max(window.played, second + 1 - start / 1000);
         const headOf = (one) => `{"second":${one},"count":4,"cursor":"${one + 1}"}\n`;
-        const text = seconds.flatMap((one) => [headOf(one), ...[0, 1, 2, 3].map((at) => lineOf(one, at))]).join('');
+        const text = seconds
+          .flatMap((one) => [headOf(one), ...[0, 1, 2, 3].map((at) => lineOf(one, at))])
+          .join('');
         stream.enqueue(new TextEncoder().encode(text));
         if (second > first + 600) stream.close();
       },
@@ -67,6 +69,7 @@ function playFast() {
   window.fetch = async (path) => {
     const [, from, cursor] = /complete=1.*from=(\d+)&cursor=(\d*)/.exec(path) ?? [];
     if (from) return new Response(streamFrom(Number(cursor || from)));
+    if (path === 'v1/session') return Response.json({ user: '', permissions: { '*': ['read'] } });
     const completeTo = Math.floor(Date.now() / 1000) - 2;
     const body = path.startsWith('v1/query')
       ? { columns: [], rows: [], complete_to: completeTo, settled_to: completeTo, partial: false, read: {} }

@@ -35,12 +35,10 @@ export async function firstPaint(browser, address) {
   const ms = Number((await painted).text().split(' ')[1]);
   const { metrics } = await devtools.send('Performance.getMetrics');
   const found = await page.evaluate(() => {
-    const all = [
-      ...performance.getEntriesByType('navigation'),
-      ...performance.getEntriesByType('resource'),
-    ];
+    const all = [...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')];
     // What is asked after the first answer is not for this paint, however slowly the machine draws.
-    const answered = Math.min(...all.filter(({ name }) => name.includes('v1/')).map((one) => one.responseEnd));
+    const answers = all.filter(({ name }) => /v1\/(?!session)/.test(name));
+    const answered = Math.min(...answers.map((one) => one.responseEnd));
     const needed = all.filter(({ startTime }) => startTime < answered);
     const bytes = needed.reduce((sum, one) => sum + one.transferSize, 0);
     return { requests: needed.length, bytes };
@@ -122,7 +120,9 @@ async function memory(browser, address, minutes) {
       await devtools.send('HeapProfiler.collectGarbage');
       const { usedSize } = await devtools.send('Runtime.getHeapUsage');
       const { nodes, jsEventListeners: listeners } = await devtools.send('Memory.getDOMCounters');
-      console.log(`${minute} min, ${name}: ${(usedSize / 1e6).toFixed(1)} MB, ${nodes} nodes, ${listeners} listeners`);
+      console.log(
+        `${minute} min, ${name}: ${(usedSize / 1e6).toFixed(1)} MB, ${nodes} nodes, ${listeners} listeners`,
+      );
     }
   }
 }

@@ -11,6 +11,8 @@ import { promisify } from 'node:util';
 
 import { eventsOf } from './shop.mjs';
 
+export const password = 'a password for a test';
+
 export class Ring {
   /** The nodes that run, with their names and addresses. */
   nodes = [];
@@ -96,14 +98,20 @@ export class Ring {
     if (code !== 0) throw new Error(`load ended with ${code}`);
   }
 
-  /** Returns the token of a new user who may read one bucket. From now on all need a login, so the feed ends. */
-  async createReader(name, bucket) {
+  /** Creates the user `admin`, and returns a file with `password`. From now on all need a login, so the feed ends. */
+  async createAdmin() {
     this.feeding.abort();
     await this.fed;
     const file = join(this.directory, 'password');
-    writeFileSync(file, 'a password for a test', { mode: 0o600 });
+    writeFileSync(file, password, { mode: 0o600 });
     this.#login = { CARILLON_PASSWORD_FILE: file };
     await this.carillon('user', 'create', 'admin', '--password-file', file);
+    return file;
+  }
+
+  /** Returns the token of a new user who may read one bucket, beside a new `admin`. */
+  async createReader(name, bucket) {
+    await this.createAdmin();
     await this.carillon('--user', 'admin', 'user', 'create', name, '--read', bucket, '--no-password');
     return (await this.carillon('--user', 'admin', 'user', 'token', name)).trim();
   }
