@@ -285,6 +285,16 @@ TEST_F(TailMarksTest, FollowsSteadySealsCloselyWithFewLists) {
   EXPECT_LT(lists_, 100 * 10);
 }
 
+TEST_F(TailMarksTest, ListsLessOftenTheLongerASealIsOverdue) {
+  Begin();
+  Run(milliseconds(1300));
+  Seal(0);
+  Run(milliseconds(100));
+  lists_ = 0;
+  Run(milliseconds(4000));
+  EXPECT_LT(lists_, 50);
+}
+
 // The watermark stands for longer than the window and the memory last, and the log has gaps.
 TEST_F(TailMarksTest, EachPunctualChunkComesOnceAndBeforeItsMark) {
   for (std::uint64_t seed = 0; seed < 4; ++seed) {
