@@ -24,7 +24,7 @@ class BlobCrowd {
   static constexpr std::size_t kMaxBodyBytes = std::size_t{16} << 10;
   // Two periods are less than the second between two blobs of a logger that keeps up.
   static constexpr Duration kPeriod = std::chrono::milliseconds(400);
-  static constexpr std::size_t kMinLoggers = 32;  // in the previous period
+  static constexpr std::size_t kMinLoggers = 20;  // in the previous period
 
   // Call it for each blob. `logger` is a hash; loggers that share one count as one.
   bool ShouldWait(std::uint64_t logger, std::size_t body_bytes, Instant now);

@@ -29,7 +29,9 @@ TEST_F(BlobCrowdTest, TheSmallBlobsOfManyLoggersWait) {
 }
 
 TEST_F(BlobCrowdTest, TheBlobsOfFewLoggersDoNotWait) {
-  for (const int loggers : {1, 40, 70, 70}) EXPECT_EQ(RunSecond(loggers), 0) << loggers;
+  for (const int loggers : {1, 20, 40, 40}) EXPECT_EQ(RunSecond(loggers), 0) << loggers;
+  RunSecond(60);
+  EXPECT_EQ(RunSecond(60), 60);
 }
 
 TEST_F(BlobCrowdTest, ALoneBlobAfterACrowdDoesNotWait) {
