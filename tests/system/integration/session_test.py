@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import re
 import time
 
 from harness import moved_clock, support
@@ -66,8 +67,11 @@ class SessionTest(support.NodeTest):
             "user": "", "login": "none", "permissions": {"*": ["read", "write", "admin"]}})
         self.assertEqual(post_login(node).status, 409)
         self.create_users(node)
-        for path in ("/", "/?from=mail", "/app.js"):
-            self.assertEqual(ask(node, {"Accept": "text/html"}, path=path).status, 200, path)
+        for path in ("/", "/?from=mail"):
+            page = ask(node, {"Accept": "text/html"}, path=path)
+            self.assertEqual(page.status, 200, path)
+        files = re.findall(r'(?:src|href)="([\w-]+\.\w+)"', page.body.decode())
+        self.assertEqual({ask(node, {}, path="/" + file).status for file in files}, {200})
         self.assertIn("Basic", ask(node, {}, path="/").headers["WWW-Authenticate"])
         self.assert_refused(ask(node, NO_SESSION, path="/v1/buckets"))
 
@@ -153,7 +157,7 @@ class SessionTest(support.NodeTest):
             self.user(node, "revoke", "bob", "--write", "events")
 
         def remove_and_create():
-            self.user(node, "remove", "bob", "--yes")
+            self.user(node, "remove", "bob")
             self.create_bob(node)
 
         def set_password():
