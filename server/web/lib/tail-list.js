@@ -35,6 +35,8 @@ export function tailList(bucket, changed) {
   /** The newest second that has come. */
   let reached = 0;
   let began = 0;
+  /** The writers that the newest second lacks. @type {string[] | undefined} */
+  let without;
   /** How many events came while the list was held. */
   let missed = 0;
   let drawing = 0;
@@ -65,7 +67,7 @@ export function tailList(bucket, changed) {
 
   /** Empties and resumes the list. @param {Make} make how to show events */
   function reset(make) {
-    [store, reached, began] = [beatStore(bucket), 0, now()];
+    [store, reached, began, without] = [beatStore(bucket), 0, now(), undefined];
     showAs(make);
   }
 
@@ -78,7 +80,7 @@ export function tailList(bucket, changed) {
 
   /** @param {Head} head @param {Line[]} lines */
   function add(head, lines) {
-    reached = Math.max(reached, head.second);
+    if (head.second > reached) [reached, without] = [head.second, head.without];
     const added = store.add(head, lines);
     if (isHeld()) missed += added;
     drawing ||= setTimeout(drawNew, drawMs);
@@ -99,9 +101,9 @@ export function tailList(bucket, changed) {
     const found = store.beats
       .filter(({ time, leftOut }) => !leftOut && time > reached - stateSeconds)
       .reduce((sum, { all }) => sum + all, 0);
-    return store.beats.some(({ all }) => all)
-      ? `${of(found, 'event')} in the last ${stateSeconds} seconds`
-      : '';
+    const counted = `${of(found, 'event')} in the last ${stateSeconds} seconds`;
+    if (without) return `${counted}; ${without.join(', ')} may still send more`;
+    return store.beats.some(({ all }) => all) ? counted : '';
   }
 
   /** Space works anywhere but on a control. @param {KeyboardEvent} event */

@@ -54,7 +54,7 @@ test('Query draws the rows after the last seal', async () => {
   await readerOf(page)('.plot .names', /slowest[\s–]+7\.77/);
 });
 
-test('bins are final only as far as a live writer has sealed them', async () => {
+test('bins are final only as far as a live writer has sealed them, and Tail names that writer', async () => {
   const sealed = Math.floor(end / 10) * 10 - 101;
   const range = { from: sealed - 99, to: sealed + 61 };
   const sql = "SELECT date_bin('10 s', time), count(*) FROM posted WHERE time >= $1 AND time < $2 GROUP BY 1";
@@ -75,6 +75,9 @@ test('bins are final only as far as a live writer has sealed them', async () => 
   const writer = (method, path = '') => fetch(`${home}v1/writers/web7${path}?bucket=posted`, { method });
   assert.ok((await writer('PUT', `/${sealed}`)).ok);
   assert.deepEqual(await drawn(), [10, true]);
+  await page.goto(`${home}#/tail?bucket=posted`);
+  await readerOf(page)('.beats a', /^From here on, seconds may lack the events of web7$/);
+  await readerOf(page)('.state', /web7 may still send more$/);
   assert.ok((await writer('DELETE')).ok);
   assert.deepEqual(await drawn(), [16, false]);
 });
