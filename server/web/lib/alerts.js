@@ -99,6 +99,10 @@ export function textBesideChart(instance) {
   return `${told(change, 1)[0]} ${what} than at its baseline`;
 }
 
+/** The summary as a chat shows it: text in backticks is code. @param {{summary: string}} alert */
+export const shownSummary = ({ summary }) =>
+  summary.split(/`([^`]+)`/).map((part, at) => (at % 2 ? h('code', {}, part) : part));
+
 /** What keeps an alert from working. @param {any} alert @returns {string} */
 export const troubleOf = ({ status }) =>
   inPageWords(

@@ -50,6 +50,7 @@ const controls = [
   [/time > now\(\) - interval '1 hour', or allow a full scan \(--all, [^)]*\)/, 'time >= $$1 AND time < $$2'],
   [/see carillon (seconds --writers|bucket list and carillon types)/, 'see the page Data'],
   [/see carillon ring status/, 'see the page Ring'],
+  [/a table \(carillon export --table\) or a backup \([^)]*\)/, 'an exported table or a backup'],
   [/given up with --accept-loss/, 'given up, and the loss was accepted'],
   [/--delay (\d+)s sees them/, 'under Edit, a Delay of $1 s sees them'],
   [/the wait of --for/, 'the wait under Fire'],

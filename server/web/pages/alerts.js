@@ -14,6 +14,7 @@ import {
   isMuted,
   isOwnFailure,
   listAlerts,
+  shownSummary,
   stateOf,
   textBesideChart,
   troubleOf,
@@ -134,7 +135,7 @@ function alertView(main, headline, params, name) {
     report(signal, { warnings: warningsOf(alert) });
     patch(
       top,
-      h('p', {}, alert.summary),
+      h('p', {}, shownSummary(alert)),
       h('p', { class: 'wrong' }, troubleOf(alert)),
       h(
         'p',

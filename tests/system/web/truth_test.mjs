@@ -113,6 +113,42 @@ test('an alert on a chart by the day judges the last day of its zone', async () 
   }
 });
 
+test('a query gets the chosen range to the second, and a cut bin is faint', async () => {
+  const from = Math.floor(end / 300) * 300 - 593;
+  await open('query', { from, to: from + 500, sql: `SELECT count(*) ${inRange} AND type = 'web'` });
+  await reads('.answer', /^1,000\b/);
+  await reads('.says', /^1 row from 1,000 events/);
+  const sql = `SELECT date_bin('5 min', time), count(*) ${inRange} GROUP BY 1`;
+  await open('query', { from, to: from + 500, sql });
+  await reads('.plot .names', /the faint start is incomplete/);
+});
+
+test('a typed query survives another range and another zone', async () => {
+  await open('query', { sql: 'SELECT 1' });
+  await reads('.says', /^1 row/);
+  await page.getByLabel('Query', { exact: true }).fill('SELECT 41 + 1');
+  await page.getByRole('link', { name: '1 h', exact: true }).click();
+  await reads('.answer', /^42\b/);
+  for (const sql of ['SELECT 43', 'SELECT 44']) {
+    await page.getByLabel('Query', { exact: true }).fill(sql);
+    await page.click('.zone');
+    await reads('.answer', new RegExp(`^${sql.slice(-2)}\\b`));
+  }
+});
+
+test('the link of a search keeps the seconds that it shows', async () => {
+  await open('search', { bucket: 'steady', from: '-5m' });
+  await reads('.headline', /^60\d events/);
+  const copied = async () => {
+    await page.click('.copy-link');
+    return page.evaluate(() => navigator.clipboard.readText());
+  };
+  const first = await copied();
+  await sleep(1500);
+  await page.evaluate(() => dispatchEvent(new Event('noted')));
+  assert.equal(await copied(), first);
+});
+
 test('an edit keeps the changes of another user, and does not bring a removed alert back', async () => {
   await open('search', { bucket: 'steady', q: 'status:504' });
   await press('Alert');
@@ -128,7 +164,7 @@ test('an edit keeps the changes of another user, and does not bring a removed al
   await press('Save');
   await reads('dialog[open] [role=alert]', /Another user has changed this alert/);
   await press('Save');
-  await reads('main', /More than 5 events that match `status:200` in 10 minutes[^]*evaluated every 10 s/);
+  await reads('main', /More than 5 events that match status:200 in 10 minutes[^]*evaluated every 10 s/);
   await reads('.cause .of-now h2', /^The events that match status:200$/);
   assert.equal(await page.locator('main a[href*="status:504"]').count(), 0);
 
@@ -161,32 +197,9 @@ test('the removal of an alert whose receiver fails has a warning', async () => {
   await page.locator('.warnings').waitFor({ state: 'hidden' });
 });
 
-test('a query gets the chosen range to the second, and a cut bin is faint', async () => {
-  const from = Math.floor(end / 300) * 300 - 593;
-  await open('query', { from, to: from + 500, sql: `SELECT count(*) ${inRange} AND type = 'web'` });
-  await reads('.answer', /^1,000\b/);
-  await reads('.says', /^1 row from 1,000 events/);
-  const sql = `SELECT date_bin('5 min', time), count(*) ${inRange} GROUP BY 1`;
-  await open('query', { from, to: from + 500, sql });
-  await reads('.plot .names', /the faint start is incomplete/);
-});
-
-test('a typed query survives another range and another zone', async () => {
-  await open('query', { sql: 'SELECT 1' });
-  await reads('.says', /^1 row/);
-  await page.getByLabel('Query', { exact: true }).fill('SELECT 41 + 1');
-  await page.getByRole('link', { name: '1 h', exact: true }).click();
-  await reads('.answer', /^42\b/);
-  for (const sql of ['SELECT 43', 'SELECT 44']) {
-    await page.getByLabel('Query', { exact: true }).fill(sql);
-    await page.click('.zone');
-    await reads('.answer', new RegExp(`^${sql.slice(-2)}\\b`));
-  }
-});
-
 test('a typed filter survives another range, and a dialog survives Back', async () => {
-  await open('search', { bucket: 'steady', from: '-5m' });
-  await reads('.headline', /^60\d events/);
+  await open('search', { bucket: 'steady', from: end - 300, to: end });
+  await reads('.headline', /^600 events/);
   await page.fill('.filter input', 'status:50');
   await page.getByRole('link', { name: '1 h', exact: true }).click();
   await reads('.headline', /^[12],\d+ events\./);
@@ -196,7 +209,7 @@ test('a typed filter survives another range, and a dialog survives Back', async 
   await press('Save');
   await page.getByLabel('Title', { exact: true }).fill('Half a thought');
   await page.goBack();
-  await reads('.headline', /^\d{3} events/);
+  await reads('.headline', /^600 events/);
   await page.goForward();
   await reads('.headline', /^[12],\d+ events/);
   await press('Save');
@@ -242,19 +255,6 @@ test('a panel is saved beside the changes of another user, and needs a bucket th
   await fetch(`${home}v1/saved/shared`, { method: 'DELETE' });
   await reads('.headline', /It was removed/);
   assert.equal(await page.locator('main button').count(), 0);
-});
-
-test('the link of a search keeps the seconds that it shows', async () => {
-  await open('search', { bucket: 'steady', from: '-5m' });
-  await reads('.headline', /^60\d events/);
-  const copied = async () => {
-    await page.click('.copy-link');
-    return page.evaluate(() => navigator.clipboard.readText());
-  };
-  const first = await copied();
-  await sleep(1500);
-  await page.evaluate(() => dispatchEvent(new Event('noted')));
-  assert.equal(await copied(), first);
 });
 
 test('Data shows no size before it has one', async () => {
