@@ -1,6 +1,6 @@
 // Rows of counts over a time range, and what the node finds unusual in them. The page itself detects nothing.
 
-import { every, messageOf, Overdue, post } from './api.js';
+import { every, firstAnswer, messageOf, Overdue, post } from './api.js';
 import { countsOf, rowName } from './counts.js';
 import { withLateness } from './lateness.js';
 import { startBeforeChanges, withoutLateRows } from './news.js';
@@ -160,6 +160,7 @@ export function watchChart({ range: chosen, seconds, reachesBack, subject, ...so
     seconds,
     async (signal) => {
       if (Date.now() < judgeAt) return;
+      await firstAnswer; // the first sentence needs only the counts
       const [began, isLast] = [Date.now(), chart?.final];
       try {
         let next = await judge(signal);
