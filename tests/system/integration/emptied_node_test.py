@@ -66,7 +66,8 @@ class EmptiedNodeTest(cluster.ClusterTest):
         self.wait_until(lambda: "another cluster expects it" in joiner.node.log(), joiner.node.log)
 
     def check_routes(self, member: cluster.Member) -> None:
-        refused = [route for route in routes() if route[0] != "GET" or route[1] not in STATUS_ROUTES]
+        refused = [route for route in routes()
+                   if route[0] != "GET" or route[1] not in STATUS_ROUTES]
         self.assertGreater(len(refused), 40)
         for method, path in refused:
             with member.client() as client:

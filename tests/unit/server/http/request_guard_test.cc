@@ -40,10 +40,11 @@ TEST(RequestGuardTest, LetsProgramsChangeBucketsFromAnywhere) {
   EXPECT_EQ(Ask(kPutBucket, source, false), 200);
 }
 
-TEST(RequestGuardTest, NeedsAKnownHostOrALoginForEveryRouteButHealthChecks) {
+TEST(RequestGuardTest, NeedsAKnownHostOrALoginForEveryRouteWithData) {
   for (HttpRoute route : NodeRoutes()) {
     route.kind = RouteKind::kChange;  // changes of the ring have more conditions
-    const bool is_open = route.name == "livez" || route.name == "readyz" || route.name == "healthz";
+    const bool is_open = route.name == "livez" || route.name == "readyz" ||
+                         route.name == "healthz" || route.name == "web" || route.name == "login";
     RequestSource source = From("page.example:7481");
     EXPECT_EQ(Ask(route, source), is_open ? 200 : 403) << route.name;
     source.is_logged_in = true;
