@@ -304,6 +304,7 @@ class DoorsTest : public testing::Test {
       std::vector<grpc::Slice> slices;
       (void)reply.Dump(&slices);
       for (const grpc::Slice& piece : slices) answer.text.append(piece.begin(), piece.end());
+      if (method->name() == "Follow") context.TryCancel();  // it has no end
     }
     grpc::Status status;
     call->Finish(&status, nullptr);
