@@ -20,9 +20,11 @@ export function unknownFieldIn(warning) {
   return { field: unquoted(name), nearest: [...names.matchAll(suggested)].map(([, one]) => unquoted(one)) };
 }
 
-/** A warning whose suggested names have no quotes of SQL, so that a filter can take them. @param {string} warning */
+/** A warning whose suggested names have quotes only where a filter needs them too. @param {string} warning */
 export function withPlainNames(warning) {
-  const names = [...new Set(unknownFieldIn(warning)?.nearest)];
+  const names = [...new Set(unknownFieldIn(warning)?.nearest)].map((one) =>
+    /[\s";?]/.test(one) ? `"${one.replaceAll('"', '""')}"` : one,
+  );
   return names.length ? warning.replace(hint, () => `; did you mean ${names.join(' or ')}?`) : warning;
 }
 

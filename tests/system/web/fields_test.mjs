@@ -106,6 +106,7 @@ test('a field that the key hides, or that needs quotes, leads to its event', asy
 });
 
 test('a message that is an object does not end the correction of a field', async () => {
+  await page.goto('about:blank');
   const searched = page.waitForResponse((one) => Boolean(one.request().postData()?.includes('jsonb_typeof')));
   await open('search', { bucket: 'odd', q: '"Customer Nam":Ann' });
   assert.deepEqual((await (await searched).json()).rows, [['']]);
