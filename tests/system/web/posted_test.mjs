@@ -62,12 +62,15 @@ test('bins are final only as far as a live writer has sealed them, and Tail name
   async function drawn() {
     await page.goto('about:blank');
     await page.goto(`${home}#/now?${new URLSearchParams({ bucket: 'posted', ...range })}`);
+    await page.locator('.judged').waitFor();
     const picture = page.locator('.lane.of-count svg:has(.sound[d^=M])').first();
     const share = await picture.evaluate((svg) => {
-      const ends = [...svg.querySelectorAll('.stroke')]
-        .map((path) => path.getBBox())
-        .map((box) => box.x + box.width);
-      return Math.max(...ends) / svg.clientWidth;
+      const paths = [...svg.querySelectorAll('.stroke')].map((path) => path.getAttribute('d')).join('');
+      // The base line of a change is a stroke too, and wider than a bar.
+      const tops = [...paths.matchAll(/M(\d+) \d+h(\d+)/g)].filter(
+        ([, , width]) => width < svg.clientWidth / 50,
+      );
+      return Math.max(...tops.map(([, left, width]) => Number(left) + Number(width))) / svg.clientWidth;
     });
     await page.goto(`${home}#/query?${new URLSearchParams({ sql, ...range })}`);
     return [Math.round(16 * share), /incomplete/.test(await readerOf(page)('.plot .names', /count/))];
