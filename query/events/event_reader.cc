@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
+#include <ranges>
 #include <utility>
+
+#include <absl/strings/ascii.h>
 
 #include "base/text/ascii.h"
 #include "base/text/json_escapes.h"
@@ -44,6 +48,7 @@ struct Wanted {
   const Wanted* parent = nullptr;
   std::uint64_t met_in = 0;  // the last event that has it
   bool is_settled = false;   // in that event, no later member can replace it
+  std::map<std::string, std::vector<std::size_t>> by_folded_name;  // positions in `inside`
 
   static std::size_t IndexOf(std::string_view name) {
     return name.empty() ? 0 : static_cast<unsigned char>(name[0]) % 32;
@@ -58,9 +63,11 @@ struct Wanted {
   bool IsRead() const { return !values.empty() || !spares.empty(); }
 
   Wanted* Child(const std::string& child, bool child_folds) {
-    for (Wanted& one : inside) {
-      if (one.name == child && one.folds == child_folds) return &one;
+    std::vector<std::size_t>& alike = by_folded_name[absl::AsciiStrToLower(child)];
+    for (const std::size_t i : alike) {
+      if (inside[i].name == child && inside[i].folds == child_folds) return &inside[i];
     }
+    alike.push_back(inside.size());
     inside.push_back({.name = child, .folds = child_folds});
     return &inside.back();
   }
@@ -87,14 +94,13 @@ void ShareWith(const Wanted& from, Wanted* to) {
 
 // What is wanted as "userId" and as userid is one value, read once: by its exact name.
 void ShareSpellings(Wanted* in) {
-  const std::vector<Wanted> all = in->inside;
-  for (Wanted& exact : in->inside) {
-    for (const Wanted& folded : all) {
-      if (exact.folds || !folded.folds || !EqualFolded(exact.name, folded.name)) continue;
-      ShareWith(folded, &exact);
+  for (const auto& [name, alike] : in->by_folded_name) {
+    for (const auto [exact, folded] : std::views::cartesian_product(alike, alike)) {
+      if (in->inside[exact].folds || !in->inside[folded].folds) continue;
+      ShareWith(in->inside[folded], &in->inside[exact]);
     }
-    ShareSpellings(&exact);
   }
+  for (Wanted& one : in->inside) ShareSpellings(&one);
 }
 
 void Prepare(Wanted* wanted) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <ranges>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -148,10 +150,11 @@ FieldCheck::FieldCheck(const Query* source, std::vector<FieldPath> missing)
 
 void FieldCheck::DropAlternatives() {
   if (missing_.empty()) return;
-  const auto is_found = [this](const FieldPath& path) { return !Contains(missing_, path); };
-  std::vector<FieldPath> needed;
+  const std::set<std::uint32_t> ids(std::from_range, missing_ | std::views::transform(FieldIdOf));
+  const auto is_found = [&](const FieldPath& path) { return !ids.contains(FieldIdOf(path)); };
+  std::set<std::uint32_t> needed;
   VisitEventExpressions(*source_, [&](const Expression* part) {
-    if (part->op == Op::kSlot) needed.push_back(source_->columns[part->slot].path);
+    if (part->op == Op::kSlot) needed.insert(FieldIdOf(source_->columns[part->slot].path));
     // The query's author did not write these names.
     if (part->function != nullptr && part->function->name == kLogColumnFunction) return true;
     return part->op == Op::kCoalesce && part->arguments.size() > 1 &&
@@ -159,7 +162,8 @@ void FieldCheck::DropAlternatives() {
   });
   std::erase_if(missing_, [&](const FieldPath& path) {
     // A later stage may need an event's own `_level`, which few events have, for a defined column.
-    return !Contains(needed, path) || (path.parts.size() == 1 && IsLogColumnName(path.parts[0]));
+    return !needed.contains(FieldIdOf(path)) ||
+           (path.parts.size() == 1 && IsLogColumnName(path.parts[0]));
   });
 }
 
@@ -233,14 +237,15 @@ std::string FieldCheck::HintFor(const FieldPath& path) const {
 }
 
 std::vector<std::string> FieldCheck::Texts(bool is_filtered) const {
-  Warnings warnings;  // limits their number and their length
-  for (const FieldPath& path : missing_) {
+  constexpr std::ptrdiff_t kMaxHints = 32;  // each reads the whole query
+  Warnings warnings;                        // limits their number and their length
+  for (const auto& [number, path] : std::views::enumerate(missing_)) {
     std::vector<std::string> parts;
     for (const std::string& part : path.parts) parts.push_back(NameInSql(part));
     if (!path.folds && parts == path.parts) parts[0] = fmt::format("\"{}\"", parts[0]);
     warnings.Add(fmt::format("{}{}{}{}", kUnknownField, fmt::join(parts, "."),
                              is_filtered ? "; events of other types or origins may have it" : "",
-                             HintFor(path)));
+                             number < kMaxHints ? HintFor(path) : ""));
   }
   std::vector<std::string> texts = warnings.Texts();
   for (std::string& text : texts) text = WholeText(text);

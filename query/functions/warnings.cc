@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 
 #include <fmt/format.h>
 
-#include "base/contains.h"
 #include "query/functions/expression.h"
 
 namespace carillon::sql {
@@ -233,7 +233,8 @@ void Warnings::Merge(const Warnings& other) {
 
 void Warnings::NoteMissingFields(const std::vector<std::uint32_t>& ids) {
   if (!missing_) missing_ = ids;
-  std::erase_if(*missing_, [&](std::uint32_t id) { return !Contains(ids, id); });
+  const std::set<std::uint32_t> noted(ids.begin(), ids.end());
+  std::erase_if(*missing_, [&](std::uint32_t id) { return !noted.contains(id); });
 }
 
 std::vector<std::string> Warnings::Texts() const {

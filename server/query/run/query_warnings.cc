@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include <fmt/ranges.h>
@@ -104,10 +105,11 @@ void WarnOfUnknownFields(const sql::Query& query, QueryState* state) {
   const auto& ids = state->answer.result.warnings.missing_fields();
   if (!ids || ids->empty() || state->answer.partial) return;
   std::vector<sql::FieldPath> missing = sql::FieldsOf(*state->source);
+  const std::set<std::uint32_t> unmet(ids->begin(), ids->end());
   std::erase_if(missing, [&](const sql::FieldPath& path) {
     const bool is_checked =
         !state->request->checked_fields || Contains(*state->request->checked_fields, path);
-    return !is_checked || !Contains(*ids, sql::FieldIdOf(path));
+    return !is_checked || !unmet.contains(sql::FieldIdOf(path));
   });
   const sql::Query source = UsedSourceOf(query);
   sql::FieldCheck check(&source, std::move(missing));
