@@ -6,7 +6,7 @@
 Needs the build target bare_steps. One node without column files stores generated logs of a CDN,
 with so many events in each second's chunk. A figure is the CPU time of the node and of Carillon's
 own client, without the start of that client. The floor of a Python interface includes the module
-json. `--file` takes the lines of your own NDJSON instead; their `timestamp` and `type` are replaced.
+json. `--file` takes your own NDJSON instead, and replaces its `timestamp` and `type`.
 """
 
 import argparse
@@ -19,6 +19,7 @@ import itertools
 import json
 import os
 import random
+import signal
 import subprocess
 import tempfile
 import threading
@@ -134,6 +135,14 @@ class Interfaces:
         seconds = ("--from", self.first, "--to", self.limit) if has_range else ()
         return cpu_of_child(*start, *words, *seconds) - cpu_of_child(*start, "bucket", "list")
 
+    def consume(self) -> float:
+        child = process.spawn(programs.CLI, "--endpoint", self.node.grpc, "--bucket", "zstd",
+                              "consume", "all", "--from", self.first, stdout=subprocess.PIPE)
+        assert child.stdout and sum(1 for _ in zip(self.lines, child.stdout)) == len(self.lines)
+        cost = process.cpu_seconds(child.pid)
+        process.end(child, signal.SIGTERM)
+        return cost - cpu_of_child(programs.CLI, "--endpoint", self.node.grpc, "bucket", "list")
+
     def hook(self) -> float:
         HookProgram.events = 0
         with http.server.ThreadingHTTPServer(("127.0.0.1", 0), HookProgram) as server:
@@ -182,7 +191,7 @@ class Interfaces:
             "range, where": ("decompress parse", call(self.get, where="status = 503")),
             "read": (read, call(self.command, "read")),
             "tail --complete": (read, call(self.command, "tail", "--complete")),
-            "consume": (read, call(self.command, "consume", "all")),
+            "consume": (read, self.consume),
             "hook": ("decompress send_lines", self.hook),
             "Python read": (f"{read} loads", call(self.read_in_python, "read")),
             "Python follow_seconds": (f"{read} loads", call(self.read_in_python, "follow_seconds")),
@@ -232,7 +241,8 @@ def measure(events: Iterator[dict[str, Any]], events_of_chunk: int,
             come_to_rest(node, seconds=1)
             before = cpu_seconds(node)
             cost = work() + cpu_seconds(node) - before
-            yield name, cost / len(interfaces.lines) * 1e9, sum(map(floors.__getitem__, steps.split()))
+            floor = sum(floors[step] for step in steps.split())
+            yield name, cost / len(interfaces.lines) * 1e9, floor
 
 
 def main() -> None:
