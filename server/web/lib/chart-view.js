@@ -7,6 +7,7 @@ import { canHave, having, wanted } from './filter.js';
 import { lanesView } from './lanes.js';
 import { amountOf, calm, measureNames, newsOf, shownName, told } from './news.js';
 import { of } from './numbers.js';
+import { when } from './time.js';
 
 /** @typedef {import('./chart.js').Chart} Chart */
 /** @typedef {import('./news.js').Change} Change */
@@ -61,10 +62,13 @@ export function chartView({ bucket, filter, by, hrefOf }, act) {
             partial,
           ];
     const amount = `${amountOf(chart, wanted(filter, 'type'), news)} `;
+    const held = chart.heldSince
+      ? h('small', {}, ` Seconds from ${when(chart.heldSince)} on wait for a writer.`)
+      : null;
     const isAllSilent = first?.series === null && first.kind === 'silent' && first.end === null;
-    if (first) return [!isAllSilent && amount, ...linked(first, chart.step), partial];
+    if (first) return [!isAllSilent && amount, ...linked(first, chart.step), held, partial];
     const [usual, limits] = verdict ? calm(verdict) : ['', ''];
-    return [amount + usual, limits && h('small', {}, ` ${limits}`), partial];
+    return [amount + usual, limits && h('small', {}, ` ${limits}`), held, partial];
   }
 
   /** @param {Chart} chart @param {Verdict | null} verdict @param {Pick<import('./lanes.js').Lanes, 'selection' | 'moments'>} [added] */

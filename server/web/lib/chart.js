@@ -14,6 +14,7 @@ import { now, stepFor } from './time.js';
  * @property {number} from @property {number} to @property {number} step seconds
  * @property {number} whole how many steps have had their time; rates come from these
  * @property {number} complete how many steps no writer adds to; later ones are drawn as growing
+ * @property {number} [heldSince] the first second for which a writer is overdue
  * @property {boolean} live @property {boolean} partial @property {string[]} warnings
  * @property {number} readAt when the counts were asked for
  * @property {boolean} final no step can grow
@@ -37,6 +38,9 @@ const reachMs = 300000;
 const longestReach = 6 * 3600;
 /** A range is counted again for so many seconds after its end, and longer if its events are late. */
 const secondsUntilFinal = 60;
+/** Rates wait for a live writer as long as the node's readers do. A shorter delay is not mentioned. */
+const writerWaitSeconds = 120;
+const leastHeldSeconds = 10;
 
 /** @param {import('./view.js').Range} range @param {Pick<Source, 'bars'>} source */
 export function stepsOf(range, { bars = 240 }) {
@@ -73,7 +77,8 @@ export function counterOf(source) {
       from,
       to,
       step,
-      whole: stepsUntil(settledTo + 1),
+      whole: stepsUntil(Math.max(openFrom, settledTo + 1 - writerWaitSeconds)),
+      heldSince: range.live && openFrom + leastHeldSeconds <= settledTo ? openFrom : undefined,
       complete: stepsUntil(openFrom),
       readAt,
       live: range.live,

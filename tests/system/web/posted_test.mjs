@@ -78,6 +78,8 @@ test('bins are final only as far as a live writer has sealed them, and Tail name
   const writer = (method, path = '') => fetch(`${home}v1/writers/web7${path}?bucket=posted`, { method });
   assert.ok((await writer('PUT', `/${sealed}`)).ok);
   assert.deepEqual(await drawn(), [10, true]);
+  await page.goto(`${home}#/now?bucket=posted`);
+  await readerOf(page)('.headline', /Seconds from .* on wait for a writer\./);
   await page.goto(`${home}#/tail?bucket=posted`);
   await readerOf(page)('.beats a', /^From here on, seconds may lack the events of web7$/);
   await readerOf(page)('.state', /web7 may still send more$/);
