@@ -39,8 +39,12 @@ export function formOf({ action, submit, error, beside = [] }, ...fields) {
   return h('form', { class: 'form', onsubmit }, ...fields, wrong, actions);
 }
 
-/** What was typed into the last dialog that was set aside, by the labels of its fields. */
-let draft = { key: '', values: /** @type {Map<string, string>} */ (new Map()) };
+/** What was typed into the last dialog that was set aside, and what it began with, by the labels of its fields. */
+let draft = {
+  key: '',
+  values: /** @type {Map<string, string>} */ (new Map()),
+  first: /** @type {Map<string, string>} */ (new Map()),
+};
 
 /** A second click may come while the first one waits for the node. */
 export const hasDialog = () => document.querySelector('dialog[open]') !== null;
@@ -58,16 +62,21 @@ function keepDraft(dialog, key) {
     const control = /** @type {HTMLInputElement} */ (event.target);
     values.set(labelOf(control), control.value);
   });
-  dialog.addEventListener('aside', () => {
-    draft = { key, values };
-    dialog.close();
-  });
   const controls = /** @type {HTMLInputElement[]} */ ([
     ...dialog.querySelectorAll('input, select, textarea'),
   ]);
+  const first = new Map(controls.map((one) => [labelOf(one), one.value]));
+  dialog.addEventListener('aside', () => {
+    draft = { key, values, first };
+    dialog.close();
+  });
   for (const [label, value] of draft.key === key ? draft.values : []) {
     const control = controls.find((one) => labelOf(one) === label);
     if (!control) continue;
+    if (![value, draft.first.get(label)].includes(control.value)) {
+      const theirs = control.querySelector('option:checked')?.textContent ?? control.value;
+      control.closest('label')?.append(h('small', { class: 'wrong' }, `It has become: ${theirs || '(empty)'}`));
+    }
     control.value = value;
     for (const type of ['input', 'change']) control.dispatchEvent(new Event(type, { bubbles: true }));
   }

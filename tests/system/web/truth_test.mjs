@@ -160,9 +160,11 @@ test('an edit keeps the changes of another user, and does not bring a removed al
   const query = page.locator('dialog[open] textarea');
   await query.fill((await query.inputValue()).replace('504', '200').replace('-310s', '-610s'));
   const { sql, link, summary } = await api('GET', 'alerts/slow');
-  await api('PUT', 'alerts/slow', { sql, link, summary, every_seconds: 10, replace: true });
+  const theirs = sql.replace('504', '503');
+  await api('PUT', 'alerts/slow', { sql: theirs, link, summary, every_seconds: 10, replace: true });
   await press('Save');
   await reads('dialog[open] [role=alert]', /Another user has changed this alert/);
+  await reads('dialog[open] label:has(textarea) .wrong', /^It has become: [^]*503/);
   await press('Save');
   await reads('main', /More than 5 events that match status:200 in 10 minutes[^]*evaluated every 10 s/);
   await reads('.cause .of-now h2', /^The events that match status:200$/);
