@@ -3,6 +3,7 @@
 import { call, post, reach, Refusal } from './api.js';
 import { formOf, labelled, openDialog, textInput } from './dialog.js';
 import { h } from './dom.js';
+import { forgetQueries } from './history.js';
 import { hasOwnLogin, setKey, usePassword } from './session.js';
 
 const path = 'v1/session';
@@ -57,6 +58,7 @@ async function logOut(hasSession) {
     ));
   // Without its key, the cookie is useless.
   setKey('');
+  forgetQueries();
   history.replaceState(null, '', location.pathname);
   if (!failure || failure.status === 401) return location.reload();
   dispatchEvent(new Event('loggedout'));

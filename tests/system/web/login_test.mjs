@@ -134,7 +134,13 @@ test('after the logout, the old session is refused, and another user can log in'
   assert.equal(await status(), 401);
   await logIn('admin');
   await reads('.user', /^admin$/);
+  const isKept = () => page.evaluate(() => JSON.stringify(localStorage).includes('a secret'));
+  await page.goto(`${home}#/query?${new URLSearchParams({ sql: "SELECT 'a secret'" })}`);
+  await press('Run');
+  await reads('main table', /a secret/);
+  await page.waitForFunction(() => JSON.stringify(localStorage).includes('a secret'));
   await logOut();
+  assert.equal(await isKept(), false);
 });
 
 test('the password stands in for a session that the cluster cannot store', async () => {
