@@ -103,11 +103,20 @@ export function textBesideChart(instance) {
 export const shownSummary = ({ summary }) =>
   summary.split(/`([^`]+)`/).map((part, at) => (at % 2 ? h('code', {}, part) : part));
 
+/** It was just created, or has got another query. @param {any} alert */
+export const awaitsEvaluation = ({ status }) => status?.trouble === 'the alert has not been evaluated yet';
+
+/** The end of a sentence about an alert without a result. @param {any} alert */
+export function withoutResult(alert) {
+  if (awaitsEvaluation(alert)) return 'waits for its first evaluation';
+  return stateOf(alert) === 'failing' ? 'cannot be evaluated' : 'has not been evaluated recently';
+}
+
 /** What keeps an alert from working. @param {any} alert @returns {string} */
-export const troubleOf = ({ status }) =>
-  inPageWords(
-    status?.trouble || (status?.delivery_trouble ? `not delivered: ${status.delivery_trouble}` : ''),
-  );
+export function troubleOf(alert) {
+  const { trouble, delivery_trouble: delivery } = alert.status ?? {};
+  return awaitsEvaluation(alert) ? '' : inPageWords(trouble || (delivery ? `not delivered: ${delivery}` : ''));
+}
 
 /** Why the state of an alert may be wrong. @param {any} alert @returns {string[]} */
 export const warningsOf = (alert) => alert.status?.warnings ?? [];

@@ -19,6 +19,7 @@ import {
   textBesideChart,
   troubleOf,
   warningsOf,
+  withoutResult,
 } from '../lib/alerts.js';
 import { call, every, messageOf } from '../lib/api.js';
 import { report } from '../lib/banner.js';
@@ -93,12 +94,7 @@ function summaryOf(alerts) {
       firing.length > 1 ? ` and ${of(firing.length - 1, 'other')} are firing.` : ' is firing.',
     ];
   const blind = alerts.find((one) => stateOf(one) === 'failing' || stateOf(one) === 'unknown');
-  if (blind)
-    return [
-      'The alert ',
-      named(blind),
-      stateOf(blind) === 'failing' ? ' cannot be evaluated.' : ' has not been evaluated recently.',
-    ];
+  if (blind) return ['The alert ', named(blind), ` ${withoutResult(blind)}.`];
   const warned = alerts.find((one) => warningsOf(one).length > 0);
   return warned ? ['No alert is firing, but ', named(warned), ' has a warning.'] : 'No alert is firing.';
 }
@@ -167,9 +163,7 @@ function alertView(main, headline, params, name) {
 function stateSentence(alert, instance) {
   const muted = isMuted(alert) && h('small', {}, ` It is muted until ${when(alert.muted_until, minute)}.`);
   if (!instance) {
-    const rest =
-      { ok: 'is not firing', failing: 'cannot be evaluated' }[stateOf(alert)] ??
-      'has not been evaluated recently';
+    const rest = stateOf(alert) === 'ok' ? 'is not firing' : withoutResult(alert);
     return [`The alert ${alert.name} ${rest}.`, muted];
   }
   // The chart of a change has its time.

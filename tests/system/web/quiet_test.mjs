@@ -99,7 +99,7 @@ test('an alert has its value and its threshold, and is muted and edited on its p
   );
   await press('Unmute');
   await press('Save');
-  await reads('.headline', /^The alert errors (is not firing|has not been evaluated recently)\.$/);
+  await reads('.headline', /^The alert errors (is not firing|waits for its first evaluation)\.$/);
 });
 
 test('Search lists fields and groups messages, and a group leads to its events', async () => {
