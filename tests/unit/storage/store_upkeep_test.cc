@@ -442,7 +442,7 @@ TEST_P(SimulatedUpkeepTest, TheScrubGoesOnAfterARestart) {
   ASSERT_TRUE(store_->Scrub(0, 70'000).ok());
   EXPECT_EQ(ReadCode(Brief(0)), StatusCode::kOk);
   ASSERT_EQ(store_->stats().records_quarantined, 1U);
-  EXPECT_FALSE(store_->StatChunks({carillon::RefOf(Brief(21))})->front()) << "of the second";
+  EXPECT_FALSE(store_->StatChunks({carillon::RefOf(Brief(23))})->front()) << "of the second";
 }
 
 TEST_P(SimulatedUpkeepTest, TheScrubOfASmallDiskRestsAndReadsOnlyNewerSegments) {

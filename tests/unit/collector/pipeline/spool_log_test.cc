@@ -147,6 +147,18 @@ TEST_F(SpoolLogTest, WhatWasMarkedIsDamageWhenItIsBadAndNotATornTail) {
   EXPECT_EQ(log_->damaged(), 1u);
 }
 
+TEST_F(SpoolLogTest, TheHeadOfATornRecordShowsThatTheOneBeforeWasSynced) {
+  ASSERT_TRUE(Open().ok());
+  const SpoolPlace one = *Append(std::string(3000, 'x'));
+  const SpoolPlace two = *Append(std::string(3000, 'y'));
+  EXPECT_EQ(two.location.offset, one.location.offset + one.location.record_bytes);
+  files_.Overwrite(PathOf(1), one.location.offset + 1000, "rot");
+  files_.Overwrite(PathOf(1), two.location.offset + 1000, "torn");
+  ASSERT_TRUE(Open().ok());
+  EXPECT_THAT(values_, IsEmpty());
+  EXPECT_EQ(log_->damaged(), 1u);
+}
+
 TEST_F(SpoolLogTest, StepsOverDamageAndSetsTheSegmentAsideWhenItGoes) {
   ASSERT_TRUE(Open().ok());
   const SpoolPlace one = *Append("one");
