@@ -51,7 +51,7 @@ std::size_t ListedBehind(std::uint64_t backlog) {
   EpochSet pending;
   pending.Add(EpochsFrom(kFirst, kFirst + backlog));
   store.listed_seconds = 0;
-  for (int turn = 0; turn < 20; ++turn) {
+  for (int turn = 0; turn < 100 && calls < 20; ++turn) {
     const Sink::Turn next{.pending = &pending, .known_until = store.now_seconds, .trouble = {}};
     EXPECT_EQ(sink.Follow(next).status(), OkStatus());
   }
