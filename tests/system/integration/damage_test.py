@@ -1,6 +1,8 @@
 """Damage on the disk costs what it hit: the rest is served, nothing wrong is, and it is named."""
 
+import itertools
 import os
+import pathlib
 import random
 import shutil
 import struct
@@ -74,13 +76,26 @@ class DirectoryTest(support.NodeTest):
         cls.addClassCleanup(shutil.rmtree, cls.original, ignore_errors=True)
         directory = os.path.join(cls.original, "data")
         generator = random.Random(support.SEED)
-        node = support.Node(directory, support.SMALL_SEGMENTS, listen=support.free_address())
-        cls.address = node.grpc
+        cls.address = support.free_address()
+        cls.values = {}
+        epochs = itertools.count(int(time.time()) - 1000)
+
+        def marks_in_last_segment():
+            last = max(pathlib.Path(directory, "segments").iterdir())
+            return sum(record.type == SYNC for record in read_records(last))
+
+        # Each stop writes a sync mark. The first and the last segment get one before other records.
+        cls.write_and_stop(directory, itertools.islice(epochs, 1), generator)
+        cls.write_and_stop(directory, itertools.islice(epochs, SECONDS_WRITTEN - 1), generator)
+        while marks_in_last_segment() < 2:
+            cls.write_and_stop(directory, itertools.islice(epochs, 1), generator)
+
+    @classmethod
+    def write_and_stop(cls, directory, epochs, generator):
+        node = support.Node(directory, support.SMALL_SEGMENTS, listen=cls.address)
         try:
-            cls.values = {}
-            first = int(time.time()) - 1000
             with node.client() as client:
-                for epoch in range(first, first + SECONDS_WRITTEN):
+                for epoch in epochs:
                     cls.write_second(client, epoch, generator)
                 cls.answers = cls.ask(client)
         finally:
