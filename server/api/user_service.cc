@@ -54,7 +54,9 @@ Status CheckStoredPassword(const std::string& text) {
 
 void ListUsers(const AdminCall& call, const v1::ListUsersRequest& /*request*/,
                v1::ListUsersResponse* response) {
-  const bool sees_all = call.core->gate()->CheckNeed(call.rpc.caller(), Need::kAdminAll, {}).ok();
+  // UNAVAILABLE: the caller has the permission, but a node that is cut off refuses changes.
+  const Status admin = call.core->gate()->CheckNeed(call.rpc.caller(), Need::kAdminAll, {});
+  const bool sees_all = admin.ok() || admin.code() == StatusCode::kUnavailable;
   const SharedState state = call.state();
   for (const auto& [name, user] : state->users.users) {
     if (sees_all || name == call.rpc.caller().name) ToProto(name, user, response->add_users());
