@@ -71,7 +71,7 @@ class WriterLines {
                                    std::less()(line_end, body_end) && *line_end == '\n';
       if (events_++ == 0 && is_line_of_body) in_body_ = line.substr(0, 0);
       if (is_line_of_body && line.data() == in_body_.data() + in_body_.size()) {
-        in_body_ = {in_body_.data(), line_end + 1};
+        in_body_ = ByteSpan(in_body_.data(), in_body_.size() + line.size() + 1);
         return;
       }
       copy_.append(std::exchange(in_body_, {})).append(line).push_back('\n');
