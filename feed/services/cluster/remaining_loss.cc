@@ -70,8 +70,9 @@ RemainingLoss DescribeRemainingLoss(ClusterSide* bucket, const EpochRange& range
     sentences.push_back(
         fmt::format("cannot count the lost chunks of bucket {}: {}", name, Message(counted)));
   } else if (lost.chunks == 0) {
-    return {.sentences = {fmt::format("bucket {} lists no lost chunk in these seconds; {}", name,
-                                      AdviceToCloseLoss(name))},
+    return {.sentences = {fmt::format("bucket {} lists no lost chunk in these seconds; events "
+                                      "whose manifest is lost cannot be counted; {}",
+                                      name, AdviceToCloseLoss(name))},
             .is_warning = false};
   }
   sentences.back() += "; events whose manifest is lost cannot be counted";

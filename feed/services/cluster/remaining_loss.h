@@ -21,7 +21,7 @@ struct LostTally {
 
 struct RemainingLoss {
   std::vector<std::string> sentences;  // none: the bucket has no loss
-  bool is_warning = true;              // false: no chunk is lost, and only closing the loss is left
+  bool is_warning = true;              // false: no listed chunk is lost; a manifest may be
 };
 
 // Says what `bucket` still lacks in `range`, and how to close its losses there. `refused`: chunks

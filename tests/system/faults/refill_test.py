@@ -118,6 +118,7 @@ class RefillTest(RefillCase):
         self.assertIn(f"restored {lost} events", said)
         self.assertIn(f"already has {EVENTS - lost} events", said)
         self.assertIn("lists no lost chunk", said)
+        self.assertIn("whose manifest is lost cannot be counted", said)
         self.assertNotIn("warning", said)
         self.assertIn(CLOSE.format("saved"), said)
         self.assertEqual(self.numbers(self.home, "saved"), ALL)
