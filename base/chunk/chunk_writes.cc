@@ -250,6 +250,8 @@ Status ChunkWrites::HandleOfChunk(const Result& result, Item* item) {
   const bool is_unreadable = code == StatusCode::kPermissionDenied ||
                              (code == StatusCode::kNotFound && item->step == Step::kGet);
   if (is_unreadable && order_.keys == Keys::kRestoring && !order_.commits) return Move(item);
+  // Bytes that need a removed dictionary are refused, and still keep their key.
+  if (item->step == Step::kPutRival && code == StatusCode::kInvalidArgument) return Lose(item);
   RETURN_IF_ERROR(result.status);
   if (item->step == Step::kList) return HandleList(result.page, item);
   if (item->step == Step::kGet) return HandleValue(result.value, item);

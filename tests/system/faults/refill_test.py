@@ -241,10 +241,12 @@ class RefillTest(RefillCase):
         self.save()
         self.lose_disk()
         for bucket in buckets:
+            self.count_lost(bucket, len(many))
+            if bucket != "kept":
+                self.do(self.home, bucket, "dictionary", "remove", "--recompress", "--force")
+        cluster.pause(4)  # the nodes then refuse chunks that need those dictionaries
+        for bucket in buckets:
             with self.subTest(bucket):
-                self.count_lost(bucket, len(many))
-                if bucket != "kept":
-                    self.do(self.home, bucket, "dictionary", "remove", "--recompress", "--force")
                 if "closed" in bucket:
                     self.do(self.home, bucket, "bucket", "close-loss", bucket, "--yes")
                 if "saved" in bucket:

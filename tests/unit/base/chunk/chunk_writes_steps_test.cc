@@ -55,6 +55,20 @@ TEST_F(ChunkWritesStepsTest, AUserWhoMayOnlyWriteMovesPastOtherBytes) {
   }
 }
 
+TEST_F(ChunkWritesStepsTest, BytesThatNeedARemovedDictionaryLoseNoEvents) {
+  Store({Chunk(1).info, SharedBytes(Bytes("unreadable"))});
+  ChunkWrites writes(Put(ChunkWrites::Keys::kRestoring, Chunk(1)));
+  for (auto calls = writes.NextRound(); !calls.empty(); calls = writes.NextRound()) {
+    const auto* put = std::get_if<ChunkWrites::Put>(&calls.front());
+    const ChunkWrites::Result result =
+        put != nullptr && put->is_rival
+            ? ChunkWrites::Result{.status = InvalidArgument("its dictionary was removed")}
+            : std::visit([this](const auto& call) { return bucket_.Do(call); }, calls.front());
+    ASSERT_EQ(writes.Handle({result}, /*may_wait=*/false).status(), OkStatus());
+  }
+  EXPECT_THAT(writes.outcome().stored, ::testing::ElementsAre(Chunk(NextChunkNumber(1)).info));
+}
+
 TEST_F(ChunkWritesStepsTest, ARemovedChunkCountsAsDeliveredWithoutAList) {
   bucket_.removed.insert(Chunk(1).info.key);
   Store(Chunk(2));
