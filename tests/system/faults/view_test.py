@@ -19,13 +19,13 @@ class ViewTest(cluster.ClusterTest):
         self.number = 0
 
     def load(self, events):
-        """Into the last three hours: most of it late, some by a clock that is ahead."""
+        """Into four hours, so that three have ended: most of it late, some by a clock that is ahead."""
         now = int(time.time())
         lines = []
         for _ in range(events):
             self.number += 1
             lines.append(json.dumps({
-                "timestamp": now + 60 - self.random.randrange(3 * HOUR), "type": "WEB",
+                "timestamp": now + 60 - self.random.randrange(4 * HOUR), "type": "WEB",
                 "page": self.random.choice("abc"), "ms": self.random.randrange(100),
                 "visitor": self.random.randrange(50), "number": self.number}) + "\n")
         self.assert_done(self.alive()[0].cli("load", "-", stdin="".join(lines).encode()))
@@ -38,7 +38,7 @@ class ViewTest(cluster.ClusterTest):
 
     def kept_hours(self):
         text = self.alive()[0].cli("--format", "json", "--bucket", "pages", "seconds",
-                                   "--from", "-4h").stdout
+                                   "--from", "-5h").stdout
         return len(json.loads(text)["seconds"])
 
     def restart(self, member):
@@ -48,7 +48,7 @@ class ViewTest(cluster.ClusterTest):
         self.await_well()
 
     def await_same(self):
-        bounds = "WHERE t >= '-5h'"
+        bounds = "WHERE t >= '-6h'"
         self.wait_until(lambda: self.ask(f"SELECT * FROM pages {bounds}") == self.ask(
             f"SELECT * FROM ({VIEW}) AS plain {bounds}"), "the view says what events say")
 
@@ -73,7 +73,7 @@ class ViewTest(cluster.ClusterTest):
         for turn in range(ROUNDS):
             self.load(500)
             self.assert_done(self.members[1].cli(
-                "delete", "--from", "-4h", "--to", "now", "--yes",
+                "delete", "--from", "-5h", "--to", "now", "--yes",
                 "--where", f"number % 10 = {self.random.randrange(10)}"))
             # Word of what has changed may die with a node; one that starts looks at all its hours.
             if turn % 2 == 1:
