@@ -1,33 +1,39 @@
 #pragma once
 
 #include <atomic>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <set>
-#include <shared_mutex>
 #include <string>
 #include <vector>
 
+#include "storage/damage_ledger.h"
 #include "storage/data_directory.h"
-#include "storage/ended_damage.h"
-#include "storage/index.h"
+#include "storage/hole_puncher.h"
+#include "storage/index_handle.h"
 #include "storage/log_stream.h"
 #include "storage/reclaimer.h"
 #include "storage/replay.h"
-#include "storage/segment_scanner.h"
+#include "storage/scrubber.h"
 #include "storage/segment_table.h"
 #include "storage/space_guard.h"
 #include "storage/store.h"
 #include "storage/synced_ends.h"
 
+// On a function of Disk: the caller keeps the index from being replaced.
+#define CARILLON_HOLDS_INDEX CARILLON_REQUIRES_SHARED(index_.mutex())
+
 namespace carillon {
 
-// One data directory: its log, its index, its segments. Store (store.h) has the contracts; this is
-// one disk's share of them.
+// One data directory. It appends records to the log, keeps the index in step with it, and reads by
+// the index. Store (store.h) has the contracts; this is one disk's share of them.
+//
+// A const function changes no stored data, but it may change three parts for all threads: it opens
+// files (SegmentTable), quarantines a damaged record (DamageLedger), and rebuilds a damaged index
+// (IndexHandle).
 //
 // Threads: any; Write, Maintain, DropPartition*, SetPartitionBits, and Close wait for each other,
 // and everything that looks into the index for SetPartitionBits. Expire, TallyHours, and Scrub:
@@ -40,8 +46,6 @@ class Disk {
   const StoreIdentity& identity() const { return directory_.identity; }
   const Uuid& directory_id() const { return directory_.directory; }
   const std::string& path() const { return directory_.path; }
-  // Of everything that was written before `now_seconds`.
-  static Loss LossOfAll(std::uint64_t now_seconds, std::string what);
 
   // All requests are of partitions of this disk.
   std::vector<WriteOutcome> Write(std::span<const WriteRequest> requests);
@@ -85,31 +89,25 @@ class Disk {
   StatusOr<bool> DropPartitionIf(PartitionId partition, const std::string& bucket,
                                  const Digest& total);
   Status SetPartitionBits(std::uint32_t bits);
-  Status Scrub(std::uint64_t bytes);
-  std::vector<Loss> Losses() const;
+  Status Scrub(std::uint64_t bytes) { return scrubber_.Scrub(bytes, appended_bytes_); }
+  std::vector<Loss> Losses() const { return damage_.Losses(); }
   Status AcceptLosses();
   StoreStats stats() const;
   Status Close();
 
   // For the Reclaimer. A function that takes a `version` returns ABORTED, and does nothing, if the
   // index has another one or takes no changes.
-  // Runs `read` on the index; when the index proves damaged, rebuilds it and runs `read` once more.
-  template <typename Read>
-  auto WithIndex(Read read) const -> decltype(read(std::declval<const Index&>()));
   std::optional<IndexVersion> WritableVersion() const;  // nullopt: the disk takes no changes now
   // Runs `change` between two writes.
   Status ChangeIndex(const IndexVersion& version, const std::function<Status(Index*)>& change);
-  // These two keep the index from being replaced while `work` runs. Writes go on.
+  // Keeps the index from being replaced while `work` runs. Writes go on.
   Status AfterFlush(const IndexVersion& version, const std::function<Status()>& work);
-  void WhileIndexIs(const IndexVersion& version, const std::function<void()>& work) const;
   Status MarkDoomed(const IndexVersion& version, SegmentEntry entry);
   Status MarkEmptied(const IndexVersion& version, SegmentEntry entry, bool has_file);
   // Writes those of `requests` whose entries still point into `from`, and returns their bytes.
   StatusOr<std::uint64_t> WriteAgain(const IndexVersion& version,
                                      std::vector<WriteRequest> requests, SegmentId from);
   bool PunchStep();  // false: no dropped chunk waits for its hole
-  bool HasUnpunched() const;
-  void NoteDeadChunks(std::set<SegmentId> segments);
   std::shared_ptr<const TtlChanges> ttl_changes() const;
   std::uint64_t appended_bytes() const { return appended_bytes_; }
 
@@ -122,14 +120,10 @@ class Disk {
     std::vector<QuarantineEntry> ranges;   // empty: the segment is missing
     std::optional<SegmentEntry> to_merge;  // before the damage ends
   };
-  // The first segment from `from` on that is missing or has a quarantined range.
-  std::optional<SegmentId> NextDamaged(SegmentId from) const;
   // nullopt: the segment has no damage, or records in it are still needed.
   StatusOr<std::optional<RepairedDamage>> FindRepaired(SegmentId id,
                                                        const DamageQuery& query) const;
   Status EndDamage(const IndexVersion& version, const std::vector<QuarantineEntry>& ranges);
-  // Sets `with_losses` and `repaired`.
-  void ListDamage(MergeRules* rules) const;
 
  private:
   struct PlannedItem;   // planned_write.h
@@ -139,32 +133,27 @@ class Disk {
 
   // Recovery (disk_recover.cc).
   struct KnownSegments;
-  Status OpenParts(bool rebuild);
-  Status OpenIndexAsIs();
-  Status LoadSegments();
+  void CloseLog();
+  Status LoadSegments() CARILLON_HOLDS_INDEX;
   Status LoadSegment(SegmentId id, const KnownSegments& known);
   Status LoadForgotten(const std::shared_ptr<SegmentReader>& reader);
-  Status LoadLost(const SegmentEntry& entry);
-  Status LoadUnlisted(const KnownSegments& known);
-  Status Recover();
+  Status LoadLost(const SegmentEntry& entry) CARILLON_HOLDS_INDEX;
+  Status LoadUnlisted(const KnownSegments& known) CARILLON_HOLDS_INDEX;
+  Status Recover() CARILLON_HOLDS_INDEX;
   Status ReplayDrops(const std::vector<SegmentEntry>& segments, const CoveredPosition& covered,
                      Replayer* replayer);
   Status RecoverStream(std::uint32_t ttl_class, const std::vector<SegmentEntry>& segments,
-                       const std::optional<CoveredPosition>& covered, Replayer* replayer);
+                       const std::optional<CoveredPosition>& covered,
+                       Replayer* replayer) CARILLON_HOLDS_INDEX;
   Status ReplaySegment(const SegmentEntry& entry, bool last,
-                       const std::optional<CoveredPosition>& covered, Replayer* replayer);
-  Status QuarantineLost(const SegmentEntry& known, SegmentReplay* replay);
-  Status QuarantineCut(const SegmentEntry& known, SegmentReplay* replay);
-  static constexpr std::string_view kCutOff = "synced, and missing from the end of the file";
-  Status ResumeStream(SegmentEntry entry, const SegmentReplay& replay);
+                       const std::optional<CoveredPosition>& covered,
+                       Replayer* replayer) CARILLON_HOLDS_INDEX;
+  Status QuarantineLost(const SegmentEntry& known, SegmentReplay* replay) CARILLON_HOLDS_INDEX;
+  Status QuarantineCut(const SegmentEntry& known, SegmentReplay* replay) CARILLON_HOLDS_INDEX;
+  Status ResumeStream(SegmentEntry entry, const SegmentReplay& replay) CARILLON_HOLDS_INDEX;
   StatusOr<std::unique_ptr<WritableFile>> PrepareToAppend(const SegmentEntry& entry,
                                                           const SegmentReplay& replay);
-  Status LoadQuarantine();
   Status ReadSuspects();
-  Status RebuildIndex(std::uint64_t generation);
-  // Shared. Lets SetPartitionBits go first: readers that overlap could keep it out for ever.
-  std::shared_lock<std::shared_mutex> LockIndex() const;
-  std::unique_lock<std::shared_mutex> LockIndexAlone();
 
   // What fails and may pass (disk_trouble.cc).
   void NoteTrouble(const Status& status);
@@ -177,9 +166,9 @@ class Disk {
 
   // Writing (disk_write.cc). `leaving`: the segment whose records the batch writes again.
   std::vector<WriteOutcome> WriteBatch(std::span<const WriteRequest> requests,
-                                       std::optional<SegmentId> leaving = {});
+                                       std::optional<SegmentId> leaving = {}) CARILLON_HOLDS_INDEX;
   PlannedWrite Plan(std::span<const WriteRequest> requests, std::optional<SegmentId> leaving,
-                    std::vector<WriteOutcome>* outcomes) const;
+                    std::vector<WriteOutcome>* outcomes) const CARILLON_HOLDS_INDEX;
   bool PlanChunk(const ChunkWrite& write, std::optional<SegmentId> leaving, IndexUpdate* overlay,
                  WriteOutcome* outcome, PlannedItem* item) const;
   bool IsServed(const ChunkWrite& write, const ChunkEntry& entry) const;
@@ -188,11 +177,12 @@ class Disk {
   bool PlanCommit(const CommitWrite& write, bool moves, IndexUpdate* overlay, WriteOutcome* outcome,
                   PlannedItem* item) const;
   void AppendPlanned(PlannedWrite* plan, std::vector<WriteOutcome>* outcomes);
-  Status IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest> requests);
-  IndexUpdate NewUpdate(IndexUpdate::Purpose purpose) const;
+  Status IndexPlanned(const PlannedWrite& plan,
+                      std::span<const WriteRequest> requests) CARILLON_HOLDS_INDEX;
+  IndexUpdate NewUpdate(IndexUpdate::Purpose purpose) const CARILLON_HOLDS_INDEX;
   Status FetchEntries(std::span<const WriteRequest> requests, IndexUpdate* overlay) const;
   void PlanOne(const WriteRequest& request, std::size_t place, IndexUpdate* overlay,
-               PlannedWrite* plan, WriteOutcome* outcome) const;
+               PlannedWrite* plan, WriteOutcome* outcome) const CARILLON_HOLDS_INDEX;
   LogStream* StreamOf(std::uint32_t ttl_class);
   void HandleSyncFailure(const Status& status, SegmentId segment);
   void RegisterSegments(IndexUpdate* update);
@@ -209,27 +199,16 @@ class Disk {
                                 std::size_t max_claims) const;
 
   // Upkeep (disk_maintain.cc).
-  Status FlushIndexIfDue();
+  void CheckActiveSegments();
+  Status FlushIndexIfDue() CARILLON_HOLDS_INDEX;
   void CheckSpace();
-  void MaintainStreams(std::uint64_t now);
+  void MaintainStreams(std::uint64_t now) CARILLON_HOLDS_INDEX;
   void KeepIndex(const Status& status);
-  void PersistQuarantine();
-  void PersistScrubPosition(IndexUpdate* update);
-  std::uint64_t ScrubBudget(std::uint64_t bytes, const ScrubPosition& at);
-  // True: `at` has passed the last sealed segment.
-  StatusOr<bool> ScrubFrom(ScrubPosition* at, std::uint64_t bytes);
-  std::optional<Bytes> IndexKeyOf(const ScanItem& item) const;
-  bool IsKnownAsEnded(const ScanItem& item, SegmentId segment) const;
-  bool IsDead(const ScanItem& item, SegmentId segment) const;
-  void EraseIfRemoved(const ScanItem& item, SegmentId segment);
-  void NoteDamage(QuarantineEntry entry) const;
-  void NoteWhole(const RecordLocation& location) const;
-  bool IsQuarantined(const RecordLocation& location) const;
+  void SaveDamage() CARILLON_HOLDS_INDEX;
 
   // Beside the Reclaimer (disk_reclaim.cc).
-  IndexVersion index_version() const { return {index_generation_, partition_bits_}; }
   std::unique_lock<std::mutex> LockWrites();
-  Status CheckVersion(const IndexVersion& version) const;
+  Status CheckVersion(const IndexVersion& version) const CARILLON_HOLDS_INDEX;
   bool HasChunkExpired(const ChunkRef& ref, const ChunkEntry& entry) const;
   // Whether an entry that a reader has just found is whole. Its segment may have been removed
   // since.
@@ -248,20 +227,12 @@ class Disk {
 
   // Dropping (disk_drop.cc).
   Status Drop(PartitionId partition, const std::string& bucket, bool only_values = false);
-  Status DropIndexed(PartitionId partition, const std::string& bucket, bool only_values);
+  Status DropIndexed(PartitionId partition, const std::string& bucket,
+                     bool only_values) CARILLON_HOLDS_INDEX;
   Status LogDrop(const PartitionDrop& drop, std::uint32_t ttl_class);
   StatusOr<std::vector<RecordLocation>> IndexDrop(const PartitionDrop& drop,
                                                   const std::vector<std::uint32_t>& classes,
-                                                  bool are_all);
-  bool PunchSome();
-  void PunchOut(std::vector<RecordLocation> chunks);
-  void ForgetDamageOf(const PartitionDrop& drop);
-
-  // Losses (disk_losses.cc).
-  EpochRange SecondsIn(const SegmentEntry& entry) const;
-  std::optional<Loss> LossIn(const QuarantineEntry& entry) const;
-  std::optional<std::string> DamageOf(std::string_view record_key) const;
-  Status ForgetEntriesOf(SegmentId id);
+                                                  bool are_all) CARILLON_HOLDS_INDEX;
 
   // Listing (disk_sync.cc).
   enum class Health : std::uint8_t {
@@ -278,8 +249,6 @@ class Disk {
     std::optional<std::uint64_t> expired_to = {};  // nullopt: now
   };
   EntryFilter EntriesThatAre(Health health) const;
-  EpochRange SecondsOf(const SegmentEntry& entry) const;
-  std::vector<EpochRange> DamagedSeconds(PartitionId partition) const;
   StatusOr<EntryPage> ListRange(const Index& index, const EntryCursor& after, const Bytes& first,
                                 const Bytes& limit, std::size_t max_entries,
                                 const EntryFilter& filter) const;
@@ -293,107 +262,51 @@ class Disk {
   static EntryFilter EntriesIn(SegmentId segment);
   StatusOr<bool> IsNeeded(const SegmentEntry& segment, const std::vector<QuarantineEntry>& ranges,
                           const DamageQuery& query) const;
-  void EndDamage(QuarantineEntry range, IndexUpdate* update);
-  void EndDamageOfRecord(const RecordLocation& replaced, IndexUpdate* update);
-  Status KeepLossesOf(PartitionId partition, const std::string& bucket);
+  Status ForgetEntriesOf(SegmentId id) CARILLON_HOLDS_INDEX;
+  Status KeepLossesOf(PartitionId partition, const std::string& bucket) CARILLON_HOLDS_INDEX;
 
-  // Of index_mutex_, shared at least: keys as the index has them now.
-  Bytes KeyAt(std::uint16_t position, std::string_view bucket, const ChunkKey& key) const {
-    return ChunkIndexKey(PartitionAt(position, partition_bits_), bucket, key);
-  }
-  Bytes KeyOf(std::string_view bucket, const ChunkKey& key) const {
-    return KeyAt(ChunkPosition(bucket, key), bucket, key);
-  }
+  bool HasFile(SegmentId id) const { return options_.files->Exists(directory_.SegmentPath(id)); }
   std::uint64_t NowSeconds() const { return WallSeconds(options_.clock->WallNow()); }
 
+  // The parts. Each has its own lock.
   const StoreOptions options_;
   DataDirectory directory_;
-  Random* random_;
-  mutable SegmentTable segments_;  // readers open files
-  LogShared log_;
+  mutable SegmentTable segments_;
   SyncedEnds synced_ends_;
-  std::map<std::uint32_t, std::unique_ptr<LogStream>> streams_;  // by ttl class
   SpaceGuard space_;
+  mutable IndexHandle index_;
+  mutable DamageLedger damage_;
+  HolePuncher puncher_;
+  Scrubber scrubber_;
   Reclaimer reclaimer_;
 
-  std::mutex write_turn_mutex_;            // held while waiting for write_mutex_ (LockWrites)
-  std::mutex write_mutex_;                 // before index_mutex_
-  mutable std::mutex turn_mutex_;          // between the two; held while the index is renumbered
-  std::atomic<bool> turn_taken_{false};    // turn_mutex_ is held
-  mutable std::shared_mutex index_mutex_;  // exclusive: the index is being replaced
-  std::unique_ptr<Index> index_;
-  std::uint64_t index_generation_ = 0;
-  std::uint32_t partition_bits_ = 0;  // of the index
-  // OK: index and log are open, and the index covers the log. Else why not.
-  Status closed_ = Unavailable("the disk is not open yet");
-  bool renumbering_ = false;  // closed_ for that: it failed half-way, and is to be finished
-
-  mutable std::mutex quarantine_mutex_;
-  mutable std::map<std::pair<SegmentId, std::uint64_t>, QuarantineEntry> quarantine_;
-  mutable std::vector<QuarantineEntry> new_damage_;  // found by readers, not in the index yet
-  mutable std::vector<std::pair<SegmentId, std::uint64_t>> whole_again_;  // likewise
-  EndedDamage ended_;                                                     // not in quarantine_
-
-  mutable std::mutex losses_mutex_;  // before quarantine_mutex_
-  // By place: 0 of a missing segment. nullopt: damage that took no commit.
-  mutable std::map<std::pair<SegmentId, std::uint64_t>, std::optional<Loss>> losses_;
-
+  std::mutex write_turn_mutex_;  // held while waiting for write_mutex_ (LockWrites)
+  std::mutex write_mutex_;       // before the mutex of index_
+  // Of the holder of both, or of the thread that replaces the index.
+  LogShared log_;
+  std::map<std::uint32_t, std::unique_ptr<LogStream>> streams_;  // by ttl class
   std::set<SegmentId> suspects_;  // an fsync of them failed: never appended to again
+  // Of the holder of write_mutex_.
   std::uint64_t log_bytes_since_flush_ = 0;
   Instant flushed_at_;               // by FlushIndexIfDue
   std::uint64_t last_sequence_ = 0;  // at the last Maintain
   int consecutive_write_failures_ = 0;
+  int open_again_in_ = 0;    // calls of Maintain
+  int open_again_wait_ = 0;  // the next time; doubles
+  int calm_ = 0;             // calls of Maintain without trouble
 
-  mutable std::mutex removed_mutex_;
-  std::map<std::string, std::uint64_t> removed_chunks_;  // by bucket
+  std::uint32_t tally_at_ = 0;  // the partition that TallyHours took last
 
-  mutable std::mutex trouble_mutex_;
-  Status trouble_;  // no writes until the disk has been opened again; OK: none
-  std::atomic<std::uint64_t> free_then_{0};  // bytes, when it was noted or last looked at
-  int open_again_in_ = 0;                    // calls of Maintain
-  int open_again_wait_ = 0;                  // the next time; doubles
-  int calm_ = 0;                             // calls of Maintain without trouble
+  mutable CheckedMutex mutex_;                  // no other lock is taken under it
+  Status trouble_ CARILLON_GUARDED_BY(mutex_);  // no writes until the disk is reopened; OK: none
+  std::map<std::string, std::uint64_t> removed_chunks_ CARILLON_GUARDED_BY(mutex_);  // by bucket
+  std::shared_ptr<const TtlChanges> ttl_changes_ CARILLON_GUARDED_BY(mutex_) =
+      std::make_shared<const TtlChanges>();
 
-  mutable std::mutex ttl_changes_mutex_;
-  std::shared_ptr<const TtlChanges> ttl_changes_ = std::make_shared<const TtlChanges>();
-
-  std::uint32_t tally_at_ = 0;  // the partition that was tallied last
-
-  mutable std::mutex unpunched_mutex_;
-  std::deque<RecordLocation> unpunched_;       // dropped and removed chunks
-  std::atomic<bool> punch_has_failed_{false};  // the last time; the scrub then asks for none
-
-  mutable std::mutex scrub_mutex_;
-  ScrubPosition scrub_at_;
-  std::set<SegmentId> with_dead_chunks_;           // by the last survey
-  ScrubPosition scrub_saved_;                      // in the index
-  std::uint64_t scrub_appended_ = 0;               // appended_bytes_ at the last Scrub
-  std::optional<ScrubPosition> scrub_resting_at_;  // set between rounds: what is newer is read
-  std::uint64_t scrub_round_left_ = 0;             // of scrub_round_bytes; at 0 there is no rest
-  std::uint64_t scrubbed_at_ = 0;                  // when the last round ended; 0: none has
-  std::uint64_t scrubbed_at_saved_ = 0;            // in the index
-
-  std::atomic<bool> failed_{false};  // until a restart
-  std::atomic<bool> open_{false};    // index and log; for those that must not wait for index_mutex_
-  std::atomic<std::uint64_t> recovered_{0}, torn_{0}, rebuilds_{0}, repaired_{0}, batches_{0},
-      syncs_{0}, appended_bytes_{0}, punched_bytes_{0};
+  std::atomic<std::uint64_t> free_then_{0};  // bytes, when the trouble was noted or last looked at
+  std::atomic<bool> failed_{false};          // until a restart
+  std::atomic<std::uint64_t> recovered_{0}, torn_{0}, repaired_{0}, batches_{0}, syncs_{0},
+      appended_bytes_{0};
 };
-
-template <typename Read>
-auto Disk::WithIndex(Read read) const -> decltype(read(std::declval<const Index&>())) {
-  std::uint64_t generation = 0;
-  {
-    const std::shared_lock lock = LockIndex();
-    RETURN_IF_ERROR(closed_);
-    generation = index_generation_;
-    auto result = read(*index_);
-    if (result.status().code() != StatusCode::kDataLoss) return result;
-  }
-  // Only the index itself says DATA_LOSS here. It is derived: make it anew and ask again.
-  RETURN_IF_ERROR(const_cast<Disk*>(this)->RebuildIndex(generation));
-  const std::shared_lock lock = LockIndex();
-  RETURN_IF_ERROR(closed_);
-  return read(*index_);
-}
 
 }  // namespace carillon

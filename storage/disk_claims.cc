@@ -28,7 +28,7 @@ void Disk::PlanClaims(const ClaimsWrite& write, std::optional<SegmentId> leaving
   std::map<Alike, PlannedItem> alike;
   for (std::size_t i = 0; i < set.claims.size(); ++i) {
     const auto& [id, position] = set.claims[i];
-    const PartitionId partition = PartitionAt(position, partition_bits_);
+    const PartitionId partition = index_.PartitionOf(position);
     const auto before = overlay->FindClaim(partition, write.bucket, id);
     if (!before.ok()) {
       outcome->status = before.status();
@@ -87,7 +87,7 @@ Status Disk::IndexClaims(const ClaimsWrite& write, const PlannedItem& item, bool
   entry.sequence = item.sequence;
   for (const PlannedItem::Claim& claim : item.claims) {
     const auto& [id, position] = write.set.claims[claim.place];
-    const PartitionId partition = PartitionAt(position, partition_bits_);
+    const PartitionId partition = index_.PartitionOf(position);
     std::optional<ClaimEntry> before = claim.before;
     if (look_up) {
       ASSIGN_OR_RETURN(before, update->FindClaim(partition, write.bucket, id));
@@ -136,7 +136,7 @@ StatusOr<ClaimPage> Disk::ListClaims(PartitionId partition, const std::string& b
   const std::uint64_t begin = BeginOfClaimSlot(slot);
   const Bytes first = ClaimTimePrefix(partition, bucket, begin);
   const Bytes limit = ClaimTimePrefix(partition, bucket, begin + kClaimSlotSeconds);
-  return WithIndex([&](const Index& index) {
+  return index_.Read([&](const Index& index) {
     return ListTimes(index, std::max(first, after), limit, max_claims);
   });
 }

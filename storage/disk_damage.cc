@@ -17,45 +17,14 @@
 namespace carillon {
 namespace {
 
-// nullopt: the range is not known to hold just one chunk.
-std::optional<Epoch> SecondOfChunk(const QuarantineEntry& range) {
-  const auto parts = SplitRecordKey(range.record_key);
-  if (!parts.ok()) return std::nullopt;
-  const auto key = ParseChunkKey(parts->key);
-  return key.ok() ? std::optional(key->epoch) : std::nullopt;
-}
-
-bool IsUnindexed(const QuarantineEntry& range) {
-  return range.reason.starts_with(kNotIndexed);
-}
+constexpr std::size_t kLossesPerUpdate = 2000;
 
 }  // namespace
-
-// Requires: write_mutex_.
-void Disk::EndDamage(QuarantineEntry range, IndexUpdate* update) {
-  const bool is_marked = segments_.IsHere(range.segment);
-  const std::scoped_lock lock(quarantine_mutex_);
-  quarantine_.erase({range.segment, range.offset});
-  if (!is_marked) return update->DeleteQuarantine(range.segment, range.offset);
-  ended_[{range.segment, range.offset}] = range.limit;
-  range.reason.insert(0, kEnded);
-  update->PutQuarantine(range);
-}
-
-// A longer range stays, because it may hold other records.
-void Disk::EndDamageOfRecord(const RecordLocation& replaced, IndexUpdate* update) {
-  std::unique_lock lock(quarantine_mutex_);
-  const auto found = quarantine_.find({replaced.segment, replaced.offset});
-  if (found == quarantine_.end()) return;
-  QuarantineEntry range = found->second;
-  lock.unlock();
-  if (range.limit <= replaced.offset + replaced.record_bytes) EndDamage(std::move(range), update);
-}
 
 Status Disk::EndDamage(const IndexVersion& version, const std::vector<QuarantineEntry>& ranges) {
   RETURN_IF_ERROR(ChangeIndex(version, [&](Index* index) {
     IndexUpdate update(index);
-    for (const QuarantineEntry& range : ranges) EndDamage(range, &update);
+    for (const QuarantineEntry& range : ranges) damage_.End(range, &update);
     return index->Apply(&update);
   }));
   LogInfo("segment {}: no record is needed from its damaged bytes any more",
@@ -64,15 +33,16 @@ Status Disk::EndDamage(const IndexVersion& version, const std::vector<Quarantine
 }
 
 // A drop takes the entries that prove a loss, so a mark must take their place first.
-// Requires: write_mutex_ and index_mutex_.
+// Requires: write_mutex_.
 Status Disk::KeepLossesOf(PartitionId partition, const std::string& bucket) {
   if (segments_.missing() == 0) return OkStatus();
   IndexUpdate update(index_.get());
   std::vector<QuarantineEntry> marks;
   for (const SegmentEntry& segment : segments_.Missing()) {
     if (!segment.sealed) continue;
-    ASSIGN_OR_RETURN(const auto lost, ListSeconds(*index_, partition, bucket, {SecondsOf(segment)},
-                                                  1, EntriesIn(segment.id)));
+    ASSIGN_OR_RETURN(const auto lost,
+                     ListSeconds(*index_.get(), partition, bucket, {SecondsOfSegment(segment)}, 1,
+                                 EntriesIn(segment.id)));
     if (lost.empty()) continue;
     QuarantineEntry& mark = marks.emplace_back();
     mark.segment = segment.id;
@@ -84,8 +54,7 @@ Status Disk::KeepLossesOf(PartitionId partition, const std::string& bucket) {
   if (kept.ok()) kept = index_->Flush();
   if (kept.code() != StatusCode::kDataLoss) KeepIndex(kept);
   RETURN_IF_ERROR(kept);
-  const std::scoped_lock lock(quarantine_mutex_);
-  for (const QuarantineEntry& mark : marks) quarantine_[{mark.segment, 0}] = mark;
+  for (const QuarantineEntry& mark : marks) damage_.AddStored(mark);
   return OkStatus();
 }
 
@@ -98,7 +67,7 @@ Disk::EntryFilter Disk::EntriesIn(SegmentId segment) {
 StatusOr<bool> Disk::IsNeeded(const SegmentEntry& segment,
                               const std::vector<QuarantineEntry>& ranges,
                               const DamageQuery& query) const {
-  std::vector<EpochRange> seconds = {SecondsOf(segment)};
+  std::vector<EpochRange> seconds = {SecondsOfSegment(segment)};
   EntryFilter filter = EntriesIn(segment.id);
   filter.expired_to = query.expired_to;
   if (!segments_.IsMissing(segment.id)) {
@@ -119,9 +88,9 @@ StatusOr<bool> Disk::IsNeeded(const SegmentEntry& segment,
   }
   for (std::uint32_t p = 0; p < 1U << query.partition_bits; ++p) {
     const PartitionId partition(static_cast<std::uint16_t>(p));
-    ASSIGN_OR_RETURN(const auto needed, WithIndex([&](const Index& index) {
-                       return ListSeconds(index, partition, /*bucket=*/{}, seconds, 1, filter);
-                     }));
+    ASSIGN_OR_RETURN(const auto needed, index_.Read([&](const Index& index) {
+      return ListSeconds(index, partition, /*bucket=*/{}, seconds, 1, filter);
+    }));
     if (!needed.empty()) return true;
   }
   return false;
@@ -130,14 +99,7 @@ StatusOr<bool> Disk::IsNeeded(const SegmentEntry& segment,
 StatusOr<std::optional<Disk::RepairedDamage>> Disk::FindRepaired(SegmentId id,
                                                                  const DamageQuery& query) const {
   std::optional<RepairedDamage> repaired;
-  std::vector<QuarantineEntry> ranges;
-  {
-    const std::scoped_lock lock(quarantine_mutex_);
-    for (auto it = quarantine_.lower_bound({id, 0});
-         it != quarantine_.end() && it->first.first == id; ++it) {
-      ranges.push_back(it->second);
-    }
-  }
+  std::vector<QuarantineEntry> ranges = damage_.RangesOf(id);
   if (std::ranges::any_of(ranges, IsUnindexed)) return repaired;
   const std::optional<SegmentEntry> segment = segments_.Find(id);
   const bool is_missing = segments_.IsMissing(id);
@@ -160,28 +122,36 @@ StatusOr<std::optional<Disk::RepairedDamage>> Disk::FindRepaired(SegmentId id,
   return repaired;
 }
 
-std::optional<SegmentId> Disk::NextDamaged(SegmentId from) const {
-  std::optional<SegmentId> next;
-  if (segments_.missing() > 0) {
-    for (const SegmentEntry& entry : segments_.Missing()) {
-      if (entry.id >= from) next = std::min(entry.id, next.value_or(entry.id));
+Status Disk::ForgetEntriesOf(SegmentId id) {
+  for (std::uint32_t p = 0; p < 1U << index_.partition_bits(); ++p) {
+    ASSIGN_OR_RETURN(SegmentKeys keys,
+                     FindKeysOf(id, *index_.get(), PartitionId(static_cast<std::uint16_t>(p))));
+    while (!keys.empty()) {
+      IndexUpdate update(index_.get());
+      RETURN_IF_ERROR(RemoveFromIndex(TakeKeys(&keys, kLossesPerUpdate), id, &update));
+      RETURN_IF_ERROR(index_->Apply(&update));
     }
   }
-  const std::scoped_lock lock(quarantine_mutex_);
-  const auto found = quarantine_.lower_bound({from, 0});
-  if (found == quarantine_.end()) return next;
-  return std::min(found->first.first, next.value_or(found->first.first));
+  IndexUpdate update(index_.get());
+  update.DeleteSegment(id);
+  return index_->Apply(&update);
 }
 
-void Disk::ListDamage(MergeRules* rules) const {
-  rules->with_losses.clear();
-  rules->repaired.clear();
-  const std::scoped_lock lock(quarantine_mutex_);
-  for (const auto& [place, limit] : ended_) rules->repaired.insert(place.first);
-  for (const auto& [place, range] : quarantine_) {
-    rules->repaired.erase(place.first);
-    if (IsUnindexed(range)) rules->with_losses.insert(place.first);
+Status Disk::AcceptLosses() {
+  const std::lock_guard writing(write_mutex_);
+  const SharedLock lock(index_.mutex());
+  RETURN_IF_ERROR(index_.status());
+  for (const SegmentEntry& entry : segments_.Missing()) {
+    synced_ends_.Forget(entry.id);
+    RETURN_IF_ERROR(ForgetEntriesOf(entry.id));
+    segments_.Remove(entry.id);
+    LogWarning("{}: accepted the loss of segment {}", directory_.path, entry.id);
   }
+  IndexUpdate update(index_.get());
+  for (const SegmentId cut_off : damage_.AcceptLosses(&update)) synced_ends_.Forget(cut_off);
+  RETURN_IF_ERROR(index_->Apply(&update));
+  RETURN_IF_ERROR(index_->RemoveEmptyDigests(/*prefix=*/{}));
+  return index_->Flush();
 }
 
 }  // namespace carillon

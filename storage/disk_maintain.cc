@@ -8,8 +8,6 @@
 namespace carillon {
 namespace {
 
-// A scrub that cannot follow the writes still returns, so that the node can stop.
-constexpr std::uint64_t kMaxScrubCatchUpBytes = std::uint64_t{4} << 30;
 constexpr std::size_t kSegmentsCheckedAtOnce = 16;
 constexpr std::uint64_t kMinSegmentsPerDisk = 64;
 constexpr std::uint64_t kSmallestSegmentBytes = std::uint64_t{1} << 20;
@@ -23,31 +21,32 @@ void Disk::Maintain() {
   if (const Status there = CheckStillThere(options_.files, directory_); !there.ok()) {
     NoteTrouble(there);
   }
-  const auto has_file = [this](SegmentId id) {
-    return options_.files->Exists(directory_.SegmentPath(id));
-  };
-  for (const auto& [ttl_class, stream] : streams_) {
-    const auto active = stream->position();
-    if (!active || !Writable().ok()) continue;
-    if (has_file(active->segment)) continue;
-    NoteTrouble(Unavailable("the file of segment {} was deleted", active->segment));
-    // The reopening reports the loss only if the index knows the segment.
-    const std::shared_lock flushing(index_mutex_);
-    KeepIndex(index_->Flush());
-  }
+  CheckActiveSegments();
   OpenAgainIfDue();
-  const std::shared_lock lock(index_mutex_);
-  if (closed_.ok()) {
+  const SharedLock lock(index_.mutex());
+  if (index_.status().ok()) {
     const std::uint64_t now = NowSeconds();
     if (Writable().ok()) MaintainStreams(now);
-    if (Writable().ok()) PersistQuarantine();
+    if (Writable().ok()) SaveDamage();
     if (Writable().ok()) KeepIndex(FlushIndexIfDue());
+    const auto has_file = [this](SegmentId id) { return HasFile(id); };
     if (Writable().ok() && segments_.FindDeleted(kSegmentsCheckedAtOnce, has_file)) {
       KeepIndex(index_->Flush());  // so that a restart knows of the loss
     }
     segments_.OpenUnopened();
   }
   CheckSpace();
+}
+
+void Disk::CheckActiveSegments() {
+  const SharedLock lock(index_.mutex());
+  for (const auto& [ttl_class, stream] : streams_) {
+    const auto active = stream->position();
+    if (!active || !Writable().ok() || HasFile(active->segment)) continue;
+    NoteTrouble(Unavailable("the file of segment {} was deleted", active->segment));
+    // The reopening reports the loss only if the index knows the segment.
+    KeepIndex(index_->Flush());
+  }
 }
 
 // An index that has failed takes no writes until it is opened again.
@@ -105,7 +104,7 @@ void Disk::MaintainStreams(std::uint64_t now) {
     const auto position = quiet ? std::nullopt : stream->position();
     if (position) update.PutPosition(ttl_class, *position);
   }
-  PersistScrubPosition(&update);
+  scrubber_.Save(&update);
   // Also with nothing to write: RocksDB tells a failure in the background to the next writer.
   KeepIndex(index_->Apply(&update));
 }
@@ -124,148 +123,10 @@ Status Disk::FlushIndexIfDue() {
   return OkStatus();
 }
 
-void Disk::PersistQuarantine() {
+void Disk::SaveDamage() {
   IndexUpdate update(index_.get());
-  {
-    const std::lock_guard lock(quarantine_mutex_);
-    for (const QuarantineEntry& entry : new_damage_) {
-      const bool repaired = !quarantine_.contains({entry.segment, entry.offset});
-      if (!repaired) update.PutQuarantine(entry);
-    }
-    new_damage_.clear();
-    for (const auto& [segment, offset] : whole_again_) update.DeleteQuarantine(segment, offset);
-    whole_again_.clear();
-  }
+  damage_.Save(&update);
   if (!update.empty()) KeepIndex(index_->Apply(&update));
-}
-
-void Disk::PersistScrubPosition(IndexUpdate* update) {
-  const std::lock_guard lock(scrub_mutex_);
-  if (scrub_at_ != scrub_saved_) update->PutScrubbed(scrub_at_);
-  scrub_saved_ = scrub_at_;
-  if (scrubbed_at_ != scrubbed_at_saved_) update->PutScrubbedAt(scrubbed_at_);
-  scrubbed_at_saved_ = scrubbed_at_;
-}
-
-std::uint64_t Disk::ScrubBudget(std::uint64_t bytes, const ScrubPosition& at) {
-  const std::uint64_t appended = appended_bytes_;
-  const std::uint64_t written = appended - std::exchange(scrub_appended_, appended);
-  if (segments_.totals().sealed_bytes / Store::kMaxScrubCalls <= bytes) return bytes;
-  const std::uint64_t too_many = (bytes + 1) * Store::kMaxScrubCalls;
-  if (segments_.SealedBytesFrom(at.segment, too_many) < too_many) return bytes;
-  return bytes + std::min(written, kMaxScrubCatchUpBytes);
-}
-
-Status Disk::Scrub(std::uint64_t bytes) {
-  std::unique_lock lock(scrub_mutex_);
-  if (scrub_round_left_ == 0) scrub_resting_at_.reset();
-  // A round that a restart has interrupted does not pass here, so no rest follows it.
-  if (!scrub_resting_at_ && scrub_at_ == ScrubPosition())
-    scrub_round_left_ = options_.scrub_round_bytes;
-  scrub_round_left_ -= std::min(scrub_round_left_, bytes);
-  ScrubPosition at = scrub_resting_at_.value_or(scrub_at_);
-  lock.unlock();
-  const StatusOr<bool> is_at_end = ScrubFrom(&at, ScrubBudget(bytes, at));
-  lock.lock();
-  if (scrub_resting_at_) {
-    scrub_resting_at_ = at;
-  } else if (is_at_end.value_or(false)) {
-    scrub_resting_at_ = at;
-    scrub_at_ = {};
-    scrubbed_at_ = NowSeconds();
-  } else {
-    scrub_at_ = at;
-  }
-  return is_at_end.status();
-}
-
-StatusOr<bool> Disk::ScrubFrom(ScrubPosition* at, std::uint64_t bytes) {
-  std::uint64_t read = 0;
-  for (auto id = segments_.NextSealed(at->segment); id;
-       id = segments_.NextSealed(SegmentId(id->value() + 1))) {
-    const auto opened = segments_.Open(*id);
-    if (!opened.ok()) continue;  // it has been told
-    const auto file = options_.files->OpenUncached(directory_.SegmentPath(*id));
-    if (file.status().code() == StatusCode::kNotFound) continue;  // removed meanwhile
-    if (!file.ok()) {
-      *at = {SegmentId(id->value() + 1), 0};
-      return file.status();
-    }
-    const std::uint64_t from = std::max(kSegmentHeaderBytes, *id == at->segment ? at->offset : 0);
-    std::unique_lock lock(scrub_mutex_);
-    const bool has_dead_chunks = with_dead_chunks_.contains(*id);
-    lock.unlock();
-    SegmentScanner scanner = SegmentScanner::ForScrub(file->get(), (*opened)->header(), from);
-    while (true) {
-      const auto next = scanner.Next();
-      if (!next.ok()) {
-        *at = {SegmentId(id->value() + 1), 0};  // else no later segment is ever read
-        return Annotate(next.status(), fmt::format("segment {}", *id));
-      }
-      const ScanItem& item = *next;
-      if (item.kind == ScanItem::Kind::kEnd) break;
-      read += item.limit - item.offset;
-      const bool bad = item.kind == ScanItem::Kind::kDamage || !item.value_status.ok();
-      if (bad && !IsDead(item, *id) && !IsKnownAsEnded(item, *id) && segments_.IsHere(*id)) {
-        const bool torn = item.kind == ScanItem::Kind::kDamage;
-        NoteDamage({.segment = *id,
-                    .offset = item.offset,
-                    .limit = item.limit,
-                    .sequence = item.header.sequence,
-                    .ring_position = item.header.ring_position,
-                    .record_key = item.key,
-                    .reason = torn ? item.reason : std::string(Message(item.value_status))});
-      }
-      if (!bad) NoteWhole({.segment = *id, .offset = item.offset});
-      if (has_dead_chunks) EraseIfRemoved(item, *id);
-      *at = {*id, item.limit};
-      if (read >= bytes) return false;
-    }
-    *at = {SegmentId(id->value() + 1), 0};
-  }
-  return true;
-}
-
-// nullopt: the item is no chunk. Requires: index_mutex_.
-std::optional<Bytes> Disk::IndexKeyOf(const ScanItem& item) const {
-  if (item.kind != ScanItem::Kind::kRecord || item.header.type != RecordType::kChunk) return {};
-  const auto record_key = SplitRecordKey(item.key);
-  if (!record_key.ok()) return {};
-  const auto key = ParseChunkKey(record_key->key);
-  if (!key.ok()) return {};
-  return KeyAt(item.header.ring_position, record_key->bucket, *key);
-}
-
-// Finds the bytes that a removal has missed: in an older record of the chunk, after a power cut, or
-// because an earlier release erased only whole blocks.
-void Disk::EraseIfRemoved(const ScanItem& item, SegmentId segment) {
-  // A value that was stored as zeros would be found in every round.
-  if (item.is_zeros || item.header.value_bytes == 0 || punch_has_failed_) return;
-  const std::shared_lock lock = LockIndex();
-  const std::optional<Bytes> key = IndexKeyOf(item);
-  if (!key || !closed_.ok()) return;
-  const auto entry = index_->FindChunk(*key).value_or(std::nullopt);
-  if (!entry || !entry->IsRemoval() || entry->sequence < item.header.sequence) return;
-  const std::scoped_lock queueing(unpunched_mutex_);
-  unpunched_.push_back({.segment = segment,
-                        .offset = item.offset,
-                        .record_bytes = static_cast<std::uint32_t>(item.header.RecordBytes())});
-}
-
-bool Disk::IsKnownAsEnded(const ScanItem& item, SegmentId segment) const {
-  const std::scoped_lock lock(quarantine_mutex_);
-  return HasEnded(ended_, segment, item.offset, item.limit);
-}
-
-// Whether the index no longer refers to a record: punched out, or written anew elsewhere.
-bool Disk::IsDead(const ScanItem& item, SegmentId segment) const {
-  const std::shared_lock lock = LockIndex();
-  const std::optional<Bytes> key = IndexKeyOf(item);
-  if (!key) return false;
-  if (!closed_.ok()) return true;  // unknown: the next round sees it
-  const auto entry = index_->FindChunk(*key);
-  return entry.ok() && (!*entry || (*entry)->location.segment != segment ||
-                        (*entry)->location.offset != item.offset);
 }
 
 StoreStats Disk::stats() const {
@@ -280,34 +141,28 @@ StoreStats Disk::stats() const {
     stats.reserved_bytes += size - std::min(size, bytes);
   }
   stats.segments_missing = segments_.missing();
-  {
-    const std::lock_guard lock(quarantine_mutex_);
-    stats.records_quarantined = quarantine_.size();
-  }
+  stats.records_quarantined = damage_.quarantined();
   stats.records_recovered = recovered_;
   stats.torn_tails = torn_;
-  stats.index_rebuilds = rebuilds_;
+  stats.index_rebuilds = index_.rebuilds();
   stats.records_repaired = repaired_;
   stats.batches = batches_;
   stats.syncs = syncs_;
   stats.appended_bytes = appended_bytes_;
-  stats.punched_bytes = punched_bytes_;
+  stats.punched_bytes = puncher_.punched_bytes();
   reclaimer_.AddStats(&stats);
   {
-    const std::lock_guard lock(removed_mutex_);
+    const CheckedLock lock(&mutex_);
     stats.removed_chunks = removed_chunks_;
   }
-  {
-    const std::scoped_lock lock(scrub_mutex_);
-    if (scrubbed_at_ != 0) stats.scrubbed_at[directory_.path] = scrubbed_at_;
-  }
+  if (const std::uint64_t at = scrubber_.scrubbed_at()) stats.scrubbed_at[directory_.path] = at;
   const Status trouble = Trouble();
   const bool full = trouble.code() == StatusCode::kResourceExhausted;
   stats.disk_full = space_.full() || full;
   DiskUse& use = stats.use[directory_.path];
   use.shortage = space_.shortage();
   use.refusal = space_.Cause();
-  stats.failed = failed_ || !open_ || (!trouble.ok() && !full);
+  stats.failed = failed_ || !index_.is_open() || (!trouble.ok() && !full);
   if (stats.failed) {
     const Status writable = Writable();
     stats.trouble =
@@ -321,10 +176,10 @@ StoreStats Disk::stats() const {
 
 Status Disk::Close() {
   const std::lock_guard writing(write_mutex_);
-  const std::shared_lock lock(index_mutex_);
-  if (index_ == nullptr || !renumbering_) RETURN_IF_ERROR(closed_);
+  const SharedLock lock(index_.mutex());
+  if (index_.get() == nullptr || !index_.is_renumbering()) RETURN_IF_ERROR(index_.status());
   if (!failed_) RETURN_IF_ERROR(Writable());
-  while (!failed_ && PunchSome()) {
+  while (!failed_ && puncher_.PunchQueued()) {
   }
   IndexUpdate update(index_.get());
   Status result = OkStatus();
@@ -336,7 +191,7 @@ Status Disk::Close() {
     if (const auto position = stream->position()) update.PutPosition(ttl_class, *position);
   }
   RegisterSegments(&update);
-  PersistScrubPosition(&update);
+  scrubber_.Save(&update);
   RETURN_IF_ERROR(result);
   RETURN_IF_ERROR(index_->Apply(&update));
   return index_->Flush();

@@ -11,36 +11,6 @@
 #include "storage/index_codec.h"
 
 namespace carillon {
-
-bool Disk::IsQuarantined(const RecordLocation& location) const {
-  const std::lock_guard lock(quarantine_mutex_);
-  // The last entry that begins at or before the location may cover it.
-  auto after = quarantine_.upper_bound({location.segment, location.offset});
-  if (after == quarantine_.begin()) return false;
-  const QuarantineEntry& entry = std::prev(after)->second;
-  return entry.segment == location.segment && location.offset < entry.limit;
-}
-
-void Disk::NoteDamage(QuarantineEntry entry) const {
-  LogWarning("segment {} at {}: damaged: {}", entry.segment, entry.offset, entry.reason);
-  const std::lock_guard lock(quarantine_mutex_);
-  if (quarantine_.try_emplace({entry.segment, entry.offset}, entry).second) {
-    new_damage_.push_back(std::move(entry));
-  }
-}
-
-// What could not be read once and can be now was not damaged.
-void Disk::NoteWhole(const RecordLocation& location) const {
-  const std::lock_guard lock(quarantine_mutex_);
-  if (quarantine_.empty()) return;
-  const auto found = quarantine_.find({location.segment, location.offset});
-  if (found == quarantine_.end()) return;
-  LogInfo("segment {} at {}: the record that was unreadable can be read again", location.segment,
-          location.offset);
-  quarantine_.erase(found);
-  whole_again_.emplace_back(location.segment, location.offset);
-}
-
 namespace {
 
 // The record that an entry names, if it is that record.
@@ -58,14 +28,15 @@ StatusOr<StoredRecord> ReadNamed(const SegmentReader& reader, const ChunkEntry& 
 StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref, IfExpired if_expired) const {
   const std::uint16_t position = ChunkPosition(ref.bucket, ref.key);
   const auto find = [&] {
-    return WithIndex(
-        [&](const Index& index) { return index.FindChunk(KeyAt(position, ref.bucket, ref.key)); });
+    return index_.Read([&](const Index& index) {
+      return index.FindChunk(index_.KeyAt(position, ref.bucket, ref.key));
+    });
   };
   ASSIGN_OR_RETURN(const std::optional<ChunkEntry> entry, find());
   const std::string name = ToString(ref.key);
   const Bytes record_key = ref.bucket + '\0' + name;
   if (!entry) {
-    if (const auto damage = DamageOf(record_key)) {
+    if (const auto damage = damage_.DamageOf(record_key)) {
       return DataLoss("chunk {} is damaged: {}", name, *damage);
     }
     return NotFound("no chunk {} in bucket {}", name, ref.bucket);
@@ -83,7 +54,7 @@ StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref, IfExpired if_expired)
   const auto& reader = *opened;
   auto record = ReadNamed(*reader, *entry, record_key);
   if (record.ok()) {
-    NoteWhole(entry->location);
+    damage_.NoteWhole(entry->location);
     return StoredChunk{.value = std::move(record->value), .value_crc = entry->value_crc};
   }
   if (record.status().code() != StatusCode::kDataLoss &&
@@ -95,24 +66,18 @@ StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref, IfExpired if_expired)
   if (!now) return NotFound("no chunk {} in bucket {}", name, ref.bucket);
   if (now->location != entry->location) return ReadChunk(ref, if_expired);  // written anew
   const std::string reason(Message(record.status()));
-  NoteDamage({.segment = entry->location.segment,
-              .offset = entry->location.offset,
-              .limit = entry->location.offset + entry->location.record_bytes,
-              .sequence = entry->sequence,
-              .ring_position = position,
-              .record_key = record_key,
-              .reason = reason});
+  damage_.Note({.segment = entry->location.segment,
+                .offset = entry->location.offset,
+                .limit = entry->location.offset + entry->location.record_bytes,
+                .sequence = entry->sequence,
+                .ring_position = position,
+                .record_key = record_key,
+                .reason = reason});
   return DataLoss("chunk {} is damaged: {}", name, reason);
 }
 
 std::optional<StoredChunk> Disk::ReadChunkAtOnce(const ChunkRef& ref) const {
-  std::optional<ChunkEntry> entry;
-  {
-    if (turn_taken_) return std::nullopt;
-    const std::shared_lock lock(index_mutex_, std::try_to_lock);
-    if (!lock.owns_lock() || !closed_.ok()) return std::nullopt;
-    entry = index_->FindChunkAtOnce(KeyOf(ref.bucket, ref.key));
-  }
+  const std::optional<ChunkEntry> entry = index_.FindChunkAtOnce(ref);
   if (!entry || HasChunkExpired(ref, *entry)) return std::nullopt;
   const auto reader = segments_.Reader(entry->location.segment);
   if (reader == nullptr) return std::nullopt;
@@ -126,12 +91,12 @@ std::optional<StoredChunk> Disk::ReadChunkAtOnce(const ChunkRef& ref) const {
 
 StatusOr<std::vector<std::optional<ChunkStat>>> Disk::StatChunks(
     const std::vector<ChunkRef>& refs) const {
-  ASSIGN_OR_RETURN(const auto entries, WithIndex([&](const Index& index) {
-                     std::vector<Bytes> keys;
-                     keys.reserve(refs.size());
-                     for (const ChunkRef& ref : refs) keys.push_back(KeyOf(ref.bucket, ref.key));
-                     return index.FindChunks(keys);
-                   }));
+  ASSIGN_OR_RETURN(const auto entries, index_.Read([&](const Index& index) {
+    std::vector<Bytes> keys;
+    keys.reserve(refs.size());
+    for (const ChunkRef& ref : refs) keys.push_back(index_.KeyOf(ref));
+    return index.FindChunks(keys);
+  }));
   // A commit with a longer ttl must not list a chunk that had expired before that ttl was set.
   const std::shared_ptr<const TtlChanges> changes = ttl_changes();
   const auto has_missed_raise = [&](const ChunkRef& ref, const ChunkEntry& entry) {
@@ -142,7 +107,7 @@ StatusOr<std::vector<std::optional<ChunkStat>>> Disk::StatChunks(
   };
   std::vector<std::optional<ChunkStat>> stats(refs.size());
   for (std::size_t i = 0; i < refs.size(); ++i) {
-    if (!entries[i] || IsQuarantined(entries[i]->location) ||
+    if (!entries[i] || damage_.IsQuarantined(entries[i]->location) ||
         !IsHereOrJustRemoved(entries[i]->location.segment) ||
         has_missed_raise(refs[i], *entries[i])) {
       continue;
@@ -272,15 +237,15 @@ StatusOr<ManifestPage> MergeManifests(const Index& index, const ManifestScan& sc
 }  // namespace
 
 StatusOr<ManifestPage> Disk::ScanManifests(const ManifestScan& scan) const {
-  return WithIndex([&](const Index& index) {
+  return index_.Read([&](const Index& index) {
     ManifestScan complete = scan;
-    for (std::uint32_t p = 0; scan.partitions.empty() && p < 1u << partition_bits_; ++p) {
+    for (std::uint32_t p = 0; scan.partitions.empty() && p < 1u << index_.partition_bits(); ++p) {
       complete.partitions.emplace_back(static_cast<std::uint16_t>(p));
     }
     // One second of one dc is in one partition: definitions are asked for like that, all the time.
     if (!scan.dc.empty() && scan.range.limit.value() == scan.range.first.value() + 1) {
-      const PartitionId its =
-          PartitionAt(ManifestPosition(scan.bucket, scan.range.first, scan.dc), partition_bits_);
+      const PartitionId its = PartitionAt(ManifestPosition(scan.bucket, scan.range.first, scan.dc),
+                                          index_.partition_bits());
       std::erase_if(complete.partitions, [&](PartitionId one) { return one != its; });
     }
     return MergeManifests(index, complete, NowSeconds(), *ttl_changes(),
@@ -289,16 +254,16 @@ StatusOr<ManifestPage> Disk::ScanManifests(const ManifestScan& scan) const {
 }
 
 StatusOr<std::vector<WriterSeal>> Disk::Seals() const {
-  return WithIndex([](const Index& index) { return index.Seals(); });
+  return index_.Read([](const Index& index) { return index.Seals(); });
 }
 
 StatusOr<Digest> Disk::ReadDigest(PartitionId partition, const std::string& bucket,
                                   std::uint64_t hour) const {
-  return WithIndex([&](const Index& index) { return index.ReadDigest(partition, bucket, hour); });
+  return index_.Read([&](const Index& index) { return index.ReadDigest(partition, bucket, hour); });
 }
 
 bool Disk::HasPartition(PartitionId partition) const {
-  return WithIndex([&](const Index& index) { return index.HasPartition(partition); })
+  return index_.Read([&](const Index& index) { return index.HasPartition(partition); })
       .value_or(false);
 }
 

@@ -47,20 +47,19 @@ std::unique_lock<std::mutex> Disk::LockWrites() {
   return std::unique_lock(write_mutex_);
 }
 
-// Requires: index_mutex_.
 Status Disk::CheckVersion(const IndexVersion& version) const {
-  if (closed_.ok() && Writable().ok() && version == index_version()) return OkStatus();
+  if (index_.status().ok() && Writable().ok() && version == index_.version()) return OkStatus();
   return MakeStatus(StatusCode::kAborted, "the index has failed, or was replaced");
 }
 
 std::optional<IndexVersion> Disk::WritableVersion() const {
-  const std::shared_lock lock = LockIndex();
-  return CheckVersion(index_version()).ok() ? std::optional(index_version()) : std::nullopt;
+  const SharedLock lock(index_.mutex());
+  return CheckVersion(index_.version()).ok() ? std::optional(index_.version()) : std::nullopt;
 }
 
 Status Disk::ChangeIndex(const IndexVersion& version, const std::function<Status(Index*)>& change) {
   const std::unique_lock writing = LockWrites();
-  const std::shared_lock lock(index_mutex_);
+  const SharedLock lock(index_.mutex());
   RETURN_IF_ERROR(CheckVersion(version));
   Status status = change(index_.get());
   KeepIndex(status);
@@ -68,17 +67,12 @@ Status Disk::ChangeIndex(const IndexVersion& version, const std::function<Status
 }
 
 Status Disk::AfterFlush(const IndexVersion& version, const std::function<Status()>& work) {
-  const std::shared_lock lock = LockIndex();
+  const SharedLock lock(index_.mutex());
   RETURN_IF_ERROR(CheckVersion(version));
   const Status flushed = index_->Flush();
   KeepIndex(flushed);
   RETURN_IF_ERROR(flushed);
   return work();
-}
-
-void Disk::WhileIndexIs(const IndexVersion& version, const std::function<void()>& work) const {
-  const std::shared_lock lock = LockIndex();
-  if (version == index_version()) work();
 }
 
 Status Disk::MarkDoomed(const IndexVersion& version, SegmentEntry entry) {
@@ -97,17 +91,7 @@ Status Disk::MarkEmptied(const IndexVersion& version, SegmentEntry entry, bool h
   return ChangeIndex(version, [&](Index* index) -> Status {
     IndexUpdate update(index);
     update.PutSegment(entry);
-    {
-      const std::scoped_lock lock(quarantine_mutex_);
-      for (auto it = quarantine_.lower_bound({entry.id, 0});
-           it != quarantine_.end() && it->first.first == entry.id; it = quarantine_.erase(it)) {
-        update.DeleteQuarantine(entry.id, it->first.second);
-      }
-      for (auto it = ended_.lower_bound({entry.id, 0});
-           it != ended_.end() && it->first.first == entry.id; it = ended_.erase(it)) {
-        update.DeleteQuarantine(entry.id, it->first.second);
-      }
-    }
+    damage_.ForgetSegment(entry.id, &update);
     RETURN_IF_ERROR(index->Apply(&update));
     if (has_file) segments_.Update(entry);
     return OkStatus();
@@ -117,11 +101,12 @@ Status Disk::MarkEmptied(const IndexVersion& version, SegmentEntry entry, bool h
 StatusOr<std::uint64_t> Disk::WriteAgain(const IndexVersion& version,
                                          std::vector<WriteRequest> requests, SegmentId from) {
   const std::unique_lock writing = LockWrites();
-  const std::shared_lock lock(index_mutex_);
+  const SharedLock lock(index_.mutex());
   RETURN_IF_ERROR(CheckVersion(version));
   const IndexUpdate lookup(index_.get(), nullptr, IndexUpdate::Purpose::kLookAhead);
   for (WriteRequest& request : std::exchange(requests, {})) {
-    ASSIGN_OR_RETURN(const bool is_left, KeepUnchanged(lookup, from, partition_bits_, &request));
+    ASSIGN_OR_RETURN(const bool is_left,
+                     KeepUnchanged(lookup, from, index_.partition_bits(), &request));
     if (is_left) requests.push_back(std::move(request));
   }
   const std::uint64_t before = appended_bytes_;
@@ -130,29 +115,17 @@ StatusOr<std::uint64_t> Disk::WriteAgain(const IndexVersion& version,
 }
 
 bool Disk::PunchStep() {
-  const std::shared_lock lock = LockIndex();
-  return CheckVersion(index_version()).ok() && PunchSome();
-}
-
-bool Disk::HasUnpunched() const {
-  const std::scoped_lock lock(unpunched_mutex_);
-  return !unpunched_.empty();
-}
-
-void Disk::NoteDeadChunks(std::set<SegmentId> segments) {
-  const std::scoped_lock lock(scrub_mutex_);
-  // Those segments may hold deleted bytes, which only the scrub erases.
-  if (!std::ranges::includes(with_dead_chunks_, segments)) scrub_round_left_ = 0;
-  with_dead_chunks_ = std::move(segments);
+  const SharedLock lock(index_.mutex());
+  return CheckVersion(index_.version()).ok() && puncher_.PunchQueued();
 }
 
 void Disk::SetTtlChanges(std::shared_ptr<const TtlChanges> changes) {
-  const std::scoped_lock lock(ttl_changes_mutex_);
+  const CheckedLock lock(&mutex_);
   ttl_changes_ = std::move(changes);
 }
 
 std::shared_ptr<const TtlChanges> Disk::ttl_changes() const {
-  const std::scoped_lock lock(ttl_changes_mutex_);
+  const CheckedLock lock(&mutex_);
   return ttl_changes_;
 }
 

@@ -17,7 +17,6 @@ constexpr std::size_t kMaxSuspectBytes = 1 << 16;
 Disk::Disk(const StoreOptions& options, DataDirectory directory, Random* random)
     : options_(options),
       directory_(std::move(directory)),
-      random_(random),
       segments_(
           [this](SegmentId id) {
             return SegmentReader::Open(options_.files, directory_.SegmentPath(id));
@@ -28,18 +27,38 @@ Disk::Disk(const StoreOptions& options, DataDirectory directory, Random* random)
              {.min_free = options.min_free,
               .ballast_bytes = options.ballast_bytes,
               .index_bytes = options.index_bytes}),
+      index_({.options = &options_,
+              .directory = &directory_,
+              .close_log = [this] { CloseLog(); },
+              .replay_log =
+                  [this] {
+                    index_.mutex()->AssumeHeld();
+                    return Recover();
+                  },
+              .on_failure = [this](const Status& status) { NoteTrouble(status); }}),
+      damage_(&segments_, options.clock),
+      puncher_({.options = &options_, .directory = &directory_, .segments = &segments_}),
+      scrubber_({.options = &options_,
+                 .directory = &directory_,
+                 .segments = &segments_,
+                 .index = &index_,
+                 .damage = &damage_,
+                 .puncher = &puncher_}),
       reclaimer_({.disk = this,
                   .options = &options_,
                   .directory = &directory_,
                   .segments = &segments_,
                   .space = &space_,
-                  .synced_ends = &synced_ends_}),
-      partition_bits_(options.partition_bits),
+                  .synced_ends = &synced_ends_,
+                  .index = &index_,
+                  .damage = &damage_,
+                  .puncher = &puncher_,
+                  .scrubber = &scrubber_}),
       flushed_at_(options.clock->Now()) {
   log_.files = options_.files;
   log_.directory = &directory_;
   log_.segments = &segments_;
-  log_.random = random_;
+  log_.random = random;
   log_.segment_bytes = options_.segment_bytes;
   log_.allocate_bytes = options_.allocate_bytes;
 }
@@ -52,10 +71,11 @@ StatusOr<std::unique_ptr<Disk>> Disk::Open(const StoreOptions& options, const st
                    OpenDataDirectory(options.files, path, options.identity, name));
   auto disk = std::unique_ptr<Disk>(new Disk(options, std::move(directory), random));
   RETURN_IF_ERROR(disk->ReadSuspects());
-  RETURN_IF_ERROR(disk->OpenParts(/*rebuild=*/false));
-  // A position that cannot be read begins a new round.
-  disk->scrub_at_ = disk->scrub_saved_ = disk->index_->Scrubbed().value_or(ScrubPosition());
-  disk->scrubbed_at_ = disk->scrubbed_at_saved_ = disk->index_->ScrubbedAt().value_or(0);
+  RETURN_IF_ERROR(disk->index_.Open());
+  {
+    const SharedLock lock(disk->index_.mutex());
+    disk->scrubber_.Load(*disk->index_.get());
+  }
   disk->CheckSpace();
   return disk;
 }
@@ -102,61 +122,17 @@ void Disk::HandleSyncFailure(const Status& status, SegmentId segment) {
   options_.on_sync_failure(Annotate(status, directory_.path));
 }
 
-// Opens index and log as a start does, closing them first if they are open. `rebuild`: the index is
-// made anew from the segments, as it is when it proves damaged.
-Status Disk::OpenParts(bool rebuild) {
-  for (bool anew = rebuild;; anew = true) {
-    ++index_generation_;
-    open_ = false;
-    {
-      const std::lock_guard lock(trouble_mutex_);
-      trouble_ = OkStatus();
-    }
-    // What they have written is read from the disk, as after a crash.
-    streams_.clear();
-    segments_.Clear();
-    index_.reset();
-    reclaimer_.ForgetFileless();
-    {
-      const std::lock_guard lock(unpunched_mutex_);
-      unpunched_.clear();  // a tail may be cut off, and its offsets used again
-    }
-    MakeRoomForIndex();
-    closed_ = anew ? options_.indexes->Destroy(directory_.index()) : OkStatus();
-    if (closed_.ok()) closed_ = OpenIndexAsIs();
-    if (closed_.ok()) closed_ = Recover();
-    if (closed_.ok()) {
-      open_ = true;
-      return OkStatus();
-    }
-    if (closed_.code() == StatusCode::kDataLoss && !anew) {
-      ++rebuilds_;
-      LogWarning("{}: index: {}: it is rebuilt from the segments", directory_.path,
-                 Message(closed_));
-      continue;
-    }
-    const Status failure = Annotate(closed_, directory_.path);
-    NoteTrouble(closed_);
-    closed_ = Unavailable("{}", Message(failure));
-    return failure;
+// What the streams have written is then read from the disk, as after a crash.
+void Disk::CloseLog() {
+  {
+    const CheckedLock lock(&mutex_);
+    trouble_ = OkStatus();
   }
-}
-
-// Opens the index, and splits its partitions if there are more of them now.
-// DATA_LOSS: damaged, or made for more partitions than there are.
-Status Disk::OpenIndexAsIs() {
-  ASSIGN_OR_RETURN(auto opened, options_.indexes->Open(directory_.index()));
-  index_ = std::make_unique<Index>(std::move(opened));
-  ASSIGN_OR_RETURN(const std::optional<IndexNumbering> numbering, index_->Numbering());
-  if (numbering && *numbering != IndexNumbering{.bits = partition_bits_, .split = {}}) {
-    LogInfo("{}: splitting the stored partitions: 2^{} partitions become 2^{}", directory_.path,
-            numbering->bits, partition_bits_);
-  }
-  if (numbering) return index_->SplitPartitions(partition_bits_, options_.split_batch_entries);
-  IndexUpdate update(index_.get());
-  update.PutNumbering({.bits = partition_bits_, .split = {}});
-  RETURN_IF_ERROR(index_->Apply(&update));
-  return index_->Flush();  // so that an offline check knows how to read what a crash leaves
+  streams_.clear();
+  segments_.Clear();
+  reclaimer_.ForgetFileless();
+  puncher_.ForgetQueued();
+  MakeRoomForIndex();
 }
 
 // What the index knows of the segments before their files are looked at.
@@ -328,7 +304,8 @@ Status Disk::Recover() {
   // old entry must be gone before that commit is replayed, or the drop would take the only one.
   std::map<std::uint32_t, Replayer> replayers;
   for (const auto& [ttl_class, segments] : by_class) {
-    replayers.try_emplace(ttl_class, index_.get(), partition_bits_, &segments_, NowSeconds());
+    replayers.try_emplace(ttl_class, index_.get(), index_.partition_bits(), &segments_,
+                          NowSeconds());
     if (replayers.size() == 1 || !positions.contains(ttl_class)) continue;
     RETURN_IF_ERROR(ReplayDrops(segments, positions.at(ttl_class), &replayers.at(ttl_class)));
   }
@@ -339,8 +316,8 @@ Status Disk::Recover() {
                       position == positions.end() ? std::nullopt : std::optional(position->second),
                       &replayers.at(ttl_class)));
   }
-  RETURN_IF_ERROR(LoadQuarantine());
   ASSIGN_OR_RETURN(auto damage, index_->Quarantine());
+  damage_.Load(damage);
   std::erase_if(damage, [](const QuarantineEntry& one) { return one.reason.starts_with(kEnded); });
   LogDamage(damage);
   return OkStatus();
@@ -371,7 +348,7 @@ Status Disk::RecoverStream(std::uint32_t ttl_class, const std::vector<SegmentEnt
   if (const auto position = stream->position()) update.PutPosition(ttl_class, *position);
   RETURN_IF_ERROR(index_->Apply(&update));
   // What a crash kept a drop from. The drops are on disk for good: ResumeStream has synced them.
-  if (Writable().ok()) PunchOut(replayer->TakeDropped());
+  if (Writable().ok()) puncher_.Punch(replayer->TakeDropped());
   return OkStatus();
 }
 
@@ -486,72 +463,9 @@ StatusOr<std::unique_ptr<WritableFile>> Disk::PrepareToAppend(const SegmentEntry
   return file;
 }
 
-Status Disk::LoadQuarantine() {
-  ASSIGN_OR_RETURN(const auto entries, index_->Quarantine());
-  const std::lock_guard lock(quarantine_mutex_);
-  quarantine_.clear();
-  ended_.clear();
-  for (const QuarantineEntry& entry : entries) {
-    if (entry.reason.starts_with(kEnded)) {
-      ended_[{entry.segment, entry.offset}] = entry.limit;
-    } else {
-      quarantine_[{entry.segment, entry.offset}] = entry;
-    }
-  }
-  for (const QuarantineEntry& entry : new_damage_) {
-    quarantine_.try_emplace({entry.segment, entry.offset}, entry);
-  }
-  return OkStatus();
-}
-
-// Throws the index away and makes it anew from the segments. `generation`: the one that the caller
-// found damaged; if another caller has replaced it since, there is nothing to do.
-Status Disk::RebuildIndex(std::uint64_t generation) {
-  const std::unique_lock lock = LockIndexAlone();
-  if (generation != index_generation_) return closed_;
-  RETURN_IF_ERROR(closed_);
-  LogWarning("{}: the index is damaged: it is rebuilt from the segments", directory_.path);
-  ++rebuilds_;
-  return OpenParts(/*rebuild=*/true);
-}
-
-std::shared_lock<std::shared_mutex> Disk::LockIndex() const {
-  if (turn_taken_) {
-    const std::lock_guard wait(turn_mutex_);
-  }
-  return std::shared_lock(index_mutex_);
-}
-
-// Whoever comes meanwhile waits for index_mutex_.
-std::unique_lock<std::shared_mutex> Disk::LockIndexAlone() {
-  const std::lock_guard turn(turn_mutex_);
-  turn_taken_ = true;
-  std::unique_lock lock(index_mutex_);
-  turn_taken_ = false;
-  return lock;
-}
-
-// An index that failed before is opened anew: that goes on with a split, too.
 Status Disk::SetPartitionBits(std::uint32_t bits) {
   const std::lock_guard writing(write_mutex_);
-  const std::unique_lock lock = LockIndexAlone();
-  if (bits == partition_bits_ && closed_.ok()) return OkStatus();
-  LogInfo("{}: splitting the stored partitions: 2^{} partitions become 2^{}", directory_.path,
-          partition_bits_, bits);
-  const bool usable = closed_.ok() && Trouble().ok();
-  partition_bits_ = bits;
-  renumbering_ = true;
-  Status done = usable ? index_->SplitPartitions(bits, options_.split_batch_entries)
-                       : OpenParts(/*rebuild=*/false);
-  if (done.code() == StatusCode::kDataLoss && usable) {
-    LogWarning("{}: index: {}: it is rebuilt from the segments", directory_.path, Message(done));
-    ++rebuilds_;
-    done = OpenParts(/*rebuild=*/true);
-  }
-  renumbering_ = !done.ok();
-  if (done.ok()) return OkStatus();
-  closed_ = Unavailable("the partitions are being renumbered");
-  return Annotate(done, directory_.path);
+  return index_.SetPartitionBits(bits, /*has_failed=*/!Trouble().ok());
 }
 
 }  // namespace carillon

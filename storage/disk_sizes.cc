@@ -90,18 +90,18 @@ StatusOr<StoreSizes> Disk::Measure() const {
   ASSIGN_OR_RETURN(sizes.free_bytes, space_.Room());
   ASSIGN_OR_RETURN(const std::vector<PartitionId> held, HeldPartitions());
   for (const PartitionId partition : held) {
-    ASSIGN_OR_RETURN(const PartitionSize size, WithIndex([&](const Index& index) {
-                       return MeasurePartition(index, partition, *ttl_changes(), NowSeconds());
-                     }));
+    ASSIGN_OR_RETURN(const PartitionSize size, index_.Read([&](const Index& index) {
+      return MeasurePartition(index, partition, *ttl_changes(), NowSeconds());
+    }));
     if (size.chunks > 0) sizes.partitions.push_back(size);
   }
   return sizes;
 }
 
 StatusOr<bool> Disk::TallyPartition(PartitionId partition, const IndexVersion& version) {
-  ASSIGN_OR_RETURN(const SizeChanges changes, WithIndex([&](const Index& index) {
-                     return FindSizeChanges(index, partition, *ttl_changes(), NowSeconds());
-                   }));
+  ASSIGN_OR_RETURN(const SizeChanges changes, index_.Read([&](const Index& index) {
+    return FindSizeChanges(index, partition, *ttl_changes(), NowSeconds());
+  }));
   if (changes.empty()) return false;
   RETURN_IF_ERROR(ChangeIndex(version, [&](Index* index) {
     IndexUpdate update(index);

@@ -44,7 +44,7 @@ SyncEntry EntryOf(const ParsedIndexKey& key, const ManifestEntry& line) {
 }  // namespace
 
 Disk::Health Disk::HealthOf(const ChunkEntry& entry) const {
-  if (IsQuarantined(entry.location)) return Health::kDamaged;
+  if (damage_.IsQuarantined(entry.location)) return Health::kDamaged;
   return HealthIn(entry.location.segment);
 }
 
@@ -64,15 +64,15 @@ Disk::EntryFilter Disk::EntriesThatAre(Health health) const {
 }
 
 StatusOr<std::vector<PartitionId>> Disk::HeldPartitions() const {
-  return WithIndex([](const Index& index) { return index.HeldPartitions(); });
+  return index_.Read([](const Index& index) { return index.HeldPartitions(); });
 }
 
 StatusOr<std::vector<HourDigest>> Disk::ListDigests(PartitionId partition) const {
-  return WithIndex([&](const Index& index) { return index.ListDigests(partition); });
+  return index_.Read([&](const Index& index) { return index.ListDigests(partition); });
 }
 
 StatusOr<std::map<std::string, Digest>> Disk::BucketDigests(PartitionId partition) const {
-  return WithIndex([&](const Index& index) { return index.BucketDigests(partition); });
+  return index_.Read([&](const Index& index) { return index.BucketDigests(partition); });
 }
 
 StatusOr<Digest> Disk::TotalDigest(PartitionId partition, const std::string& bucket) const {
@@ -85,22 +85,22 @@ StatusOr<Digest> Disk::TotalDigest(PartitionId partition, const std::string& buc
 }
 
 StatusOr<HourTotals> Disk::SumHours() const {
-  return WithIndex([](const Index& index) { return index.SumHours(); });
+  return index_.Read([](const Index& index) { return index.SumHours(); });
 }
 
 StatusOr<std::vector<HourDigest>> Disk::ListDigestsOf(PartitionId partition,
                                                       const std::string& bucket,
                                                       std::uint64_t first_hour,
                                                       std::size_t most) const {
-  return WithIndex(
+  return index_.Read(
       [&](const Index& index) { return index.ListDigestsOf(partition, bucket, first_hour, most); });
 }
 
 StatusOr<std::vector<OpenRemoval>> Disk::OpenRemovals(std::span<const OpenRemoval> done,
                                                       std::size_t most) {
   const std::lock_guard writing(write_mutex_);
-  const std::shared_lock lock(index_mutex_);
-  RETURN_IF_ERROR(closed_);
+  const SharedLock lock(index_.mutex());
+  RETURN_IF_ERROR(index_.status());
   if (!done.empty()) {
     IndexUpdate update(index_.get());
     for (const OpenRemoval& removal : done) update.CloseRemoval(removal);
@@ -152,54 +152,17 @@ StatusOr<EntryPage> Disk::ListEntries(PartitionId partition, const std::string& 
   ASSIGN_OR_RETURN(const EntryCursor cursor, ParseEntryCursor(after));
   const Bytes first = EpochPrefix(partition, bucket, Epoch(hour * 3600));
   const Bytes limit = EpochPrefix(partition, bucket, Epoch((hour + 1) * 3600));
-  return WithIndex([&](const Index& index) {
+  return index_.Read([&](const Index& index) {
     return ListRange(index, cursor, first, limit, max_entries, EntriesThatAre(Health::kWhole));
   });
 }
 
-// The seconds in which the entries of a segment may lie.
-EpochRange Disk::SecondsOf(const SegmentEntry& entry) const {
-  const bool known = entry.sealed && entry.summary.records > 0;
-  return known ? SecondsIn(entry) : EpochRange{.first = Epoch(0), .limit = Epoch(kMaxEpoch)};
-}
-
-// The seconds in which entries of a partition may be damaged. Requires: index_mutex_.
-std::vector<EpochRange> Disk::DamagedSeconds(PartitionId partition) const {
-  std::vector<EpochRange> seconds;
-  std::set<SegmentId> segments;  // of which any record may be damaged
-  {
-    const std::lock_guard lock(quarantine_mutex_);
-    for (const auto& [place, entry] : quarantine_) {
-      if (entry.record_key.empty()) {
-        segments.insert(entry.segment);
-        continue;
-      }
-      if (PartitionAt(entry.ring_position, partition_bits_) != partition) continue;
-      const auto parts = SplitRecordKey(entry.record_key);
-      if (!parts.ok()) continue;
-      const auto key = ParseChunkKey(parts->key);
-      if (key.ok())
-        seconds.push_back({.first = key->epoch, .limit = Epoch(key->epoch.value() + 1)});
-    }
-  }
-  if (segments_.missing() > 0) {
-    for (const SegmentEntry& entry : segments_.Missing()) segments.insert(entry.id);
-  }
-  for (const SegmentId id : segments) {
-    const auto entry = segments_.Find(id);
-    if (entry) seconds.push_back(SecondsOf(*entry));
-  }
-  return seconds;
-}
-
 StatusOr<std::vector<SyncEntry>> Disk::DamagedEntries(PartitionId partition,
                                                       std::size_t max_entries) const {
-  if (segments_.missing() == 0) {
-    const std::lock_guard lock(quarantine_mutex_);
-    if (quarantine_.empty()) return std::vector<SyncEntry>();
-  }
-  return WithIndex([&](const Index& index) {
-    return ListSeconds(index, partition, /*bucket=*/{}, DamagedSeconds(partition), max_entries,
+  if (segments_.missing() == 0 && damage_.quarantined() == 0) return std::vector<SyncEntry>();
+  return index_.Read([&](const Index& index) {
+    return ListSeconds(index, partition, /*bucket=*/{},
+                       damage_.DamagedSeconds(partition, index_.partition_bits()), max_entries,
                        EntriesThatAre(Health::kDamaged));
   });
 }

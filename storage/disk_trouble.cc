@@ -18,7 +18,7 @@ constexpr int kCalmAfter = 60;  // calls of Maintain: then the next trouble is t
 }  // namespace
 
 Status Disk::Trouble() const {
-  const std::lock_guard lock(trouble_mutex_);
+  const CheckedLock lock(&mutex_);
   return trouble_;
 }
 
@@ -31,12 +31,15 @@ Status Disk::Writable() const {
 }
 
 void Disk::NoteTrouble(const Status& status) {
-  const std::lock_guard lock(trouble_mutex_);
-  if (!trouble_.ok()) return;
-  const bool full = status.code() == StatusCode::kResourceExhausted;
-  trouble_ = full ? status : Unavailable("{}", Message(status));
+  if (!Trouble().ok()) return;
   const auto space = options_.files->Space(directory_.path);
-  if (space.ok()) free_then_ = space->free_bytes;
+  {
+    const CheckedLock lock(&mutex_);
+    if (!trouble_.ok()) return;
+    if (space.ok()) free_then_ = space->free_bytes;
+    const bool full = status.code() == StatusCode::kResourceExhausted;
+    trouble_ = full ? status : Unavailable("{}", Message(status));
+  }
   LogError("{}: writes are suspended until the disk is reopened: {}", directory_.path,
            ToString(status));
 }
@@ -90,7 +93,7 @@ void Disk::OpenAgainIfDue() {
   const Status trouble = Trouble();
   calm_ = trouble.ok() ? calm_ + 1 : 0;
   if (calm_ >= kCalmAfter) open_again_wait_ = 0;
-  if (trouble.ok() || failed_ || renumbering_) return;
+  if (trouble.ok() || failed_ || index_.is_renumbering()) return;
   const auto space = options_.files->Space(directory_.path);
   const bool has_room = trouble.code() == StatusCode::kResourceExhausted && space.ok() &&
                         space->free_bytes > free_then_;
@@ -102,8 +105,7 @@ void Disk::OpenAgainIfDue() {
   open_again_in_ = open_again_wait_;
   open_again_wait_ = std::min(2 * open_again_wait_ + 1, kLongestWait);
   if (!TryToWrite().ok()) return;
-  const std::unique_lock lock = LockIndexAlone();
-  if (!OpenParts(/*rebuild=*/false).ok()) return;  // it has been logged
+  if (!index_.Open().ok()) return;  // it has been logged
   consecutive_write_failures_ = 0;
   if (Trouble().ok()) LogInfo("{}: disk reopened; accepting writes", directory_.path);
 }

@@ -131,11 +131,11 @@ Status Disk::FetchEntries(std::span<const WriteRequest> requests, IndexUpdate* o
   for (const WriteRequest& request : requests) {
     if (request.claims) {
       RETURN_IF_ERROR(overlay->FetchClaims(request.claims->bucket, request.claims->set.claims,
-                                           partition_bits_));
+                                           index_.partition_bits()));
     }
     if (!request.chunk) continue;
     const ChunkWrite& write = *request.chunk;
-    keys.push_back(KeyAt(write.place.ring_position, write.bucket, write.key));
+    keys.push_back(index_.KeyAt(write.place.ring_position, write.bucket, write.key));
   }
   return overlay->FetchChunks(keys);
 }
@@ -151,7 +151,7 @@ LogStream* Disk::StreamOf(std::uint32_t ttl_class) {
 bool Disk::IsServed(const ChunkWrite& write, const ChunkEntry& entry) const {
   if (entry.location.segment == SegmentId(0)) return true;  // of this very batch
   const auto reader = segments_.Open(entry.location.segment);
-  if (!reader.ok() || IsQuarantined(entry.location)) return false;
+  if (!reader.ok() || damage_.IsQuarantined(entry.location)) return false;
   const std::uint64_t expire_at = ExpireAt(write.key.epoch, write.ttl_seconds);
   if (RenewsExpired(entry.expire_at, expire_at, NowSeconds())) return false;
   const auto record = (*reader)->Read(entry.location);
@@ -159,13 +159,13 @@ bool Disk::IsServed(const ChunkWrite& write, const ChunkEntry& entry) const {
   const bool whole =
       record.ok() && record->key == record_key && record->header.value_crc == entry.value_crc;
   if (!whole) {
-    NoteDamage({.segment = entry.location.segment,
-                .offset = entry.location.offset,
-                .limit = entry.location.offset + entry.location.record_bytes,
-                .sequence = entry.sequence,
-                .ring_position = write.place.ring_position,
-                .record_key = record_key,
-                .reason = ToString(record.status())});
+    damage_.Note({.segment = entry.location.segment,
+                  .offset = entry.location.offset,
+                  .limit = entry.location.offset + entry.location.record_bytes,
+                  .sequence = entry.sequence,
+                  .ring_position = write.place.ring_position,
+                  .record_key = record_key,
+                  .reason = ToString(record.status())});
   }
   return whole;
 }
@@ -173,7 +173,7 @@ bool Disk::IsServed(const ChunkWrite& write, const ChunkEntry& entry) const {
 // Whether the chunk is to be appended; if not, `outcome` says why.
 bool Disk::PlanChunk(const ChunkWrite& write, std::optional<SegmentId> leaving,
                      IndexUpdate* overlay, WriteOutcome* outcome, PlannedItem* item) const {
-  const PartitionId partition = PartitionAt(write.place.ring_position, partition_bits_);
+  const PartitionId partition = index_.PartitionOf(write.place.ring_position);
   const bool removes = write.value.size() == 0;
   std::uint64_t expire_at = ExpireAt(write.key.epoch, write.ttl_seconds);
   const auto before = overlay->FindChunk(partition, write.bucket, write.key);
@@ -222,7 +222,7 @@ bool Disk::PlanChunk(const ChunkWrite& write, std::optional<SegmentId> leaving,
 // a chunk must not expire before that chunk's own.
 Status Disk::PlanRemovals(const CommitWrite& write, const IndexUpdate& overlay,
                           std::uint64_t* expire_at) const {
-  const PartitionId partition = PartitionAt(write.place.ring_position, partition_bits_);
+  const PartitionId partition = index_.PartitionOf(write.place.ring_position);
   for (const ChunkInfo& chunk : write.commit.chunks) {
     const bool removes = IsRemoval(chunk.key);
     if (!removes && write.merges) continue;
@@ -242,7 +242,7 @@ bool Disk::PlanCommit(const CommitWrite& write, bool moves, IndexUpdate* overlay
   item->expire_at = ExpireAt(write.commit.epoch, write.ttl_seconds);
   outcome->status = PlanRemovals(write, *overlay, &item->expire_at);
   if (!outcome->status.ok()) return false;
-  const PartitionId partition = PartitionAt(write.place.ring_position, partition_bits_);
+  const PartitionId partition = index_.PartitionOf(write.place.ring_position);
   if (moves) {
     overlay->MoveLines(partition, write.commit, SegmentId(0), item->expire_at);
     return true;
@@ -415,7 +415,7 @@ Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest
     if (!of_class.appended) continue;
     for (const PlannedItem& item : of_class.items) {
       if (const auto& chunk = requests[item.request].chunk) {
-        const PartitionId partition = PartitionAt(chunk->place.ring_position, partition_bits_);
+        const PartitionId partition = index_.PartitionOf(chunk->place.ring_position);
         std::optional<ChunkEntry> before;  // looked up anew: what was planned may have failed
         if (item.repairs) {
           ASSIGN_OR_RETURN(before, update.FindChunk(partition, chunk->bucket, chunk->key));
@@ -438,12 +438,12 @@ Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest
           removed.push_back(before->location);
           ++removed_chunks[chunk->bucket];
         }
-        EndDamageOfRecord(item.repaired, &update);
+        damage_.EndOfRecord(item.repaired, &update);
       } else if (const auto& claims = requests[item.request].claims) {
         RETURN_IF_ERROR(IndexClaims(*claims, item, plan.failed, &update));
       } else {
         const CommitWrite& write = *requests[item.request].commit;
-        const PartitionId partition = PartitionAt(write.place.ring_position, partition_bits_);
+        const PartitionId partition = index_.PartitionOf(write.place.ring_position);
         if (plan.leaving) {
           update.MoveLines(partition, write.commit, item.location.segment, item.expire_at);
           continue;
@@ -461,8 +461,8 @@ Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest
   RegisterSegments(&update);
   RETURN_IF_ERROR(index_->Apply(&update));
   if (removed.empty()) return OkStatus();
-  PunchOut(std::move(removed));
-  const std::lock_guard lock(removed_mutex_);
+  puncher_.Punch(std::move(removed));
+  const CheckedLock lock(&mutex_);
   for (const auto& [bucket, chunks] : removed_chunks) removed_chunks_[bucket] += chunks;
   return OkStatus();
 }
@@ -470,8 +470,8 @@ Status Disk::IndexPlanned(const PlannedWrite& plan, std::span<const WriteRequest
 std::vector<WriteOutcome> Disk::WriteBatch(std::span<const WriteRequest> requests,
                                            std::optional<SegmentId> leaving) {
   std::vector<WriteOutcome> outcomes(requests.size());
-  if (!closed_.ok()) {
-    for (WriteOutcome& outcome : outcomes) outcome.status = closed_;
+  if (!index_.status().ok()) {
+    for (WriteOutcome& outcome : outcomes) outcome.status = index_.status();
     return outcomes;
   }
   // A batch without chunks skips the check: a refused commit would waste the stored chunks.
@@ -506,16 +506,16 @@ std::vector<WriteOutcome> Disk::Write(std::span<const WriteRequest> requests) {
   }
   std::uint64_t generation = 0;
   {
-    const std::shared_lock lock(index_mutex_);
-    generation = index_generation_;
+    const SharedLock lock(index_.mutex());
+    generation = index_.version().generation;
     outcomes = WriteBatch(requests);
   }
   // Only a damaged index says DATA_LOSS to a write. It is derived: make it anew and write again.
   const bool damaged = std::any_of(outcomes.begin(), outcomes.end(), [](const WriteOutcome& o) {
     return o.status.code() == StatusCode::kDataLoss;
   });
-  if (!damaged || !RebuildIndex(generation).ok()) return outcomes;
-  const std::shared_lock lock(index_mutex_);
+  if (!damaged || !index_.Rebuild(generation).ok()) return outcomes;
+  const SharedLock lock(index_.mutex());
   return WriteBatch(requests);
 }
 

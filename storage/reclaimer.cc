@@ -25,6 +25,10 @@ Reclaimer::Reclaimer(const Parts& parts)
       segments_(parts.segments),
       space_(parts.space),
       synced_ends_(parts.synced_ends),
+      index_(parts.index),
+      damage_(parts.damage),
+      puncher_(parts.puncher),
+      scrubber_(parts.scrubber),
       frees_holes_(options_->files->FreesHoles(directory_->path)),
       merge_clock_(NowSeconds()) {
   if (frees_holes_) return;
@@ -51,7 +55,7 @@ bool Reclaimer::WasJustRemoved(SegmentId segment) const {
 
 bool Reclaimer::IsMerging() const {
   if (!round_.waiting.empty()) return round_.waiting.front().reason == DropReason::kMerge;
-  return round_.emptied.empty() && (merging_.survey || disk_->HasUnpunched());
+  return round_.emptied.empty() && (merging_.survey || puncher_->queued() > 0);
 }
 
 // A round ends with false even if more is due: a file system may count freed space late, and a plan
@@ -84,8 +88,8 @@ bool Reclaimer::PlanRound() {
   round_.planned_at = knows_time ? NowSeconds() : 0;
   UpdateMergeRules(*space, knows_time);
   const bool may_remove = MayRemoveEarly(*space);
-  disk_->WhileIndexIs(round_.version,
-                      [&] { PlanRemovals(*space, may_remove ? options_->watermark_free : 0); });
+  index_->WhileAt(round_.version,
+                  [&] { PlanRemovals(*space, may_remove ? options_->watermark_free : 0); });
   if (has_punched) return true;
   if (knows_time) ForgetSealsIfDue();
   return !round_.waiting.empty() || PlanMerging(*space, !may_remove || is_low_);
@@ -216,7 +220,7 @@ StatusOr<bool> Reclaimer::FindKeys(Removal* removal) {
     return false;
   }
   const PartitionId partition(static_cast<std::uint16_t>(--search.partitions_left));
-  ASSIGN_OR_RETURN(search.keys, disk_->WithIndex([&](const Index& index) {
+  ASSIGN_OR_RETURN(search.keys, index_->Read([&](const Index& index) {
     return FindKeysOf(removal->entry.id, index, partition);
   }));
   return true;
@@ -247,7 +251,7 @@ Status Reclaimer::RemoveEntriesStep(Removal* removal) {
   if (more) return RemoveKeys(TakeKeys(&removal->search.keys, options_->expiry_step_entries), id);
   RETURN_IF_ERROR(disk_->MarkEmptied(round_.version, removal->entry, removal->has_file));
   removal->step = RemovalStep::kRemoveFile;
-  disk_->WhileIndexIs(round_.version, [&] {
+  index_->WhileAt(round_.version, [&] {
     const CheckedLock lock(&mutex_);
     std::erase_if(fileless_, [id](const SegmentEntry& one) { return one.id == id; });
   });
@@ -256,7 +260,7 @@ Status Reclaimer::RemoveEntriesStep(Removal* removal) {
 
 // A trial without the lock of the writes brings the old blocks of the index into memory first.
 Status Reclaimer::RemoveKeys(const SegmentKeys& keys, SegmentId segment) {
-  ASSIGN_OR_RETURN(const bool found, disk_->WithIndex([&](const Index& index) -> StatusOr<bool> {
+  ASSIGN_OR_RETURN(const bool found, index_->Read([&](const Index& index) -> StatusOr<bool> {
     IndexUpdate trial(&index, nullptr, IndexUpdate::Purpose::kLookAhead);
     RETURN_IF_ERROR(RemoveFromIndex(keys, segment, &trial));
     return !trial.empty();
@@ -348,7 +352,7 @@ void Reclaimer::AbandonRound(const Status& status) {
   if (!round.waiting.empty() && round.waiting.front().step == RemovalStep::kRemoveEntries) {
     round.emptied.push_back(std::move(round.waiting.front()));
   }
-  disk_->WhileIndexIs(round.version, [&] {
+  index_->WhileAt(round.version, [&] {
     for (Removal& removal : round.emptied) {
       if (removal.has_file && removal.reason == DropReason::kExpired) RemoveFileOf(&removal);
     }

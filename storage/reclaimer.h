@@ -11,9 +11,13 @@
 #include <vector>
 
 #include "storage/checked_mutex.h"
+#include "storage/damage_ledger.h"
 #include "storage/data_directory.h"
+#include "storage/hole_puncher.h"
+#include "storage/index_handle.h"
 #include "storage/merge_plan.h"
 #include "storage/retention.h"
+#include "storage/scrubber.h"
 #include "storage/segment_keys.h"
 #include "storage/segment_table.h"
 #include "storage/space_guard.h"
@@ -24,13 +28,6 @@
 namespace carillon {
 
 class Disk;
-
-// Which index of a disk, and which keys. Work that was begun for another version is void.
-struct IndexVersion {
-  std::uint64_t generation = 0;
-  std::uint32_t partition_bits = 0;
-  friend bool operator==(const IndexVersion&, const IndexVersion&) = default;
-};
 
 // Gives the space of a disk's segments back: it removes the expired ones, merges those with dead
 // bytes, and removes the oldest ones early for `watermark_free`. It works in *rounds*. A round is
@@ -50,6 +47,10 @@ class Reclaimer {
     SegmentTable* segments = nullptr;
     SpaceGuard* space = nullptr;
     SyncedEnds* synced_ends = nullptr;
+    IndexHandle* index = nullptr;
+    const DamageLedger* damage = nullptr;
+    const HolePuncher* puncher = nullptr;
+    Scrubber* scrubber = nullptr;
   };
   explicit Reclaimer(const Parts& parts);
 
@@ -185,6 +186,10 @@ class Reclaimer {
   SegmentTable* const segments_;
   SpaceGuard* const space_;
   SyncedEnds* const synced_ends_;
+  IndexHandle* const index_;
+  const DamageLedger* const damage_;
+  const HolePuncher* const puncher_;
+  Scrubber* const scrubber_;
   const bool frees_holes_;  // the file system does
 
   // Of the caller of Step.

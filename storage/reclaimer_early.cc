@@ -45,7 +45,7 @@ StatusOr<std::optional<LiveRecord>> FindLiveRecord(const IndexUpdate& lookup, co
 
 StatusOr<SegmentKeys> Reclaimer::TakeKeptKeys(Removal* removal) {
   const SegmentKeys keys = TakeKeys(&removal->search.keys, options_->expiry_step_entries);
-  return disk_->WithIndex([&](const Index& index) -> StatusOr<SegmentKeys> {
+  return index_->Read([&](const Index& index) -> StatusOr<SegmentKeys> {
     const IndexUpdate lookup(&index, nullptr, IndexUpdate::Purpose::kLookAhead);
     SegmentKeys kept;
     for (const SegmentKey& key : keys) {

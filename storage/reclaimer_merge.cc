@@ -75,7 +75,7 @@ bool Reclaimer::MeasureOldProgress() {
   if (merging_.unmeasured_partitions == 0) return false;
   const PartitionId partition(static_cast<std::uint16_t>(--merging_.unmeasured_partitions));
   const StatusOr<BytesBySegment> measured =
-      disk_->WithIndex([&](const Index& index) { return MeasureProgress(index, partition); });
+      index_->Read([&](const Index& index) { return MeasureProgress(index, partition); });
   if (!measured.ok()) {
     LogWarning("{}: cannot measure the stored progress of followers: {}", directory_->path,
                ToString(measured.status()));
@@ -146,7 +146,7 @@ bool Reclaimer::SurveyStep() {
     merging_.plan_at = {};
     return true;
   }
-  const StatusOr<bool> stepped = disk_->WithIndex([&](const Index& index) -> StatusOr<bool> {
+  const StatusOr<bool> stepped = index_->Read([&](const Index& index) -> StatusOr<bool> {
     if (survey) {
       RETURN_IF_ERROR(survey->Step(index, *disk_->ttl_changes()));
     } else {
@@ -177,14 +177,14 @@ void Reclaimer::PublishWaste() {
   }
   dead_bytes_ = sum.dead_bytes;
   hole_bytes_ = sum.hole_bytes;
-  disk_->NoteDeadChunks(std::move(with_dead_chunks));
+  scrubber_->SetSegmentsWithDeadChunks(std::move(with_dead_chunks));
 }
 
 // Examines one damaged segment. False: none is due.
 bool Reclaimer::DamageStep() {
   const Instant began = options_->clock->Now();
   if (began < merging_.examine_at) return false;
-  const std::optional<SegmentId> id = disk_->NextDamaged(merging_.examine_from);
+  const std::optional<SegmentId> id = damage_->NextDamaged(merging_.examine_from);
   if (!id) {
     merging_.examine_from = SegmentId(0);
     merging_.examine_at = began + kExamineDamageEvery +
@@ -258,7 +258,7 @@ MergePlan Reclaimer::LookForMerge(const DiskSpace& space) {
     merging_.plan_at = steady + kPlanMergeEvery;
     PublishWaste();
   }
-  disk_->ListDamage(&rules);
+  damage_->FillIn(&rules);
   if (steady >= merging_.retry_at) rules.postponed.clear();
   // With a watermark, the dead bytes that stay would cost live events.
   if (steady >= merging_.period_end || options_->watermark_free > 0 ||

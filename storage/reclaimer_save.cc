@@ -173,7 +173,7 @@ Status Reclaimer::SaveRecords(const SegmentKeys& keys, const Removal& removal) {
                             .dropped_to = now - std::min(now, options_->expiry_grace_seconds),
                             .merges = removal.reason != DropReason::kExpired,
                             .forgets_progress = removal.forgets_progress};
-  ASSIGN_OR_RETURN(std::vector<WriteRequest> found, disk_->WithIndex([&](const Index& index) {
+  ASSIGN_OR_RETURN(std::vector<WriteRequest> found, index_->Read([&](const Index& index) {
     return SurvivingRecords(&index, rules).Find(keys);
   }));
   std::vector<WriteRequest> batch;

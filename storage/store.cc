@@ -38,8 +38,8 @@ class DiskStore final : public Store {
         files_(options.files) {
     for (const Uuid& lost : NoteDirectories(files_, DirectoriesOf(disks_))) {
       LogError("data directory {} belonged to this node and is gone", lost);
-      lost_directories_.push_back(Disk::LossOfAll(WallSeconds(options.clock->WallNow()),
-                                                  fmt::format("data directory {} is gone", lost)));
+      lost_directories_.push_back(LossOfAll(WallSeconds(options.clock->WallNow()),
+                                            fmt::format("data directory {} is gone", lost)));
     }
     for (std::size_t p = 0; p < std::size_t{1} << assigned_bits_; ++p) AssignPartition(p);
   }

@@ -89,7 +89,8 @@ def prepare() -> dict[str, list[str]]:
     for entry in json.loads((BUILD / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"])
         flags = [word for word in words[1:words.index("-o")] if word != "-Werror"] + FOR_CLANG
-        commands[os.path.relpath(entry["file"], ROOT)] = flags
+        name = os.path.relpath(entry["file"], ROOT)
+        commands[name] = [*flags, "-Wthread-safety"] if name.startswith("storage/") else flags
     return commands
 
 
