@@ -97,6 +97,12 @@ std::size_t CompleteStream::BytesOf(const Part& part) const {
   return bytes;
 }
 
+bool CompleteStream::TrustsCountsOf(const Part& part) const {
+  return request_.lines.where == nullptr &&
+         WallSeconds(context_.clock->WallNow()) < part.epoch.value() + kFreshSeconds &&
+         std::ranges::all_of(part.chunks, &ChunkInfo::is_checked);
+}
+
 // Small seconds share a read.
 void CompleteStream::BeginReading() {
   std::size_t bytes = 0;
@@ -106,7 +112,10 @@ void CompleteStream::BeginReading() {
     ++reading_parts_;
     unread_.append_range(part.chunks);
   }
-  reading_ = BytesOf(parts_.front()) > kMaxHeldBytes ? Reading::kCounting : Reading::kHolding;
+  Part& first = parts_.front();
+  reading_ = BytesOf(first) > kMaxHeldBytes ? Reading::kCounting : Reading::kHolding;
+  if (reading_ == Reading::kHolding || !TrustsCountsOf(first)) return;
+  for (const ChunkInfo& chunk : std::exchange(unread_, {})) first.events += chunk.events;
 }
 
 CompleteStream::Part* CompleteStream::PartOf(const ChunkKey& key) {

@@ -17,11 +17,15 @@ namespace carillon {
 // The number must be true whatever a writer has committed, and a chunk may vanish before it is
 // read. So the stream reads a second before it sends the head. It holds up to kMaxHeldBytes of
 // events, and reads a larger second twice. If the two readings differ, the response breaks off.
+// For a fresh second whose chunks a node has checked, the manifest replaces the first reading.
 //
 // Memory: that, and what TailDriver and an EventStream need.
 class CompleteStream final : public BodyStream {
  public:
   static constexpr std::size_t kMaxHeldBytes = std::size_t{8} << 20;
+  // The commits of a second that is younger than this have just found its chunks. If one is gone
+  // all the same, the response breaks off, and a later request counts the chunks that are left.
+  static constexpr std::uint64_t kFreshSeconds = 5;
   // Of a longer run of seconds without events, only the last gets a head.
   static constexpr std::uint64_t kMaxEmptyHeads = 60;
 
@@ -49,6 +53,7 @@ class CompleteStream final : public BodyStream {
   Piece Advance(const std::function<void()>& wake);
   void Take(TailDriver::Step step);
   std::size_t BytesOf(const Part& part) const;
+  bool TrustsCountsOf(const Part& part) const;
   void BeginReading();
   void ReadMore();
   std::optional<Piece> Read(const std::function<void()>& wake);
