@@ -197,7 +197,9 @@ std::size_t ForEachEvent(ByteSpan ndjson, const std::function<bool(std::string_v
 
 // Node.js ends a line at the last two, which valid JSON has only in strings.
 bool EndsLinesOnlyAtNewlines(ByteSpan text) {
-  return !text.contains('\r') && !text.contains("\u2028") && !text.contains("\u2029");
+  // Both separators begin with that byte.
+  const ByteSpan rest = text.substr(std::min(text.find('\xe2'), text.size()));
+  return !text.contains('\r') && !rest.contains("\u2028") && !rest.contains("\u2029");
 }
 
 Status CheckEvent(std::string_view event, std::size_t max_chunk_bytes) {

@@ -48,7 +48,7 @@ NativeFields NativeFieldsOf(JsonValue event) {
   return fields;
 }
 
-StatusOr<NativeTime> CheckNativeEvent(JsonValue event, const NativeFields& fields) {
+Status CheckEventShape(JsonValue event, const NativeFields& fields) {
   if (!event.IsObject()) return InvalidArgument("no JSON object");
   if (event.height() > kMaxEventDepth) {
     return InvalidArgument("nested deeper than {} levels", kMaxEventDepth);
@@ -57,6 +57,11 @@ StatusOr<NativeTime> CheckNativeEvent(JsonValue event, const NativeFields& field
   if (fields.subtype.IsObject() || fields.subtype.IsArray()) {
     return InvalidArgument("subtype is no text");
   }
+  return OkStatus();
+}
+
+StatusOr<NativeTime> CheckNativeEvent(JsonValue event, const NativeFields& fields) {
+  RETURN_IF_ERROR(CheckEventShape(event, fields));
   std::optional<std::int64_t> time_us = TimeOfEvent(fields.timestamp, /*may_be_small=*/true);
   if (fields.timestamp.exists() && !time_us.has_value()) {
     if (const auto time = TimeOfField(fields.timestamp); time.has_value()) time_us = time->time_us;

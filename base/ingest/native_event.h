@@ -35,8 +35,10 @@ struct NativeTime {
   bool is_guess = false;
 };
 
-// Checks an event, and returns its own time. INVALID_ARGUMENT: it is no object or nested too
-// deeply, or `type` or `subtype` is an object or an array.
+// INVALID_ARGUMENT: the event is no object or nested too deeply, or `type` or `subtype` is an
+// object or an array.
+Status CheckEventShape(JsonValue event, const NativeFields& fields);
+// Checks the same, and returns the event's own time.
 StatusOr<NativeTime> CheckNativeEvent(JsonValue event, const NativeFields& fields);
 
 // Whether the event has a `timestamp` that is neither a time nor null.

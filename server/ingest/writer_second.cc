@@ -113,8 +113,7 @@ class WriterLines {
   Status File(JsonValue event) {
     constexpr std::uint64_t kOdd = 0x9e3779b97f4a7c15;
     const NativeFields fields = NativeFieldsOf(event);
-    RETURN_IF_ERROR(
-        CheckNativeEvent(event, {.type = fields.type, .subtype = fields.subtype}).status());
+    RETURN_IF_ERROR(CheckEventShape(event, fields));
     SetName(fields.type, rules_->target.type, &name_.first);
     SetName(fields.subtype, rules_->target.subtype, &name_.second);
     const std::string_view line = event.Line(&scratch_);
