@@ -42,7 +42,7 @@ Status CheckText(std::string_view text) {
 
 Status JsonDocument::Begin(std::string_view text) {
   const std::size_t guess = std::min(text.size() / kBytesPerNode + 1, kMaxDocumentNodes);
-  if (nodes_.capacity() > kKeptNodes && guess < kKeptNodes) nodes_ = {};
+  if (nodes_.capacity() > kKeptNodes && guess < kKeptNodes) nodes_ = std::vector<Node>();
   nodes_.clear();
   halves_.clear();
   mended_ = {};
