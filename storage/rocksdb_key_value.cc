@@ -272,7 +272,8 @@ class RocksdbFactory final : public KeyValueFactory {
     // New keys are the rule: that one is new is found out without a search.
     family_options_.memtable_whole_key_filtering = true;
     family_options_.memtable_prefix_bloom_size_ratio = 0.02;
-    family_options_.compression = rocksdb::kLZ4Compression;
+    family_options_.compression = rocksdb::kZSTD;
+    family_options_.compression_opts.level = 1;
     // A flush has keys of all partitions, so every fourth one rewrites the whole first level.
     // level_compaction_dynamic_level_bytes keeps its default (docs/design/0002-storage.md).
     family_options_.max_bytes_for_level_base = 4 << 20;

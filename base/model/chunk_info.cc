@@ -24,6 +24,32 @@ Status ValidateLine(const ChunkInfo& line) {
   return Validate(RemovedBy(line.key));
 }
 
+std::uint64_t NumberOfName(const std::string& name) {
+  return name.empty() ? 0 : SealOf(name, Epoch()).writer;
+}
+
+// Each logger stores one every second. So its number and its epoch are stored as the bits in which
+// they differ from the number of its name and from the commit's `second`: mostly none.
+void PutStampedSeal(const Seal& seal, Epoch second, Bytes* value) {
+  PutString(value, seal.name);
+  PutVarint(value, seal.writer ^ NumberOfName(seal.name));
+  PutVarint(value, seal.epoch.value() ^ second.value());
+  PutVarint(value, seal.process);
+  PutVarint(value, seal.stamp);
+  PutVarint(value, seal.generation.value());
+}
+
+Seal TakeStampedSeal(Epoch second, Decoder* decoder) {
+  Seal seal;
+  seal.name = decoder->String();
+  seal.writer = decoder->Varint() ^ NumberOfName(seal.name);
+  seal.epoch = Epoch(decoder->Varint() ^ second.value());
+  seal.process = static_cast<std::uint32_t>(decoder->Varint());
+  seal.stamp = decoder->Varint();
+  seal.generation = StateVersion(decoder->Varint());
+  return seal;
+}
+
 }  // namespace
 
 Seal SealOf(std::string_view name, Epoch epoch, std::uint64_t marks) {
@@ -81,15 +107,11 @@ Bytes EncodeCommitValue(const Commit& commit) {
   const bool is_stamped = seal && seal->stamp != 0;
   const std::uint64_t unstamped = seal ? kPlainSeal : kNoSeal;
   PutVarint(&value, is_stamped ? kStampedSeal : unstamped);
-  if (seal) {
+  if (is_stamped) {
+    PutStampedSeal(*seal, commit.epoch, &value);
+  } else if (seal) {
     PutVarint(&value, seal->writer);
     PutVarint(&value, seal->epoch.value());
-  }
-  if (is_stamped) {
-    PutString(&value, seal->name);
-    PutVarint(&value, seal->process);
-    PutVarint(&value, seal->stamp);
-    PutVarint(&value, seal->generation.value());
   }
   PutVarint(&value, commit.chunks.size());
   for (const ChunkInfo& chunk : commit.chunks) {
@@ -127,17 +149,10 @@ ChunkInfo DecodeChunkInfo(const Commit& commit, Decoder* decoder) {
 Status DecodeCommitValue(ByteSpan value, Commit* commit) {
   Decoder decoder(value);
   const std::uint64_t kind = decoder.Varint();
-  if (kind != kNoSeal) {
-    Seal seal;
-    seal.writer = decoder.Varint();
-    seal.epoch = Epoch(decoder.Varint());
-    if (kind == kStampedSeal) {
-      seal.name = decoder.String();
-      seal.process = static_cast<std::uint32_t>(decoder.Varint());
-      seal.stamp = decoder.Varint();
-      seal.generation = StateVersion(decoder.Varint());
-    }
-    commit->seal = std::move(seal);
+  if (kind == kStampedSeal) {
+    commit->seal = TakeStampedSeal(commit->epoch, &decoder);
+  } else if (kind != kNoSeal) {
+    commit->seal = Seal{.writer = decoder.Varint(), .epoch = Epoch(decoder.Varint())};
   }
   const std::uint64_t count = decoder.Varint();
   if (count > kMaxChunksPerCommit)

@@ -153,6 +153,22 @@ TEST(CommitValueTest, ALineThatRemovesAChunkIsItsKeyWithBit63) {
   EXPECT_EQ(DecodeCommitValue(EncodeCommitValue(commit), &decoded).code(), StatusCode::kDataLoss);
 }
 
+TEST(CommitValueTest, AStampedSealRepeatsNeitherItsNameNorItsSecond) {
+  Commit commit = Empty();
+  commit.seal = SealOf("web7", commit.epoch);
+  commit.seal->process = 3;
+  commit.seal->stamp = 4;
+  commit.seal->generation = StateVersion(5);
+  EXPECT_EQ(EncodeCommitValue(commit), Bytes("\2\4web7\0\0\3\4\5\0", 12));
+  for (const char* name : {"web7", "7"}) {
+    commit.seal = SealOf(name, Epoch(9), Seal::kLeaves | Seal::kOfAllBuckets);
+    commit.seal->stamp = 4;
+    Commit decoded = Empty();
+    ASSERT_EQ(DecodeCommitValue(EncodeCommitValue(commit), &decoded), OkStatus());
+    EXPECT_EQ(decoded.seal, commit.seal);
+  }
+}
+
 TEST(CommitValueTest, NoFlippedBitMakesItReadTooMuchOrNameABadChunk) {
   const Bytes value = EncodeCommitValue(GoodCommit());
   for (std::size_t bit = 0; bit < value.size() * 8; ++bit) {
