@@ -43,9 +43,8 @@ struct ColumnBuilder::Survey {
     for (const auto& chunk : block.chunks) missing.push_back(block.InfoOf(chunk));
   }
 
-  bool IsUnwanted() const {
-    return AwaitsUse(demand, raw_bytes, seconds.limit.value() - seconds.first.value());
-  }
+  std::uint64_t span() const { return seconds.limit.value() - seconds.first.value(); }
+  bool IsUnwanted() const { return AwaitsUse(demand, raw_bytes, span()); }
 
   // Whether no chunk of the block is removed, has expired, or has gone to another node.
   bool IsIntact(const OpenColumnFile::Block& block) const {
@@ -183,6 +182,11 @@ StatusOr<ColumnUpkeep::Look> ColumnBuilder::LookAt(const ColumnUpkeep::Step& ste
     return ColumnUpkeep::Look{.result = Looked::kAwaitsUse};
   }
   RETURN_IF_ERROR(list_status);
+  // A busy stream that has just begun looks like a burst. Only a burst is followed by a pause.
+  if (goal == ColumnGoal::kExtend && survey.columns == nullptr &&
+      MayAwaitUse(survey.demand, survey.raw_bytes, survey.span())) {
+    return ColumnUpkeep::Look{.result = Looked::kKept};
+  }
   return Update(step, stamp, expires_at, &survey);
 }
 

@@ -101,7 +101,11 @@ bool AffordsAllFieldsOfHour(std::uint64_t raw_bytes) {
 bool AwaitsUse(ColumnDemand demand, std::uint64_t raw_bytes, std::uint64_t seconds) {
   if (demand == ColumnDemand::kOfHour) return false;
   if (demand == ColumnDemand::kOfBucket) return !AffordsAllFieldsOfHour(raw_bytes);
-  return raw_bytes > std::max(seconds, kLeastSeconds) * kRawBytesPerSecond;
+  return MayAwaitUse(demand, raw_bytes, std::max(seconds, kLeastSeconds));
+}
+
+bool MayAwaitUse(ColumnDemand demand, std::uint64_t raw_bytes, std::uint64_t seconds) {
+  return demand == ColumnDemand::kNone && raw_bytes > seconds * kRawBytesPerSecond;
 }
 
 bool AffordsSearch(std::span<const ChunkInfo> chunks) {

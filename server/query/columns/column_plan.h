@@ -83,6 +83,8 @@ enum class ColumnDemand : std::uint8_t {
 // Whether an hour gets no column files, because all fields would cost too much and nobody waits for
 // single ones. The node is the primary for `raw_bytes` of its events, which span `seconds`.
 bool AwaitsUse(ColumnDemand demand, std::uint64_t raw_bytes, std::uint64_t seconds);
+// Whether that will be so if the events go on at this rate.
+bool MayAwaitUse(ColumnDemand demand, std::uint64_t raw_bytes, std::uint64_t seconds);
 
 // Whether new blocks of `chunks` get all fields because people search the whole event. They do if
 // that costs at most about half a core. Otherwise only the blocks that a search reads get them, so

@@ -109,6 +109,8 @@ TEST(ColumnPlanTest, MakesBlocksOfEqualSize) {
 
 TEST(ColumnDemandTest, AnHourThatCannotAffordAllFieldsAwaitsAReader) {
   EXPECT_FALSE(AwaitsUse(ColumnDemand::kNone, 100'000'000, 1));
+  EXPECT_TRUE(MayAwaitUse(ColumnDemand::kNone, 100'000'000, 1));
+  EXPECT_FALSE(MayAwaitUse(ColumnDemand::kOfBucket, 100'000'000, 1));
   EXPECT_FALSE(AwaitsUse(ColumnDemand::kNone, 600 * 5'000'000ULL, 600));
   EXPECT_TRUE(AwaitsUse(ColumnDemand::kNone, 60 * 50'000'000ULL, 60));
   EXPECT_FALSE(AwaitsUse(ColumnDemand::kOfBucket, 60 * 50'000'000ULL, 60));
