@@ -192,7 +192,7 @@ EpochRange Tail::NextRange() const {
   const auto& [older, newer] =
       std::minmax(*pending, *wanted,
                   [](const EpochRange& a, const EpochRange& b) { return a.first < b.first; });
-  if (!AreClose(older, newer)) return older;
+  if (*wanted == TailMarks::kEmptySecond || !AreClose(older, newer)) return older;
   return {.first = older.first, .limit = std::max(older.limit, newer.limit)};
 }
 
@@ -316,6 +316,8 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
   }
   if (marks_) {
     std::vector<std::string> unwanted;  // the flags of whole seconds say the same
+    std::size_t chunks = 0;
+    for (const Second& second : page.seconds) chunks += second.chunks.size();
     marks_->HandleList({.range = listed,
                         .partial = page.partial,
                         .watermarks = page.watermarks,
@@ -324,8 +326,10 @@ std::vector<ChunkInfo> Tail::HandlePage(const Page& page) {
                         .waited_to = page.waited_to,
                         .second = polled_at_.value_or(Epoch()),
                         .asked_at = asked_at_,
-                        .answered_at = page.answered_at},
+                        .answered_at = page.answered_at,
+                        .chunks = chunks},
                        sent_ ? &unwanted : &notices_);
+    if (listed == TailMarks::kEmptySecond) listed = {marks_->listed(), marks_->listed()};
   }
   const Epoch horizon = Horizon();
   listed.limit = std::min(listed.limit, horizon);

@@ -42,6 +42,7 @@ void TailMarks::HandleTime(Instant now) {
 
 std::optional<EpochRange> TailMarks::Wanted() const {
   if (!is_due_ || listed_ >= limit_) return std::nullopt;
+  if (has_many_chunks_ && std::max(complete_, waited_to_) <= listed_) return kEmptySecond;
   const Epoch limit = std::clamp(std::max(complete_, waited_to_), EpochAfter(listed_), limit_);
   return EpochRange{.first = listed_, .limit = limit};
 }
@@ -51,6 +52,12 @@ void TailMarks::HandleList(const List& list, std::vector<std::string>* notices) 
   if (!list.partial) HandleWatermarks(list, notices);
   if (has_next_second) {
     if (!list.partial) Advance(list);
+    has_many_chunks_ = !list.partial && list.chunks >= kManyChunks;
+  } else if (list.range == kEmptySecond) {
+    if (!list.partial) waited_to_ = list.waited_to;
+    has_many_chunks_ = !list.partial;
+  }
+  if (has_next_second || list.range == kEmptySecond) {
     is_due_ = false;
     list_at_ = NextListAt(list);
   }

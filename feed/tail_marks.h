@@ -30,11 +30,16 @@ void AddFlags(const TailMark& mark, JsonWriter* json);
 //
 // No log reports a seal, and only some nodes hear it. The watermark therefore comes from lists of
 // the first incomplete second: four a second, and more around the time at which the next advance
-// is due. Pure. One caller at a time.
+// is due. While seconds have many chunks, those lists ask for kEmptySecond instead, and a second is
+// listed only once it is complete. Pure. One caller at a time.
 class TailMarks {
  public:
   static constexpr Duration kSlowInterval = std::chrono::milliseconds(250);
   static constexpr Duration kFastInterval = std::chrono::milliseconds(25);
+  static constexpr std::size_t kManyChunks = 100;
+  // No bucket takes events for it, so its list brings only the watermarks.
+  static constexpr EpochRange kEmptySecond{.first = Epoch(kMaxEpoch - 1),
+                                           .limit = Epoch(kMaxEpoch)};
   // The reader gets a notice when a dc's live writers are this far behind.
   static constexpr std::uint64_t kLagNoticeSeconds = 60;
 
@@ -62,6 +67,7 @@ class TailMarks {
     Epoch second;  // of the wall clock, before the request
     Instant asked_at;
     Instant answered_at;
+    std::size_t chunks = 0;
   };
   // Takes each list of the tail, also one that Wanted did not ask for.
   void HandleList(const List& list, std::vector<std::string>* notices);
@@ -94,6 +100,7 @@ class TailMarks {
   bool told_of_no_writer_ = false;
   bool told_of_lag_ = false;
 
+  bool has_many_chunks_ = false;  // the last list of the first incomplete second had
   bool is_due_ = true;
   Instant list_at_;
   Instant advance_at_;  // the earliest time at which the watermark is likely to advance

@@ -118,6 +118,26 @@ class CompleteSecondsTest(support.NodeTest):
                              "--to", self.first + 2)
         self.assertEqual(json.loads(self.assert_done(done, 3).stdout)["without"], ["slow"])
 
+    def test_seconds_of_many_chunks_wait_for_their_writers_and_no_longer(self):
+        self.first = int(time.time())
+        body = "".join(json.dumps({"n": n, "type": f"t{n:03}"}) + "\n" for n in range(150))
+        self.put("slow", -1)
+        for second in range(2):
+            self.put("fast", second, body=body)
+        seconds = self.stream(f"wait=5s&to={self.first + 2}")
+        self.put("slow", 0)
+        self.assertEqual(list(seconds), [
+            (0, list(range(150)), {}),
+            (1, list(range(150)), {"partial": True, "without": ["slow"]})])
+
+    def test_a_fresh_second_too_large_to_hold_has_its_true_count(self):
+        lines = "".join(json.dumps({"n": n, "x": "x" * 1000}) + "\n" for n in range(5000))
+        self.first = int(time.time())
+        for writer in ("a", "b"):
+            self.put(writer, 0, body=lines)
+        self.assertEqual(list(self.stream(f"to={self.first + 1}")),
+                         [(0, list(range(5000)) * 2, {})])
+
     def test_stored_frames_pass_unopened_also_in_a_second_too_large_to_hold(self):
         lines = "".join(json.dumps({"n": n, "x": self.random.randbytes(500).hex()}) + "\n"
                         for n in range(6000))

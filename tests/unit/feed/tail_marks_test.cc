@@ -72,6 +72,7 @@ class TailMarksTest : public testing::Test {
         seconds.push_back({.epoch = at->epoch, .dc = at->dc, .chunks = {}});
       }
       seconds.back().chunks.push_back({.key = *at});
+      ++listed_chunks_;
       seconds.back().revision += ChunkKeyHash(*at);
     }
     const std::vector<ChunkKey> removed(removed_.begin(), removed_.end());
@@ -120,6 +121,7 @@ class TailMarksTest : public testing::Test {
   std::map<ChunkKey, int> printed_;
   std::int64_t mark_ = -1;
   int lists_ = 0;
+  std::size_t listed_chunks_ = 0;
 };
 
 TEST_F(TailMarksTest, PrintsChunksAtOnceAndMarksAfterTheSeal) {
@@ -134,6 +136,18 @@ TEST_F(TailMarksTest, PrintsChunksAtOnceAndMarksAfterTheSeal) {
   Add(-500);
   EXPECT_THAT(Run(), ElementsAre("-500"));
   EXPECT_THAT(tail_->TakeNotices(), IsEmpty());
+}
+
+TEST_F(TailMarksTest, ListsALargeSecondOnlyOnceItIsComplete) {
+  Begin({.waits_for_complete = true});
+  for (std::int64_t second = 0; second < 10; ++second) {
+    for (std::size_t i = 0; i < TailMarks::kManyChunks; ++i) Add(second);
+    EXPECT_THAT(Run(), IsEmpty());
+    Seal(second);
+    EXPECT_THAT(Run(milliseconds(300)), testing::SizeIs(TailMarks::kManyChunks + 1));
+    EXPECT_EQ(mark_, second);
+  }
+  EXPECT_LE(listed_chunks_, 11 * TailMarks::kManyChunks);
 }
 
 TEST_F(TailMarksTest, WaitsForCompleteSecondsAndPrintsThemInOrder) {
@@ -310,6 +324,9 @@ TEST_F(TailMarksTest, EachPunctualChunkComesOnceAndBeforeItsMark) {
     while (Second() < 1000) {
       Add(sealed + 1 +
           static_cast<std::int64_t>(random.Below(static_cast<std::uint64_t>(Second() - sealed))));
+      if (seed >= 2 && random.Below(40) == 0) {
+        for (std::size_t i = 0; i < TailMarks::kManyChunks; ++i) Add(sealed + 1);
+      }
       if (random.Below(50) == 0) log_ = {.has_gap = true};
       is_partial_ = random.Below(10) == 0;
       if ((Second() < 100 || Second() > 900) && random.Below(3) == 0) Seal(sealed = Second() - 1);
