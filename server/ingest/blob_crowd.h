@@ -20,7 +20,7 @@ namespace carillon {
 // Pure. One caller at a time. Memory: the loggers of two periods.
 class BlobCrowd {
  public:
-  static constexpr Duration kMaxWait = std::chrono::milliseconds(20);
+  static constexpr Duration kMaxWait = std::chrono::milliseconds(50);
   static constexpr std::size_t kMaxBodyBytes = std::size_t{16} << 10;
   // Two periods are less than the second between two blobs of a logger that keeps up.
   static constexpr Duration kPeriod = std::chrono::milliseconds(400);
