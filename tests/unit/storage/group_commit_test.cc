@@ -4,12 +4,12 @@
 
 #include <atomic>
 #include <future>
-#include <latch>
 #include <memory>
 #include <optional>
 #include <thread>
 #include <utility>
 
+#include "tests/unit/latch.h"
 #include "tests/unit/storage/memory_store.h"
 
 namespace carillon {
@@ -50,7 +50,7 @@ class Outcomes {
   }
 
  private:
-  std::latch all_;
+  Latch all_;
   std::vector<std::atomic<int>> times_;
   std::vector<WriteOutcome> outcomes_;
 };
@@ -59,7 +59,7 @@ class Outcomes {
 class HeldDisk {
  public:
   HeldDisk(GroupCommit* commit, std::size_t disk) {
-    const auto held = std::make_shared<std::latch>(1);
+    const auto held = std::make_shared<Latch>(1);
     EXPECT_TRUE(commit->Run(disk, [held, release = release_] {
       held->count_down();
       release->wait();
@@ -73,7 +73,7 @@ class HeldDisk {
 
  private:
   // Shared with the disk's thread, which may leave it last.
-  const std::shared_ptr<std::latch> release_ = std::make_shared<std::latch>(1);
+  const std::shared_ptr<Latch> release_ = std::make_shared<Latch>(1);
   bool released_ = false;
 };
 
@@ -248,7 +248,7 @@ TEST_F(GroupCommitTest, EachWriteIsAnsweredOnceWhenStopComesAmongThem) {
   constexpr std::size_t kEach = 100;
   GroupCommit commit(machine_.store.get(), {.batch_requests = 16});
   Outcomes outcomes(kThreads * kEach);
-  std::latch some(kThreads);  // every thread has submitted half of its writes
+  Latch some(kThreads);  // every thread has submitted half of its writes
   std::vector<std::thread> threads;
   for (std::size_t t = 0; t < kThreads; ++t) {
     threads.emplace_back([&, t] {

@@ -7,7 +7,6 @@
 #include <condition_variable>
 #include <functional>
 #include <future>
-#include <latch>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -15,6 +14,7 @@
 
 #include "server/node/node.h"
 #include "server/shell/node_loop.h"
+#include "tests/unit/latch.h"
 #include "tests/unit/storage/memory_store.h"
 
 namespace carillon {
@@ -182,7 +182,7 @@ class NodeLoopFixture : public testing::Test {
   // more of them: a round each.
   void Settle() {
     for (int i = 0; i < 4; ++i) {
-      std::latch read(1);
+      Latch read(1);
       threads_.Read([&] { read.count_down(); });
       read.wait();
       EXPECT_EQ(Ask(BucketOf("no name")).status.code(), StatusCode::kInvalidArgument);

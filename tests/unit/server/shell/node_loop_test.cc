@@ -7,6 +7,7 @@
 
 #include "base/process/flush_scope.h"
 #include "base/process/work.h"
+#include "tests/unit/latch.h"
 #include "tests/unit/server/shell/node_loop_fixture.h"
 
 namespace carillon {
@@ -108,8 +109,8 @@ TEST_F(NodeLoopTest, ACancelledStreamHearsNothingMore) {
 // Whoever runs the node may have more for a receiver in hand when it is cancelled meanwhile.
 TEST_F(NodeLoopTest, AStreamThatIsCancelledDuringACallHearsNothingAfterIt) {
   PutAndCommit(5);
-  std::latch in_call(1);
-  std::latch go_on(1);
+  Latch in_call(1);
+  Latch go_on(1);
   const auto receiver = std::make_shared<RecordingReceiver>();
   receiver->on_item = [&, first = true]() mutable {
     if (!std::exchange(first, false)) return;
@@ -135,8 +136,8 @@ TEST_F(NodeLoopTest, OthersAreServedWhileAThreadWritesWhatItsTurnHasQueued) {
       began.count_down();
       go_on.wait();
     }
-    std::latch began{1};
-    std::latch go_on{1};
+    Latch began{1};
+    Latch go_on{1};
   };
   const auto flush = std::make_shared<SlowFlush>();
   std::thread asker([&] {
@@ -185,8 +186,8 @@ TEST_F(NodeLoopTest, AfterStopEveryRequestIsUnavailable) {
 }
 
 TEST_F(NodeLoopTest, StopWaitsForWhatIsUnderWay) {
-  std::latch saving(1);
-  std::latch go_on(1);
+  Latch saving(1);
+  Latch go_on(1);
   save_state_ = [&](const ClusterState&) {
     saving.count_down();
     go_on.wait();
@@ -207,7 +208,7 @@ TEST_F(NodeLoopTest, StopWaitsForWhatIsUnderWay) {
 }
 
 TEST_F(NodeLoopTest, StopDoesNotWaitLongerThanItsGraceAndTheAnswerStillComes) {
-  std::latch go_on(1);
+  Latch go_on(1);
   save_state_ = [&](const ClusterState&) {
     go_on.wait();
     return OkStatus();

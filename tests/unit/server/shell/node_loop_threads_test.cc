@@ -6,6 +6,7 @@
 #include <set>
 #include <thread>
 
+#include "tests/unit/latch.h"
 #include "tests/unit/server/shell/node_loop_fixture.h"
 
 namespace carillon {
@@ -64,7 +65,7 @@ class NodeLoopThreadsTest : public NodeLoopFixture {
   }
 
   // Runs all callers at once; `half` counts down once for each thread in the middle of its rounds.
-  void RunCallers(std::latch* half) {
+  void RunCallers(Latch* half) {
     std::vector<std::thread> threads;
     for (std::size_t t = 0; t < kThreads; ++t) {
       threads.emplace_back([this, t, half] {
@@ -104,7 +105,7 @@ class NodeLoopThreadsTest : public NodeLoopFixture {
 TEST_F(NodeLoopThreadsTest, AnswersEverythingOnce) {
   PutAndCommit(10);
   clock_.Stop();
-  std::latch half(kThreads);
+  Latch half(kThreads);
   RunCallers(&half);
   loop_.Stop(kForEver);
   EXPECT_EQ(ExpectEachAnsweredOnce(), 0u);
@@ -118,7 +119,7 @@ TEST_F(NodeLoopThreadsTest, AnswersEverythingOnce) {
 
 TEST_F(NodeLoopThreadsTest, AnswersEverythingOnceWhenStopComesAmongIt) {
   PutAndCommit(10);
-  std::latch half(kThreads);
+  Latch half(kThreads);
   std::vector<std::thread> stoppers;
   for (int i = 0; i < 2; ++i) {
     stoppers.emplace_back([&] {
@@ -134,7 +135,7 @@ TEST_F(NodeLoopThreadsTest, AnswersEverythingOnceWhenStopComesAmongIt) {
 
 TEST_F(NodeLoopThreadsTest, WritesOfManyThreadsShareBatches) {
   const std::uint64_t before = machine_.store->stats().batches;
-  std::latch stored(kThreads * 100);
+  Latch stored(kThreads * 100);
   std::vector<std::thread> threads;
   for (std::size_t t = 0; t < kThreads; ++t) {
     threads.emplace_back([this, t, &stored] {

@@ -3,9 +3,9 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <latch>
 #include <thread>
 
+#include "tests/unit/latch.h"
 #include "tests/unit/storage/memory_store.h"
 
 namespace carillon {
@@ -24,7 +24,7 @@ class StoreThreadsTest : public testing::Test {
 };
 
 TEST_F(StoreThreadsTest, ExpiredSegmentsGoWhileTheWriteThreadIsBusy) {
-  std::latch rounds(2);  // each round of expiry asks once whether the time is known
+  Latch rounds(2);  // each round of expiry asks once whether the time is known
   MemoryStore machine(1, [&] {
     if (!rounds.try_wait()) rounds.count_down();
     return true;
@@ -33,7 +33,7 @@ TEST_F(StoreThreadsTest, ExpiredSegmentsGoWhileTheWriteThreadIsBusy) {
   ASSERT_TRUE(machine.store->Write(0, std::span(&request, 1)).front().status.ok());
   machine.clock.Advance(9 * 86400);
   machine.store->Maintain(0);  // closes the segment
-  std::latch checked(1);
+  Latch checked(1);
   StoreThreads threads(machine.store.get(), {});
   ASSERT_TRUE(threads.Exclusive(0, [&] { checked.wait(); }));
   rounds.wait();
@@ -43,7 +43,7 @@ TEST_F(StoreThreadsTest, ExpiredSegmentsGoWhileTheWriteThreadIsBusy) {
 
 TEST_F(StoreThreadsTest, ReadsRunOnAThreadOfItsOwn) {
   std::thread::id reader;
-  std::latch done(1);
+  Latch done(1);
   threads_.Read([&] {
     reader = std::this_thread::get_id();
     done.count_down();
@@ -53,8 +53,8 @@ TEST_F(StoreThreadsTest, ReadsRunOnAThreadOfItsOwn) {
 }
 
 TEST_F(StoreThreadsTest, AReadThatWaitsHoldsUpNeitherReadsNorWrites) {
-  std::latch release(1);
-  std::latch others(2);
+  Latch release(1);
+  Latch others(2);
   threads_.Read([&] { release.wait(); });
   threads_.Read([&] { others.count_down(); });
   threads_.Write(Request(1), [&](const WriteOutcome&) { others.count_down(); });
@@ -65,7 +65,7 @@ TEST_F(StoreThreadsTest, AReadThatWaitsHoldsUpNeitherReadsNorWrites) {
 
 TEST_F(StoreThreadsTest, AFullQueueOfOneClassDoesNotDelayTheOther) {
   for (const bool is_bulk : {false, true}) {
-    std::latch passed(1);
+    Latch passed(1);
     StoreThreads threads(machine_.store.get(), {.read_threads = 2});
     for (int i = 0; i < 10; ++i) {
       threads.Read([&] { passed.wait(); }, is_bulk ? WorkKind::kReads : WorkKind::kHistory);
@@ -80,7 +80,7 @@ TEST_F(StoreThreadsTest, AFullQueueOfOneClassDoesNotDelayTheOther) {
 }
 
 TEST_F(StoreThreadsTest, AsManyReadsRunAtOnceAsThereAreThreads) {
-  std::latch both(2);
+  Latch both(2);
   for (int i = 0; i < 2; ++i) threads_.Read([&] { both.arrive_and_wait(); });
   both.wait();
   threads_.Stop();  // nobody waits for `both` any more
@@ -117,7 +117,7 @@ TEST_F(StoreThreadsTest, EachReadAndWriteIsDoneOnceWhenStopsComeAmongThem) {
   constexpr std::size_t kEach = 100;
   std::vector<std::atomic<int>> reads(kThreads * kEach);
   std::vector<std::atomic<int>> writes(kThreads * kEach);
-  std::latch some(kThreads);
+  Latch some(kThreads);
   std::vector<std::thread> callers;
   for (std::size_t t = 0; t < kThreads; ++t) {
     callers.emplace_back([&, t] {
