@@ -50,7 +50,8 @@ class LoadInputsTest(support.NodeTest):
         self.await_count(3)
 
     def test_a_nan_is_located(self):
-        load = self.node.cli("load", self.write("a", self.lines([0]) + b'{"x":NaN}\n'))
+        load = self.node.cli("load", self.write("a", self.lines([0]) + b'{"x":NaN}\n'),
+                             cwd=self.root)
         self.assertRegex(load.stderr, rb"a:2: no JSON: .*byte 5")
 
     def test_a_machine_that_is_not_in_utc_asks_for_the_zone(self):
