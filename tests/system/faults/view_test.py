@@ -19,7 +19,7 @@ class ViewTest(cluster.ClusterTest):
         self.number = 0
 
     def load(self, events):
-        """Into four hours, so that three have ended: most of it late, some by a clock that is ahead."""
+        """Into four hours, of which three have ended: mostly late, some ahead of the clock."""
         now = int(time.time())
         lines = []
         for _ in range(events):
