@@ -136,7 +136,7 @@ class CompleteSecondsTest(support.NodeTest):
         for writer in ("a", "b"):
             self.put(writer, 0, body=lines)
         self.assertEqual(list(self.stream(f"to={self.first + 1}")),
-                         [(0, list(range(5000)) * 2, {})])
+                         [(0, sorted([*range(5000)] * 2), {})])
 
     def test_stored_frames_pass_unopened_also_in_a_second_too_large_to_hold(self):
         lines = "".join(json.dumps({"n": n, "x": self.random.randbytes(500).hex()}) + "\n"
