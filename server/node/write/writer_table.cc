@@ -61,8 +61,14 @@ void WriterTable::NoteProcess(const HeardSealLine& line, Writer* writer) {
   const bool is_other = std::exchange(writer->process, seal.process) != seal.process;
   // One logger may well send late events again and again.
   const bool is_of_old_second = seal.epoch.value() + kSharedSeconds < writer->heard.sealed.value();
-  const bool clashes = is_other && seal.process != 0 && seal.epoch <= writer->heard.sealed &&
-                       !writer->heard.has_left && !is_of_old_second;
+  // One logger's seals can overtake each other: those of a request's attempts, and those of two
+  // seconds that go through different nodes.
+  const Heard& heard = writer->heard;
+  const bool is_overtaken = seal.epoch == heard.sealed
+                                ? seal.process == heard.sealer
+                                : seal.stamp != 0 && seal.stamp < heard.stamp;
+  const bool clashes = is_other && seal.process != 0 && seal.epoch <= heard.sealed &&
+                       !heard.has_left && !is_of_old_second && !is_overtaken;
   if (!clashes || line.heard_at == writer->clash_at) return;
   if (line.heard_at > writer->clash_at + kClashSeconds) writer->clashes = 0;
   writer->clash_at = line.heard_at;

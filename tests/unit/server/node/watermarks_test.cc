@@ -389,5 +389,24 @@ TEST_F(WatermarksTest, ReportTwoProcessesUnderOneNameButNoRestart) {
   for (std::uint32_t now = 230; now < 240; ++now) EXPECT_FALSE(seal(now | kRepeats, 200, now));
 }
 
+TEST_F(WatermarksTest, TakeNoSealsThatOvertakeEachOtherForTwoProcesses) {
+  // Each request is a process, whose number is its second here.
+  const auto seal = [&](std::uint32_t epoch, std::uint32_t flags, std::uint64_t now) {
+    HeardSeal heard = Stamped("web7", epoch, epoch);
+    heard.seal.process = epoch | flags;
+    heard.heard_at = now;
+    At(now).Hear(heard);
+    EXPECT_FALSE(marks_.WritersOf("e").at(0).is_shared) << now;
+  };
+  for (std::uint32_t now = 100; now < 110; ++now) {
+    seal(now, kRepeats, now);
+    seal(now, 0, now);
+  }
+  for (std::uint32_t now = 111; now < 121; now += 2) {
+    seal(now, 0, now);
+    seal(now - 1, 0, now);
+  }
+}
+
 }  // namespace
 }  // namespace carillon
