@@ -57,7 +57,7 @@ class LoadInputsTest(support.NodeTest):
     def test_a_machine_that_is_not_in_utc_asks_for_the_zone(self):
         def load(text, *options):
             return self.node.cli("load", "--type", "APP", *options, self.write("a", text.encode()),
-                                 environment={"TZ": "America/Bogota"})
+                                 environment={"TZ": "America/Bogota"}, cwd=self.root)
 
         utc, local = (time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(self.now - hours * 3600))
                       for hours in (0, 5))
