@@ -42,9 +42,10 @@ TEST(CommitTest, AStampedSealHasTheBytesOfFormat10AndAnyOtherThoseOfEarlierRelea
   Commit commit = Empty();
   commit.seal = Seal{.writer = 3, .epoch = Epoch(99), .name = "web7", .process = 4};
   EXPECT_EQ(EncodeCommitValue(commit), Bytes("\1\3c\0", 4));
+  commit.seal->writer = SealOf("web7", Epoch(99)).writer;
   commit.seal->stamp = 5;
   commit.seal->generation = StateVersion(6);
-  const Bytes value("\2\3c\4web7\4\5\6\0", 12);
+  const Bytes value("\2\4web7\0\7\4\5\6\0", 12);  // 7 is 99 XOR 100
   EXPECT_EQ(EncodeCommitValue(commit), value);
   Commit decoded = Empty();
   ASSERT_EQ(DecodeCommitValue(value, &decoded), OkStatus());
@@ -153,13 +154,8 @@ TEST(CommitValueTest, ALineThatRemovesAChunkIsItsKeyWithBit63) {
   EXPECT_EQ(DecodeCommitValue(EncodeCommitValue(commit), &decoded).code(), StatusCode::kDataLoss);
 }
 
-TEST(CommitValueTest, AStampedSealRepeatsNeitherItsNameNorItsSecond) {
+TEST(CommitValueTest, AStampedSealKeepsItsMarksUnderANameAndUnderANumber) {
   Commit commit = Empty();
-  commit.seal = SealOf("web7", commit.epoch);
-  commit.seal->process = 3;
-  commit.seal->stamp = 4;
-  commit.seal->generation = StateVersion(5);
-  EXPECT_EQ(EncodeCommitValue(commit), Bytes("\2\4web7\0\0\3\4\5\0", 12));
   for (const char* name : {"web7", "7"}) {
     commit.seal = SealOf(name, Epoch(9), Seal::kLeaves | Seal::kOfAllBuckets);
     commit.seal->stamp = 4;
