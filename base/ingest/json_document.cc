@@ -40,13 +40,13 @@ Status CheckText(std::string_view text) {
 
 }  // namespace
 
+// The nodes of the last text stay as room for the scanner. No new node leads to one that is left.
 Status JsonDocument::Begin(std::string_view text) {
-  const std::size_t guess = std::min(text.size() / kBytesPerNode + 1, kMaxDocumentNodes);
+  const std::size_t guess = std::min(text.size() / kBytesPerNode + 16, kMaxDocumentNodes);
   if (nodes_.capacity() > kKeptNodes && guess < kKeptNodes) nodes_ = std::vector<Node>();
-  nodes_.clear();
   halves_.clear();
-  mended_ = {};
-  RETURN_IF_ERROR(CheckText(text));
+  mended_ = std::vector<char>();
+  if (const Status checked = CheckText(text); !checked.ok()) return End(checked);
   text_ = text;
   nodes_.reserve(guess);
   return OkStatus();

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <cstring>
 
 #include "base/byte_vector.h"
 #include "base/ingest/json_text.h"
@@ -16,15 +15,26 @@ bool IsSpecial(char c) {
   return c == '"' || c == '\\' || static_cast<unsigned char>(c) < 0x20;
 }
 
-// The place of the first special character at or behind `at`; text.size(): none.
-std::size_t SkipPlain(std::string_view text, std::size_t at) {
-  for (; at + sizeof(ByteVector) <= text.size(); at += sizeof(ByteVector)) {
-    const ByteVector bytes = LoadBytes(text.data() + at);
-    const unsigned special = MatchBits((bytes == '"') | (bytes == '\\') | ((bytes & ~0x1f) == 0));
-    if (special != 0) return at + static_cast<std::size_t>(std::countr_zero(special));
-  }
-  while (at < text.size() && !IsSpecial(text[at])) ++at;
-  return at;
+constexpr std::size_t kWindowBytes = 64;
+
+// IsSpecial of 16 bytes, a bit for each. The XOR maps '"' and the control characters to the 33
+// lowest signed bytes, so that one comparison finds them.
+std::uint64_t SpecialsAt(const char* from) {
+  const ByteVector bytes = LoadBytes(from);
+  return MatchBits(((bytes ^ -126) < -128 + 33) | (bytes == '\\'));
+}
+
+std::uint64_t SpecialsOfWindow(const char* from) {
+  return SpecialsAt(from) | (SpecialsAt(from + 16) << 16) | (SpecialsAt(from + 32) << 32) |
+         (SpecialsAt(from + 48) << 48);
+}
+
+// Returns the new size, or 0 if there may be no more nodes. Small steps leave reserved memory
+// untouched.
+[[gnu::noinline]] std::size_t GrowNodes(auto* nodes) {
+  if (nodes->size() == kMaxDocumentNodes) return 0;
+  nodes->resize(std::min(nodes->size() + 16 + (nodes->size() / 8), kMaxDocumentNodes));
+  return nodes->size();
 }
 
 [[gnu::cold, gnu::noinline]] Status WrongAt(std::size_t at, std::size_t size,
@@ -46,7 +56,10 @@ std::size_t SkipPlain(std::string_view text, std::size_t at) {
 // The two entries flatten all steps, and no call gets the scanner's address, so that it stays in
 // registers. The steps are declared inline, or -fPIC would keep each a call.
 inline JsonScanner::JsonScanner(JsonDocument* document)
-    : text_(document->text_), nodes_(document->nodes_), halves_(document->halves_) {
+    : text_(document->text_),
+      document_(document),
+      nodes_(document->nodes_.data()),
+      room_(document->nodes_.size()) {
   if (text_.starts_with("\xef\xbb\xbf")) at_ = 3;
 }
 
@@ -59,13 +72,32 @@ inline char JsonScanner::Peek() const {
   return at_ < text_.size() ? text_[at_] : '\0';
 }
 
-inline void JsonScanner::SkipSpace() {
-  const auto is_space = [](char c) {
-    return c == ' ' || (c < ' ' && (c == '\n' || c == '\r' || c == '\t'));
-  };
-  if (!is_space(Peek())) return;
+inline char JsonScanner::SkipSpace() {
+  const auto is_space = [](char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; };
+  if (const char c = Peek(); c > ' ' || !is_space(c)) [[likely]] {
+    return c;
+  }
   for (++at_; is_space(Peek());) ++at_;
   if (open_ != kNoParent) nodes_[open_].flags |= JsonDocument::kSpaced;
+  return Peek();
+}
+
+// Goes to the next special character, or to the end.
+inline void JsonScanner::SkipPlain() {
+  while (true) {
+    if (at_ < window_end_) {
+      const std::uint64_t ahead = specials_ >> ((at_ - window_end_) % kWindowBytes);
+      if (ahead != 0) [[likely]] {
+        at_ += static_cast<std::size_t>(std::countr_zero(ahead));
+        return;
+      }
+      at_ = window_end_;
+    }
+    if (at_ >= text_.size() || text_.size() < kWindowBytes) break;
+    window_end_ = std::min(at_ + kWindowBytes, text_.size());
+    specials_ = SpecialsOfWindow(text_.data() + window_end_ - kWindowBytes);
+  }
+  while (at_ < text_.size() && !IsSpecial(text_[at_])) ++at_;
 }
 
 [[gnu::flatten]] Status JsonScanner::ScanOne(JsonDocument* document) {
@@ -80,17 +112,16 @@ inline void JsonScanner::SkipSpace() {
 // The sequence is an array without brackets: the root is opened and closed by hand.
 [[gnu::flatten]] Status JsonScanner::ScanSequence(JsonDocument* document) {
   JsonScanner scanner(document);
-  std::vector<JsonDocument::Node>& nodes = scanner.nodes_;
   RETURN_IF_ERROR(scanner.Push(JsonType::kArray, 0, 0));
   for (scanner.SkipSpace(); scanner.at_ < scanner.text_.size(); scanner.SkipSpace()) {
-    const std::size_t child = nodes.size();
+    const std::size_t child = scanner.count_;
     RETURN_IF_ERROR(scanner.Scan());
     scanner.open_ = 0;
-    scanner.Within(nodes[child]);
+    scanner.Within(scanner.nodes_[child]);
     scanner.open_ = kNoParent;
   }
-  nodes[0].end = static_cast<std::uint32_t>(scanner.text_.size());
-  nodes[0].next = static_cast<std::uint32_t>(nodes.size());
+  scanner.nodes_[0].end = static_cast<std::uint32_t>(scanner.text_.size());
+  scanner.nodes_[0].next = static_cast<std::uint32_t>(scanner.count_);
   return OkStatus();
 }
 
@@ -98,49 +129,37 @@ inline void JsonScanner::SkipSpace() {
 // before the next value.
 inline Status JsonScanner::Scan() {
   while (true) {
-    const char first = Peek();
-    RETURN_IF_ERROR(TakeValue());
+    const char first = SkipSpace();
+    RETURN_IF_ERROR(TakeValue(first));
     if (depth_ == 0) return OkStatus();
-    SkipSpace();
-    const bool is_entered = (first == '{' && Peek() != '}') || (first == '[' && Peek() != ']');
+    const bool is_entered =
+        (first == '{' && SkipSpace() != '}') || (first == '[' && SkipSpace() != ']');
     if (!is_entered) {
-      for (; Peek() != ','; SkipSpace()) {
+      while (Peek() != ',' && SkipSpace() != ',') {
         RETURN_IF_ERROR(Close());
         if (depth_ == 0) return OkStatus();
       }
       ++at_;
-      SkipSpace();
     }
-    if (nodes_[open_].type == JsonType::kObject) RETURN_IF_ERROR(TakeName());
+    if (is_in_object_) RETURN_IF_ERROR(TakeName());
   }
 }
 
-inline Status JsonScanner::TakeValue() {
-  switch (Peek()) {
-    case '{':
-      return Open(JsonType::kObject);
-    case '[':
-      return Open(JsonType::kArray);
-    case '"':
-      return TakeString();
-    case 't':
-      return TakeWord("true", JsonType::kBool);
-    case 'f':
-      return TakeWord("false", JsonType::kBool);
-    case 'n':
-      return TakeWord("null", JsonType::kNull);
-    default:
-      return TakeNumber();
-  }
+inline Status JsonScanner::TakeValue(char first) {
+  if (first == '"') return TakeString();
+  if (first <= '9') return TakeNumber();
+  if (first == '{') return Open(JsonType::kObject);
+  if (first == '[') return Open(JsonType::kArray);
+  if (first == 't') return TakeWord("true", JsonType::kBool);
+  if (first == 'f') return TakeWord("false", JsonType::kBool);
+  return TakeWord("null", JsonType::kNull);
 }
 
 inline Status JsonScanner::TakeName() {
-  if (Peek() != '"') return Wrong("want the name of a member");
+  if (Peek() != '"' && SkipSpace() != '"') return Wrong("want the name of a member");
   RETURN_IF_ERROR(TakeString());
-  SkipSpace();
-  if (Peek() != ':') return Wrong("want a colon");
+  if (Peek() != ':' && SkipSpace() != ':') return Wrong("want a colon");
   ++at_;
-  SkipSpace();
   return OkStatus();
 }
 
@@ -148,9 +167,11 @@ inline Status JsonScanner::TakeString() {
   const std::size_t begin = at_++;
   std::uint8_t flags = 0;
   while (true) {
-    at_ = SkipPlain(text_, at_);
+    SkipPlain();
     if (at_ >= text_.size()) return Wrong("");
-    if (text_[at_] == '"') break;
+    if (text_[at_] == '"') [[likely]] {
+      break;
+    }
     if (text_[at_] != '\\') return Wrong("a control character in a string");
     RETURN_IF_ERROR(TakeEscape(&flags));
   }
@@ -166,8 +187,9 @@ inline Status JsonScanner::TakeEscape(std::uint8_t* flags) {
   *flags |= JsonDocument::kEscaped;
   const char c = at_ + 1 < text_.size() ? text_[at_ + 1] : '\0';
   if (c != 'u') {
-    if (c == '\0' || std::strchr("\"\\/bfnrt", c) == nullptr)
-      return Wrong("a bad escape sequence in a string");
+    const bool is_known = c == '"' || c == '\\' || c == '/' || c == 'n' || c == 't' || c == 'r' ||
+                          c == 'b' || c == 'f';
+    if (!is_known) return Wrong("a bad escape sequence in a string");
     at_ += 2;
     return OkStatus();
   }
@@ -180,7 +202,7 @@ inline Status JsonScanner::TakeEscape(std::uint8_t* flags) {
   if (low >= 0xdc00 && low <= 0xdfff) {
     at_ += 6;
   } else {
-    halves_.push_back(static_cast<std::uint32_t>(at_ - 6));
+    document_->halves_.push_back(static_cast<std::uint32_t>(at_ - 6));
   }
   return OkStatus();
 }
@@ -224,34 +246,40 @@ inline Status JsonScanner::Open(JsonType type) {
   if (depth_ == kMaxDocumentDepth) return TooDeepAt(at_);
   const std::size_t begin = at_++;
   RETURN_IF_ERROR(Push(type, begin, 0));
-  nodes_.back().next = open_;
-  nodes_.back().height = 1;
-  open_ = static_cast<std::uint32_t>(nodes_.size() - 1);
+  nodes_[count_ - 1].next = open_;
+  nodes_[count_ - 1].height = 1;
+  open_ = static_cast<std::uint32_t>(count_ - 1);
+  is_in_object_ = type == JsonType::kObject;
   ++depth_;
   return OkStatus();
 }
 
 inline Status JsonScanner::Close() {
   JsonDocument::Node& node = nodes_[open_];
-  if (Peek() != (node.type == JsonType::kObject ? '}' : ']'))
+  if (Peek() != (is_in_object_ ? '}' : ']'))
     return Wrong("want ',' or the end of the array or object");
   ++at_;
   node.end = static_cast<std::uint32_t>(at_);
   open_ = node.next;
-  node.next = static_cast<std::uint32_t>(nodes_.size());
-  --depth_;
+  node.next = static_cast<std::uint32_t>(count_);
+  is_in_object_ = --depth_ > 0 && nodes_[open_].type == JsonType::kObject;
   Within(node);
   return OkStatus();
 }
 
 inline Status JsonScanner::Push(JsonType type, std::size_t begin, std::uint8_t flags) {
-  if (nodes_.size() == kMaxDocumentNodes) return TooManyNodes();
-  JsonDocument::Node& node = nodes_.emplace_back();  // in place: a copy would wait for its stores
+  if (count_ == room_) [[unlikely]] {
+    room_ = GrowNodes(&document_->nodes_);
+    if (room_ == 0) return TooManyNodes();
+    nodes_ = document_->nodes_.data();
+  }
+  JsonDocument::Node& node = nodes_[count_++];  // in place: a copy would wait for its stores
   node.begin = static_cast<std::uint32_t>(begin);
   node.end = static_cast<std::uint32_t>(at_);
-  node.next = static_cast<std::uint32_t>(nodes_.size());
+  node.next = static_cast<std::uint32_t>(count_);
   node.type = type;
   node.flags = flags;
+  node.height = 0;
   return OkStatus();
 }
 

@@ -19,7 +19,7 @@ class JsonScanner {
   explicit JsonScanner(JsonDocument* document);
 
   Status Scan();
-  Status TakeValue();
+  Status TakeValue(char first);
   Status TakeName();
   Status TakeString();
   Status TakeEscape(std::uint8_t* flags);
@@ -29,7 +29,9 @@ class JsonScanner {
   Status Close();
   Status Push(JsonType type, std::size_t begin, std::uint8_t flags);
   void Within(const JsonDocument::Node& child);
-  void SkipSpace();
+  void SkipPlain();
+  // Passes white space, and returns the character after it.
+  char SkipSpace();
   char Peek() const;
   std::size_t DigitsFrom(std::size_t at) const;
   std::uint32_t HexAt(std::size_t at) const;
@@ -37,11 +39,18 @@ class JsonScanner {
 
   static constexpr std::uint32_t kNoParent = 0xffffffff;
   std::string_view text_;
-  std::vector<JsonDocument::Node>& nodes_;
-  std::vector<std::uint32_t>& halves_;
+  JsonDocument* const document_;
+  JsonDocument::Node* nodes_;  // the document's; its vector would be reloaded after each store
+  std::size_t room_;
+  std::size_t count_ = 0;
   std::size_t at_ = 0;
+  // The special characters among the 64 bytes before `window_end_`, a bit for each. Short strings
+  // share a window, so that the search for one end does not wait for that of the last.
+  std::uint64_t specials_ = 0;
+  std::size_t window_end_ = 0;
   std::uint32_t open_ = kNoParent;  // the innermost open container; its `next` holds its parent
   std::size_t depth_ = 0;
+  bool is_in_object_ = false;
 };
 
 }  // namespace carillon

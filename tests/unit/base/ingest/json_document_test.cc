@@ -174,6 +174,37 @@ TEST(JsonDocumentTest, EveryCutOfATextIsRefused) {
 }
 
 // Pieces of JSON put together by chance: accepted exactly when simdjson accepts them.
+// The scanner searches 64 bytes at once. The text has no slack, so a sanitizer sees a read beyond.
+TEST(JsonDocumentTest, JudgesEachCharacterAtEachPlaceOfAString) {
+  constexpr std::size_t kLength = 140;
+  simdjson::dom::parser parser;
+  JsonDocument document;
+  for (std::size_t place = 0; place < kLength; ++place) {
+    for (int byte = 0; byte < 128; ++byte) {
+      std::string value(kLength, 'n');
+      value[place] = static_cast<char>(byte);
+      const std::string text = R"({"a":"é","b":")" + value + R"("})";
+      const std::vector<char> exact(text.begin(), text.end());
+      const bool is_json = document.Parse(std::string_view(exact.data(), exact.size())).ok();
+      simdjson::dom::element judged;
+      ASSERT_EQ(is_json, parser.parse(text).get(judged) == simdjson::SUCCESS) << text;
+      if (!is_json) continue;
+      ASSERT_EQ(document.root()["b"].Text(), judged["b"].get_string().value()) << text;
+    }
+  }
+}
+
+TEST(JsonDocumentTest, KeepsNothingOfTheLastText) {
+  JsonDocument document;
+  ASSERT_TRUE(document.Parse(R"({"a":{"b":[[ 1 ]]},"c":"\n"})").ok());
+  ASSERT_TRUE(document.Parse(R"({"x":1})").ok());
+  EXPECT_EQ(document.root().height(), 1u);
+  EXPECT_EQ(document.root()["x"].height(), 0u);
+  EXPECT_FALSE(document.root()["c"].exists());
+  ASSERT_FALSE(document.Parse("\"\xff\"").ok());
+  EXPECT_FALSE(document.root().exists());
+}
+
 RC_GTEST_PROP(JsonDocumentProperty, AgreesWithSimdjson, ()) {
   static const std::vector<std::string> kPieces = {
       "{",  "}",      "[",    "]",     ",",      ":", "\"a\"", "\"\\n\"", "\"\xc3\xa9\"",
