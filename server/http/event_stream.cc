@@ -170,7 +170,7 @@ EventStream::~EventStream() {
 }
 
 void EventStream::ReturnCredit() {
-  if (credit_owed_ == 0) return;
+  if (credit_owed_ < kWindowItems / 2) return;  // each return is a step of the node
   node_->AddCredit(request_, std::exchange(credit_owed_, 0));
 }
 
