@@ -4,7 +4,9 @@
 #include <deque>
 
 #include "base/contains.h"
+#include "base/model/shortfall.h"
 #include "base/process/parallel.h"
+#include "base/reason.h"
 #include "feed/services/backup/check.h"
 #include "feed/services/backup/restore_source.h"
 #include "query/compute.h"
@@ -39,7 +41,7 @@ class BackupQueryRun {
     StatusOr<sql::Result> result = AnswerInStages(query_.sql, options, sources, limits_);
     if (!result.ok()) return sql::WithAdviceToEstimate(result.status(), query_.sql);
     for (std::string& warning : WarningsOf(*result)) Warn(std::move(warning));
-    return BackupAnswer{*std::move(result), std::move(warnings_)};
+    return BackupAnswer{*std::move(result), std::move(warnings_), is_partial_};
   }
 
  private:
@@ -54,6 +56,19 @@ class BackupQueryRun {
     if (!warning.empty() && !Contains(warnings_, warning)) warnings_.push_back(std::move(warning));
   }
 
+  Status CheckWhole(const backup::BucketLife& bucket) {
+    ASSIGN_OR_RETURN(std::string unfinished, DescribeUnfinishedPass(repository_, bucket));
+    if (unfinished.empty()) return OkStatus();
+    if (!query_.allow_partial) {
+      return WithReason(
+          DataLoss("{}; let carillon backup finish{}", unfinished, kRefusalOfPartialMark),
+          ErrorReason::kPartialAnswer);
+    }
+    is_partial_ = true;
+    Warn(std::move(unfinished));
+    return OkStatus();
+  }
+
   StatusOr<sql::Result> Read(const sql::Query& query, bool checks_fields) {
     const sql::Query& source = SourceOf(query);
     if (source.explain != sql::Explain::kNo) return InvalidArgument("EXPLAIN needs a cluster");
@@ -62,8 +77,7 @@ class BackupQueryRun {
       return NotFound("the backup has no bucket '{}'. In a backup, FROM names no view or type",
                       source.bucket);
     }
-    ASSIGN_OR_RETURN(std::string unfinished, DescribeUnfinishedPass(repository_, bucket->life));
-    Warn(std::move(unfinished));
+    RETURN_IF_ERROR(CheckWhole(bucket->life));
     ASSIGN_OR_RETURN(const std::vector<Share> shares,
                      SharesOf(bucket->life, SecondsOf(source.times)));
     std::deque<sql::Partial> partials;  // one for each thread
@@ -135,6 +149,7 @@ class BackupQueryRun {
   const sql::Limits limits_;
   backup::SavedState state_;
   std::vector<std::string> warnings_;
+  bool is_partial_ = false;
 };
 
 }  // namespace

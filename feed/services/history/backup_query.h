@@ -23,6 +23,7 @@ struct BackupQuery {
   std::string sql;
   sql::SqlOptions options;
   std::size_t threads = 1;
+  bool allow_partial = false;
   // Is called after each chunk, by any thread. An error ends the query.
   std::function<Status()> poll = [] { return OkStatus(); };
 };
@@ -30,11 +31,13 @@ struct BackupQuery {
 struct BackupAnswer {
   sql::Result result;
   std::vector<std::string> warnings;
+  bool partial = false;  // a warning says why
 };
 
 // Answers a statement from the events that a restore would bring back, whatever their age. FROM
-// names buckets. DATA_LOSS: a file that the query needs is damaged or missing. Other errors: as
-// AnswerInStages and the Repository.
+// names buckets. DATA_LOSS: a file that the query needs is damaged or missing; or, with the reason
+// kPartialAnswer, the backup has never finished a bucket. Other errors: as AnswerInStages and the
+// Repository.
 // Memory of a thread: the backup's catalog entries for one hour, 36 MiB of chunks, and a partial
 // result, which can be as large as the whole result.
 StatusOr<BackupAnswer> QueryBackup(backup::Repository* repository, const BackupQuery& query,

@@ -123,8 +123,15 @@ class DirectoryTest(Scenarios):
         for command in commands:
             self.assertIn("no backup pass has finished bucket events",
                           self.run_on(node, destination, command))
+        count = ("--as", "csv", "SELECT count(*) FROM events")
+        refused = self.run_on(None, destination, "sql --backup", *count, code=3)
+        self.assertIn("no backup pass has finished bucket events", refused)
+        self.assertNotIn("count", refused)
+        self.assertIn("count\n",
+                      self.run_on(None, destination, "sql --backup", "--partial", *count, code=3))
         during = self.next_second()
         self.back_up(node, destination)
+        self.assertEqual(self.run_on(None, destination, "sql --backup", *count), "count\n3\n")
         for command in commands:
             self.assertNotIn("warning", self.run_on(node, destination, command))
         self.assertIn("the first pass of bucket events ended",

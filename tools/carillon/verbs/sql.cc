@@ -177,13 +177,16 @@ StatusOr<SqlAnswer> AskBackup(const Session& session, const std::string& destina
   const BackupQuery query{.sql = question.sql,
                           .options = OptionsOfQuestion(question),
                           .threads = UsableCores(),
+                          .allow_partial = question.allow_partial,
                           .poll = [&] {
                             const std::lock_guard lock(reporting);
                             return report(so_far()) ? OkStatus() : Cancelled("stopped");
                           }};
   ASSIGN_OR_RETURN(BackupAnswer answer, QueryBackup(opened.repository.get(), query, &progress));
   *result = std::move(answer.result);
-  return SqlAnswer{.read = so_far(), .warnings = std::move(answer.warnings)};
+  SqlAnswer rest{.read = so_far(), .warnings = std::move(answer.warnings)};
+  rest.partial = answer.partial;
+  return rest;
 }
 
 std::string Summary(const SqlAnswer& answer, const sql::Result& result, double seconds) {
