@@ -114,8 +114,8 @@ class LoggerJob final : public IngestJob {
     }
     if (outcome.is_late) {
       warnings.push_back(fmt::format(
-          "the events of {} are stored as late: the writer had sealed that second, or it was "
-          "complete. Let one process use each name, and seal with its last request",
+          "the events of {} are stored as late, because that second was complete, or this writer "
+          "had sealed it. Readers get them as late events",
           Subject()));
     }
     return Succeed(std::move(counts_));
