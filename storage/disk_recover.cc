@@ -297,6 +297,9 @@ Status Disk::Recover() {
   for (const SegmentEntry& entry : segments_.Entries()) {
     by_class[entry.ttl_class].push_back(entry);
   }
+  if (positions.empty() && !by_class.empty()) {
+    LogInfo("{}: the index is empty: it is built from all segments", directory_.path);
+  }
   for (const auto& [ttl_class, position] : positions) {
     log_.next_sequence = std::max(log_.next_sequence, position.next_sequence);
   }
