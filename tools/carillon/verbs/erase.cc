@@ -153,8 +153,12 @@ std::string PreviewOfErasure(const ErasureTarget& target) {
   const ErasureTally& found = target.found;
   Table table({{"type"}, {"events", kRight}, {"first"}, {"last"}});
   for (const auto& [type, matches] : found.by_type) {
-    table.Add({type.empty() ? "(no key)" : TextOfName(type), FormatCount(matches.events),
-               FormatTime(matches.first), FormatTime(matches.last)});
+    if (type.empty()) {  // such a file does not say which second an event has
+      table.Add({"(no key)", FormatCount(matches.events), "-", "-"});
+    } else {
+      table.Add({TextOfName(type), FormatCount(matches.events), FormatTime(matches.first),
+                 FormatTime(matches.last)});
+    }
   }
   return fmt::format("{}: {} of {} match; {} to rewrite\n{}", target.place(),
                      FormatCount(found.matches()), Counted(found.events, "event"),
