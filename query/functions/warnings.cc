@@ -150,6 +150,13 @@ std::string SentenceOf(const Mismatch& mismatch) {
       return fmt::format("{} is {}, which {} cannot use and treats as null{}", subject,
                          TypeNameOfValue(mismatch), mismatch.operation, AdviceFor(mismatch, name));
     case Mismatch::Problem::kComparison:
+      // A string such as "7" equals its number. These may be other ids, and the query a deletion.
+      if (mismatch.is_equality && mismatch.has == Kind::kText && mismatch.wants == Kind::kDouble) {
+        return fmt::format(
+            "{} has strings that equal the number only after a cast, as '007' and 7 do; write "
+            "{}::numeric only if they should match",
+            subject, name);
+      }
       return fmt::format("{} is {} and cannot be compared with {}{}", subject,
                          TypeNameOfValue(mismatch), TypeName(mismatch.wants),
                          AdviceFor(mismatch, name));
