@@ -460,7 +460,7 @@ StatusOr<Expression> ExpressionReader::ReadFunction(const Node& node) {
   if (name == "complete_to") {  // a query's own calls are parameters by now
     return Refuse(location,
                   "complete_to takes the name of a table, as in complete_to('events'), and works "
-                  "only in a query");
+                  "only in a query of a cluster");
   }
   if (name == "random" && arguments.empty()) {
     if (scope_->tables().empty())
