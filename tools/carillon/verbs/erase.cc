@@ -287,8 +287,8 @@ Outcome RunErase(Session* session, const EraseOptions& options) {
     for (const auto& [field, warning] : *all.unknown_fields) PrintWarning(warning);
   }
   if (all.matches() == 0) {
-    PrintError(fmt::format("no event of bucket {} meets the condition. Check --bucket",
-                           session->options.bucket));
+    PrintError(fmt::format("no event of bucket {} meets the condition{}", session->options.bucket,
+                           all.events == 0 ? ". Check --bucket" : ""));
   }
   const bool erases = !options.dry_run && (options.yes || all.has_work);
   if (erases && !options.yes) {
