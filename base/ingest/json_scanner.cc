@@ -30,10 +30,13 @@ std::uint64_t SpecialsOfWindow(const char* from) {
 }
 
 // Returns the new size, or 0 if there may be no more nodes. Small steps leave reserved memory
-// untouched.
+// untouched, and the nodes move only when all of it is used.
 [[gnu::noinline]] std::size_t GrowNodes(auto* nodes) {
-  if (nodes->size() == kMaxDocumentNodes) return 0;
-  nodes->resize(std::min(nodes->size() + 16 + (nodes->size() / 8), kMaxDocumentNodes));
+  constexpr std::size_t kMaxStep = 4096;
+  const std::size_t size = nodes->size();
+  if (size == kMaxDocumentNodes) return 0;
+  const std::size_t reserved = std::max<std::size_t>(nodes->capacity() - size, 1);
+  nodes->resize(std::min(size + std::min({reserved, size + 16, kMaxStep}), kMaxDocumentNodes));
   return nodes->size();
 }
 
