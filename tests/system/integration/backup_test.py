@@ -127,11 +127,11 @@ class DirectoryTest(Scenarios):
         refused = self.run_on(None, destination, "sql --backup", *count, code=3)
         self.assertIn("no backup pass has finished bucket events", refused)
         self.assertNotIn("count", refused)
-        self.assertIn("count\n",
+        self.assertIn("count\r\n8\r\n",
                       self.run_on(None, destination, "sql --backup", "--partial", *count, code=3))
         during = self.next_second()
         self.back_up(node, destination)
-        self.assertEqual(self.run_on(None, destination, "sql --backup", *count), "count\n3\n")
+        self.assertEqual(self.run_on(None, destination, "sql --backup", *count), "count\r\n12\r\n")
         for command in commands:
             self.assertNotIn("warning", self.run_on(node, destination, command))
         self.assertIn("the first pass of bucket events ended",
