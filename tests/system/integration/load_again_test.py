@@ -132,10 +132,14 @@ class LoadAgainTest(support.NodeTest):
         self.write(100_000)
         loads = []
         for _ in range(4):
-            loads.append(self.begin_load(node))
+            loads.append(self.spawn(support.CLI, "--endpoint", node.grpc, "load", self.path,
+                                    stderr=subprocess.PIPE))
             self.write(10_000)
         for load in loads:
-            self.assertEqual(load.wait(support.CLI_SECONDS), 0)
+            said = load.communicate(timeout=support.CLI_SECONDS)[1].decode()
+            # A reader can see a part of a write, and so half a last line.
+            cut_lines = said.count("JSON ends too early")
+            self.assertIn((load.returncode, cut_lines), [(0, 0), (3, 1)], said)
         self.load(node)
         self.assert_each_once(node)
 
