@@ -169,6 +169,14 @@ TEST_F(HttpTest, RefusesBodiesBeyondItsMemory) {
   EXPECT_EQ(client.Ask("PUT", "/v1/chunks/" + Key(now(), 0), "value").status, 429);
 }
 
+#if __has_feature(address_sanitizer)
+extern "C" std::size_t __sanitizer_get_current_allocated_bytes();
+
+// The sanitizer keeps freed memory resident.
+std::size_t ResidentBytes() {
+  return __sanitizer_get_current_allocated_bytes();
+}
+#else
 std::size_t ResidentBytes() {
   std::ifstream statm("/proc/self/statm");
   std::size_t total = 0;
@@ -176,6 +184,7 @@ std::size_t ResidentBytes() {
   statm >> total >> resident;
   return resident * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
 }
+#endif
 
 // Events that do not compress: 24 chunks of 4 MiB are far more than a stream may hold.
 class SlowReaderTest : public HttpTest {
