@@ -1,10 +1,11 @@
-"""The queries of dropped-answers.txt and lost-answers.txt.
+"""The queries of dropped-answers.txt, lost-answers.txt, and named-answers.txt.
 
 tests/data/released/README.md describes the data.
 """
 
 import collections
 import datetime
+import functools
 import itertools
 import json
 import pathlib
@@ -48,8 +49,11 @@ class StoredRing:
     def __init__(self, test, directory):
         self.test = test
         self.directory = pathlib.Path(directory)
-        self.hour = int(self.file("hour"))
         self.nodes = []
+
+    @functools.cached_property
+    def hour(self):
+        return int(self.file("hour"))
 
     def file(self, name):
         return (self.directory / name).read_bytes()
@@ -205,3 +209,49 @@ class LostAnswers(StoredRing):
         yield "== the open loss, refilled from the backup\n"
         node.output("--bucket", "open", "restore", self.directory / "backup", "--yes")
         yield self.events("open")
+
+
+class NamedAnswers(StoredRing):
+    """Iterates over the text of named-answers.txt in parts."""
+
+    @functools.cached_property
+    def first(self):
+        return int(self.file("first"))
+
+    def events(self):
+        events = self.nodes[0].output("read", *UNTIL_NOW).replace(b"%d" % self.first, b"FIRST")
+        return f"{checksum(events)} {len(events.splitlines())}\n"
+
+    def repeat(self, writer, second, body, **query):
+        with self.nodes[1].client() as client:
+            answer = client.request("PUT", f"/v1/writers/{writer}/{self.first + second}", body,
+                                    **query)
+        self.test.assertEqual(answer.status, 200, answer)
+
+    def resumed_totals(self):
+        totals = {0: 53, 1: 20}
+        with self.nodes[2].client() as client:
+            answer = client.get("/v1/events", complete=1, wait="1s", from_=self.first,
+                                to=self.first + 3, cursor=self.file("cursor").decode().strip())
+        lines = iter(answer.body.splitlines())
+        for head in map(json.loads, lines):
+            second = head["second"] - self.first
+            count = len(list(itertools.islice(lines, head["count"])))
+            totals[second] = count + (totals.get(second, 0) if head.get("late") else 0)
+        return sorted(totals.items())
+
+    def __iter__(self):
+        node = self.start(*RING)
+        yield f"== the events\n{self.events()}"
+        yield releases.csv_of(node, f"SELECT epoch - {self.first} AS second, type, count(*) AS "
+                                    "events FROM events GROUP BY 1, 2 ORDER BY 1, 2")
+        yield ("== after the loggers have repeated their seconds, which stores nothing and "
+               "revives nothing\n")
+        self.repeat("web7", 0, self.file("frame.zst"))
+        self.repeat("web7", 1, "".join(f'{{"type":"visit","n":{n}}}\n' for n in range(70, 80)),
+                    part=1)
+        self.repeat("web8", 0, '{"type":"visit","n":51}\n{"type":"order","subtype":"paid","n":52}\n'
+                               '{"type":"visit","n":53,"visitor":"v5"}\n')
+        yield self.events()
+        yield ("== the totals of a reader that had read the first two seconds, and resumes at its "
+               f"cursor\n{self.resumed_totals()}\n")

@@ -253,6 +253,20 @@ class LossesTest(ReleaseTest):
             self.assertEqual((hook["all_nodes"], hook["store"]), (True, "sums:SUM"))
 
 
+@releases.for_each(releases.having("named.tar.zst"))
+class NamedWritersTest(ReleaseTest):
+    """A ring with named writers, a late event, a deletion, and a cursor of complete seconds."""
+
+    seconds_later = 600
+
+    def test_they_answer_as_the_release_did(self):
+        ring = released_ring.NamedAnswers(self, self.unpack("named"))
+        self.assertEqual("".join(ring), self.read("named-answers.txt").decode())
+        ring.stop()
+        for name in released_ring.RING:
+            self.assert_done(support.run_cli("check", ring.directory / name))
+
+
 if __name__ == "__main__":
     namespaces.enter_own_network()  # where the ports of a stored ring are free
     support.main()

@@ -223,6 +223,22 @@ class WiderAnswers(Answers):
                 yield from self.route(client, method, path, body)
             yield from self.route(client, "GET", "/v1/hours", from_=second)
 
+    def describe_writers(self, node):
+        """A named logger, and readers of its complete second."""
+        second = int(time.time()) - 1
+        with node.client() as client:
+            yield from self.route(client, "PUT", f"/v1/writers/web7/{second}", EVENT,
+                                  label="/v1/writers/NAME/EPOCH", dc="named")
+            yield from self.route(client, "GET", "/v1/writers")
+            yield from self.answer(node, "seconds --writers")
+            yield from self.route(client, "DELETE", "/v1/writers/web7", label="/v1/writers/NAME",
+                                  dc="named")
+            stream = client.get("/v1/events", complete=1, dc="named", from_=second, to=second + 1)
+            yield from describe_json("GET /v1/events?complete=1",
+                                     json.loads(stream.body.splitlines()[0]))
+        yield from self.answer(node, "tail --complete", "--dc", "named", "--from", second,
+                               "--to", second + 1)
+
     def describe_copies(self, node):
         backup = os.path.join(self.root, "backup")
         yield from self.answer(node, "backup", backup, "--once")
@@ -329,8 +345,8 @@ class WiderAnswers(Answers):
         yield from self.describe_events(node, second)
         yield from self.describe_feeds(node, second)
         yield from self.describe_catalog(node, second)
-        for describe in (self.describe_copies, self.describe_collectors, self.describe_ring,
-                         self.describe_users):
+        for describe in (self.describe_copies, self.describe_collectors, self.describe_writers,
+                         self.describe_ring, self.describe_users):
             yield from describe(node)
         self.stop(node)
         for label in ("check", "segment losses"):
