@@ -2,7 +2,7 @@
 # Each folder is one target with the folder's name: server/node is server_node. Its CMakeLists.txt
 # says what it is for and what it may link.
 cmake_minimum_required(VERSION 4.4)
-project(carillon VERSION 0.10.0 LANGUAGES C CXX)
+project(carillon VERSION 0.11.0 LANGUAGES C CXX)
 
 option(CARILLON_TESTS "configure the tests and benchmarks" OFF)
 option(CARILLON_FUZZ "instrument the code for the fuzzers (needs clang)" OFF)
