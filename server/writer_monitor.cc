@@ -172,7 +172,6 @@ void WriterMonitor::RecordGivenUp(const std::string& bucket, const WriterList& l
   // A node that starts takes its newest stored seal for the beginning of its outage. Without a new
   // one, a restart of all nodes makes seconds wait for these writers once more. This leave is older
   // than any seal, so it changes no writer.
-  if (core_->node()->state()->level < kLevelOfNamedWriters) return;
   const WriterStatus& first = given_up.front();
   Commit leave = CommitOfLeave(bucket, first.dc, first.Name(), Epoch(list.now_seconds));
   leave.seal->stamp = 1;

@@ -57,7 +57,7 @@ struct Seal {
   // Random for each start of the writer, so that nodes notice two under one name; 0: not given.
   std::uint32_t process = 0;
 
-  // The node that takes the seal sets these two, once the cluster has kLevelOfNamedWriters.
+  // The node that takes the seal sets these two. Stored seals from before 0.10.0 lack them.
   std::uint64_t stamp = 0;       // orders a writer's seals; about the milliseconds since 1970
   StateVersion generation = {};  // of the bucket
 
@@ -111,7 +111,7 @@ Status Validate(const Commit& commit);
 
 // The value of a manifest record (docs/FORMATS.md): chunks and seal; bucket, epoch, and dc are in
 // the record's key. Order of chunks is kept. A seal without a stamp keeps only `writer` and
-// `epoch`, which 0.9.0 can read.
+// `epoch`.
 Bytes EncodeCommitValue(const Commit& commit);
 // Fills chunks and seal of a commit whose bucket, epoch, and dc are given.
 // DATA_LOSS: not what EncodeCommitValue writes.

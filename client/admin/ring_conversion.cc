@@ -234,9 +234,6 @@ ClusterProblems FromMessage(const v1::ProblemList& message) {
     }
   };
   add(message.problems(), HealthVerdict::kUnhealthy);
-  // Reads `advice` and `later_advice`. For nodes of 0.9.0; goes with the release after 0.10.0.
-  add(message.advice(), HealthVerdict::kAllWell);
-  add(message.later_advice(), HealthVerdict::kAllWell);
   add(message.other_advice(), HealthVerdict::kAllWell);
   std::ranges::stable_sort(problems, std::greater(), &ClusterProblem::severity);
   return problems;

@@ -121,7 +121,7 @@ std::string EncodeAlert(const Alert& alert) {
     json.EndArray();
   }
   if (!alert.anomalies && !alert.may_estimate) json.Field("exact", std::uint64_t{1});
-  // Without the version, DecodeAlert and a node of 0.9.0 take it for an alert of 0.4.
+  // Without the version, DecodeAlert takes it for an alert of 0.4.
   if (!alert.has_sample_labels) json.Field("version", kAlertVersion);
   return json.EndObject().Take() + "\n";
 }

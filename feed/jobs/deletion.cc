@@ -96,7 +96,7 @@ StatusOr<SecondsAnswer> ListForDeletion(BucketStore* store, const DeletionReques
                       .with_hidden = true,
                       // A lost chunk can be removed whole, so that no refill brings it back.
                       .lost = request.where ? LostChunks::kSeparated : LostChunks::kListed}));
-  // The list may have more: it ignores the cell, and a node of 0.9.0 matches former names in it.
+  // The list may have more: it ignores the cell, and NamesToList may ask for any name.
   for (Second& second : page.seconds) {
     std::erase_if(second.chunks,
                   [&](const ChunkInfo& chunk) { return !MatchesFilter(request, chunk.key); });

@@ -10,8 +10,7 @@
 namespace carillon::sql {
 
 // Prepares a query or an expression to be stored. Appends a mark if the SQL could be taken for that
-// of release 0.4, which a node of 0.9.0 would run by that release's rules.
-// For nodes of 0.9.0; goes with the release after 0.10.0.
+// of release 0.4. Without the mark, ChangedFeatureOf would report that its meaning has changed.
 std::string SqlToStore(std::string_view sql);
 // Removes that mark, or another one that a program before 0.10.0 has appended.
 std::string_view WithoutVersionMark(std::string_view sql);

@@ -28,7 +28,7 @@ namespace carillon::sql {
 struct View {
   std::string sql;  // as it is stored (SqlToStore); the keys of the view's rows have its hash
   std::uint64_t since = 0;  // the first second that counts
-  // No earlier release has computed any of its groups. It also tells 0.9.0 to use today's rules.
+  // No earlier release has computed any of its groups.
   bool is_of_version_4 = false;
   friend bool operator==(const View&, const View&) = default;
 };

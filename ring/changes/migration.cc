@@ -84,8 +84,11 @@ void Migrate(const ClusterState& state, std::uint64_t now_seconds, ClusterState*
     next->ttls_known_since = now_seconds;
     MakeExtensionsPermanent(now_seconds, &next->ttl_changes);
   }
-  // Nodes of 0.8.0 did not record whether a second copy of the removed events had existed.
-  for (auto& [bucket, edges] : next->removal_edges) edges[NodeId()] = RemovalEdgeOf(state, bucket);
+  if (state.level < kLevel9) {
+    // Nodes of 0.8.0 did not record whether a second copy of the removed events had existed.
+    for (auto& [name, edges] : next->removal_edges) edges[NodeId()] = RemovalEdgeOf(state, name);
+  }
+  next->seals_stamped_since = next->version;
   for (const auto& [name, copies] : CopiesToKeep(state)) {
     next->buckets.at(name).n_val = copies;
     BeginToSettle(name, RuleOf(state.buckets.at(name)), next);

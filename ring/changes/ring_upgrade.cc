@@ -46,9 +46,6 @@ StatusOr<ClusterState> WithLevel(const ClusterState& state, RingLevel level) {
   ClusterState next =
       NextVersionOf(state, fmt::format("upgraded to version {}", VersionOfLevel(level)));
   next.level = level;
-  if (state.level < kLevelOfNamedWriters && level >= kLevelOfNamedWriters) {
-    next.seals_stamped_since = next.version;
-  }
   return next;
 }
 

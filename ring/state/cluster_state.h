@@ -177,7 +177,7 @@ struct ClusterState {
   UserSection users;
   std::optional<SettlingRules> settling;
   RackSpread racks = {};
-  // The version that reached kLevelOfNamedWriters; 0: the cluster began there, or is below it.
+  // The version that reached level 10; 0: the cluster began there, or is below it.
   StateVersion seals_stamped_since = {};
   RingLevel level = kNewestLevel;  // what members may use; never falls (ring_upgrade.h)
 

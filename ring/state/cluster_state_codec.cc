@@ -310,7 +310,7 @@ void PutTail(Bytes* out, const ClusterState& state, std::uint16_t format) {
   if (state.level >= kLevel6) PutVarint(out, state.ttls_known_since);
   if (state.level >= kLevel8) PutRemovalEdges(out, state);
   if (state.level >= kLevel9) PutLosses(out, state);
-  if (state.level >= kLevelOfNamedWriters) PutVarint(out, state.seals_stamped_since.value());
+  if (state.level >= kLevel10) PutVarint(out, state.seals_stamped_since.value());
   if (format == kWithUsers) PutString(out, EncodeUserSection(state.users));
   if (state.level < kLevel7) return;
   for (const auto& [name, user] : state.users.users) {
@@ -332,7 +332,7 @@ Status TakeTail(Reader* reader, std::uint16_t format, ClusterState* state) {
   if (state->level >= kLevel6) state->ttls_known_since = reader->Number(kMaxEpoch);
   if (state->level >= kLevel8) TakeRemovalEdges(reader, state);
   if (state->level >= kLevel9) TakeLosses(reader, state);
-  if (state->level >= kLevelOfNamedWriters) {
+  if (state->level >= kLevel10) {
     state->seals_stamped_since = StateVersion(reader->Number(kAny64));
   }
   if (format == kWithUsers) {

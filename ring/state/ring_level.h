@@ -26,14 +26,11 @@ inline constexpr RingLevel kLevel6 = 6;
 inline constexpr RingLevel kLevel7 = 7;
 inline constexpr RingLevel kLevel8 = 8;
 inline constexpr RingLevel kLevel9 = 9;
-// Seals have names, stamps, and generations, and lists carry only the changes of the writers.
-inline constexpr RingLevel kLevelOfNamedWriters = 10;
-// Manifests may have ChunkInfo::is_checked, which a node of 0.9.0 refuses in a list.
-inline constexpr RingLevel kLevelOfCheckedChunks = 10;
+inline constexpr RingLevel kLevel10 = 10;
 
-inline constexpr RingLevel kLowestServedLevel = kLevel9;
+inline constexpr RingLevel kLowestServedLevel = kLevel10;
 // The highest level that this program supports, and that of a new cluster.
-inline constexpr RingLevel kNewestLevel = kLevelOfNamedWriters;
+inline constexpr RingLevel kNewestLevel = kLevel10;
 
 // The first version that knows a level, for people: "0.2". A level that this program does not
 // know: "newer"; kLevelUnknown: "?".

@@ -13,8 +13,7 @@ constexpr std::size_t kChunkLimitBytes = 3;
 constexpr std::size_t kFingerprintBytes = 7;
 constexpr std::size_t kRequestHashBytes = 8;
 constexpr int kBitsBelowPlace = 31;
-// Set above the time of arrival, or a repeat gets the rules of 0.3.0 for the times of its events.
-// For nodes of 0.9.0; goes with the release after 0.10.0. Readers must go on ignoring the bits.
+// Releases up to 0.10.0 set these bits above the time of arrival in their stored claims.
 constexpr std::uint64_t kTimeRuleBits = std::uint64_t{0b111} << 45;
 
 void StoreLittleEndian(std::uint64_t number, std::span<std::uint8_t> bytes) {
@@ -60,7 +59,7 @@ ClaimId ClaimIdOfPost(std::string_view bucket, std::string_view idempotency_key,
 ClaimOwner OwnerOfTerms(const PostTerms& terms) {
   Uuid owner;
   const std::span bytes(owner.bytes);
-  StoreLittleEndian(terms.arrival_ms | kTimeRuleBits, bytes.first(kArrivalBytes));
+  StoreLittleEndian(terms.arrival_ms, bytes.first(kArrivalBytes));
   StoreLittleEndian(terms.max_chunk_bytes, bytes.subspan(kArrivalBytes, kChunkLimitBytes));
   StoreLittleEndian(terms.fingerprint, bytes.last(kFingerprintBytes));
   return ClaimOwner(owner);

@@ -39,11 +39,10 @@ void Node::HearStoredSeals() {
     stopped_at = std::max(stopped_at, seal.heard_at);
   }
   watermarks_.HandleOutage(EpochsFrom(stopped_at, scene_.now_seconds()));
-  const bool has_stamps = state_->level >= kLevelOfNamedWriters;
   for (const HeardSeal& heard : std::exchange(seals_, {})) {
     // A seal without a stamp is not of a bucket that was created when seals had stamps.
     const bool is_of_earlier_bucket =
-        has_stamps && heard.seal.stamp == 0 && !heard.seal.of_all_buckets() &&
+        !AwaitsMigration(*state_) && heard.seal.stamp == 0 && !heard.seal.of_all_buckets() &&
         GenerationOfBucket(*state_, heard.bucket) > state_->seals_stamped_since;
     if (!is_of_earlier_bucket) watermarks_.Hear(heard);
   }

@@ -541,7 +541,7 @@ void Node::DriveRing() {
   }
   StateMaker step = NextStepOfRing();
   if (!step) return;
-  // The node serves nothing until the migration, and voters that run 0.9.0 never propose it.
+  // The node serves nothing until the migration, and voters that run 0.10.0 never propose it.
   const Duration each = AwaitsMigration(*state_) ? kLookForMigration : kDriveTurn;
   Duration turn{};
   for (const NodeId& voter : VotersOf(*state_)) {

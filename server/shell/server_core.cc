@@ -141,7 +141,7 @@ void RegisterNumbers(Metrics* metrics, const Store* store, const NodeLoop* node)
       "handoffs_total",
       "Partitions that this node held as a fallback, and has handed to their replicas.",
       [node] { return static_cast<double>(node->counters().handoffs); });
-  metrics->AddGauge("ring_level", "The format version that the cluster uses; 9 stands for 0.9.",
+  metrics->AddGauge("ring_level", "The format version that the cluster uses; 10 stands for 0.10.",
                     [node] { return static_cast<double>(node->state()->level); });
   metrics->AddGauge("cluster_state_version", "Version of the cluster state of this node.",
                     [node] { return static_cast<double>(node->state()->version.value()); });

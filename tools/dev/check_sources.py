@@ -141,7 +141,7 @@ KNOWS_OLD_LEVELS = ("ring/state/ring_level.h", "ring/state/cluster_state_codec.c
                     "ring/state/cluster_state_valid.cc", "ring/changes/migration.",
                     "tests/unit/ring/migration_test.cc", "tests/unit/ring/ring_upgrade_test.cc",
                     "tests/unit/server/node/migration_test.cc", "tests/sim/cluster/cluster_world.cc")
-OLD_LEVEL = (r"\bk(?:Level[1-9]|LowestServedLevel)\b"
+OLD_LEVEL = (r"\bk(?:Level[0-9]+|LowestServedLevel)\b"
              r"|(?:\.|->)level(?:\(\))? *(?:[<>]=?|[!=]=) *[1-9]U?\b|\b[1-9]U? *(?:[<>]=?|[!=]=) *[\w.>()-]*(?:\.|->)level\b")
 MAX_FILE_LINES = 600
 MAX_FUNCTION_LINES = 70

@@ -167,9 +167,7 @@ OperationId Outbox::Read(MemberIndex member, std::string bucket, ChunkPlace chun
 OperationId Outbox::Scan(MemberIndex member, ReplicaScan scan) {
   if (member != scene_->self) {
     const NodeId node = scene_->NodeOf(member);
-    if (scene_->state->level >= kLevelOfNamedWriters) {
-      scan.writers_since = scene_->watermarks->PositionOf(scan.bucket, node);
-    }
+    scan.writers_since = scene_->watermarks->PositionOf(scan.bucket, node);
     return Ask(node, std::move(scan));
   }
   const OperationId operation = Begin();

@@ -75,10 +75,9 @@ void Put(Bytes* out, const ReplicaScan& message) {
   PutVarint(out, message.range.limit.value());
   PutString(out, message.dc);
   PutVarint(out, message.max_chunks);
-  if (!message.writers_since) return;
   Bytes position;
-  PutVarint(&position, message.writers_since->boot);
-  PutVarint(&position, message.writers_since->sequence);
+  PutVarint(&position, message.writers_since.boot);
+  PutVarint(&position, message.writers_since.sequence);
   peer::PutOptional(out, kWritersSinceTag, position);
 }
 void Put(Bytes* out, const SyncDigests& message) {

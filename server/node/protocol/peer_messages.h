@@ -58,9 +58,8 @@ struct ReplicaScan {                                       // -> ScanReply
   std::vector<PartitionId> partitions;  // ascending
   EpochRange range;
   std::string dc;
-  std::size_t max_chunks = 0;  // 1..kMaxListedChunks
-  // Watermarks::PositionOf. nullopt below kLevelOfNamedWriters.
-  std::optional<LogPosition> writers_since = {};
+  std::size_t max_chunks = 0;      // 1..kMaxListedChunks
+  LogPosition writers_since = {};  // Watermarks::PositionOf
 };
 struct DigestLine {
   std::string bucket;

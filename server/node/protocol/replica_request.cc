@@ -156,10 +156,7 @@ void ReplicaRequest::ReadAll(const std::string& bucket, std::vector<ChunkPlace> 
 
 void ReplicaRequest::Handle(const WriteDone& done, Outbox* out) {
   WriteReply reply{.already_stored = done.already_stored};
-  if (done.status.ok() && seal_) {
-    const SealBefore before = out->scene().watermarks->Hear(*seal_);
-    if (seal_->seal.stamp != 0) reply.before = before;
-  }
+  if (done.status.ok() && seal_) reply.before = out->scene().watermarks->Hear(*seal_);
   Reply(done.status, reply, out);
 }
 
@@ -181,8 +178,8 @@ void ReplicaRequest::Handle(ScanDone done, Outbox* out) {
   const auto* scan = std::get_if<ReplicaScan>(&input_.message);
   CHECK(scan != nullptr);
   const Scene& scene = out->scene();
-  std::optional<LogPosition> since = scan->writers_since;
-  if (since && scene.mutations.news_skip_a_change) ++since->sequence;
+  LogPosition since = scan->writers_since;
+  if (scene.mutations.news_skip_a_change) ++since.sequence;
   ScanReply reply{.seconds = std::move(done.seconds),
                   .next_from = done.next_from,
                   .writers = scene.watermarks->NewsOf(scan->bucket, since, scene.boot.id),

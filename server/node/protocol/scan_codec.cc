@@ -1,8 +1,6 @@
 #include "server/node/protocol/scan_codec.h"
 
-#include <algorithm>
 #include <chrono>
-#include <limits>
 #include <utility>
 
 #include "server/node/protocol/peer_codec.h"
@@ -59,12 +57,21 @@ void PutSealLine(Bytes* out, const HeardSealLine& line) {
   PutVarint(out, line.seal.writer);
   PutVarint(out, line.seal.epoch.value());
   PutVarint(out, line.heard_at);
+  PutString(out, line.seal.name);
+  PutVarint(out, line.seal.process);
+  PutVarint(out, line.seal.stamp);
+  PutVarint(out, line.shared_at);
 }
 
 HeardSealLine TakeSealLine(FieldReader* reader) {
-  return {.dc = reader->Name(),
-          .seal = {.writer = reader->Number(), .epoch = reader->TakeEpoch()},
-          .heard_at = reader->Number()};
+  HeardSealLine line{.dc = reader->Name(),
+                     .seal = {.writer = reader->Number(), .epoch = reader->TakeEpoch()},
+                     .heard_at = reader->Number()};
+  line.seal.name = reader->NameOrNothing();
+  line.seal.process = static_cast<std::uint32_t>(reader->Number());
+  line.seal.stamp = reader->Number();
+  line.shared_at = reader->Number();
+  return line;
 }
 
 Bytes EncodeGaps(const ScanGaps& gaps) {
@@ -89,19 +96,13 @@ void TakeGaps(FieldReader* field, ScanGaps* gaps) {
   gaps->lost = field->List(kMaxPeerLines, [field] { return field->Partition(); });
 }
 
-Bytes EncodeWriterNews(const WriterNews& news, const LogPosition& position) {
+Bytes EncodeWriterNews(const WriterNews& news) {
   Bytes out;
-  PutVarint(&out, position.boot);
-  PutVarint(&out, position.sequence);
+  PutVarint(&out, news.position.boot);
+  PutVarint(&out, news.position.sequence);
   PutVarint(&out, news.generation.value());
   PutVarint(&out, news.seals.size());
-  for (const HeardSealLine& line : news.seals) {
-    PutSealLine(&out, line);
-    PutString(&out, line.seal.name);
-    PutVarint(&out, line.seal.process);
-    PutVarint(&out, line.seal.stamp);
-    PutVarint(&out, line.shared_at);
-  }
+  for (const HeardSealLine& line : news.seals) PutSealLine(&out, line);
   PutVarint(&out, news.listened.size());
   for (const EpochRange& range : news.listened) {
     PutVarint(&out, range.first.value());
@@ -118,14 +119,7 @@ Bytes EncodeWriterNews(const WriterNews& news, const LogPosition& position) {
 void TakeWriterNews(FieldReader* field, WriterNews* news) {
   news->position = LogPosition{.boot = field->Number(), .sequence = field->Number()};
   news->generation = StateVersion(field->Number());
-  news->seals = field->List(kMaxPeerLines, [field] {
-    HeardSealLine line = TakeSealLine(field);
-    line.seal.name = field->NameOrNothing();
-    line.seal.process = static_cast<std::uint32_t>(field->Number());
-    line.seal.stamp = field->Number();
-    line.shared_at = field->Number();
-    return line;
-  });
+  news->seals = field->List(kMaxPeerLines, [field] { return TakeSealLine(field); });
   news->listened = field->List(kMaxPeerLines, [field] {
     return EpochRange{.first = field->TakeEpoch(), .limit = field->TakeEpoch()};
   });
@@ -133,66 +127,6 @@ void TakeWriterNews(FieldReader* field, WriterNews* news) {
     return std::pair{field->Name(), field->TakeEpoch()};  // braces keep the order
   });
   news->complete = {complete.begin(), complete.end()};
-}
-
-// --- For nodes of 0.9.0; goes with the release after 0.10.0. They refuse optional fields, and take
-// gaps as complete seconds without chunks, and other facts as the seals of two writers that leave.
-
-constexpr std::string_view kHintsUnknown = "hints-unknown";
-constexpr std::string_view kGivenAway = "given-away";
-constexpr std::string_view kLost = "lost";
-constexpr std::uint64_t kSaysComplete = std::numeric_limits<std::uint64_t>::max();
-constexpr std::uint64_t kSaysListened = kSaysComplete - 1;
-
-std::vector<Second> OldFormOf(const ScanGaps& gaps) {
-  std::vector<Second> seconds;
-  const auto add = [&seconds](std::string_view kind, std::uint64_t number) {
-    seconds.push_back({.epoch = Epoch(number), .dc = std::string(kind), .complete = true});
-  };
-  if (gaps.hints_unknown) add(kHintsUnknown, 0);
-  for (const ScanGaps::GivenAway& one : gaps.given_away) {
-    add(kGivenAway, MillisecondsOf(one.ago) << kMaxPartitionBits | one.partition.value());
-  }
-  for (const PartitionId partition : gaps.lost) add(kLost, partition.value());
-  return seconds;
-}
-
-bool TakeOldForm(const Second& second, ScanGaps* gaps) {
-  if (!second.complete || !second.chunks.empty()) return false;
-  const std::uint64_t number = second.epoch.value();
-  const PartitionId partition(
-      static_cast<std::uint16_t>(number & ((std::uint64_t{1} << kMaxPartitionBits) - 1)));
-  if (second.dc == kHintsUnknown) {
-    gaps->hints_unknown = true;
-  } else if (second.dc == kGivenAway) {
-    gaps->given_away.push_back({partition, std::chrono::milliseconds(number >> kMaxPartitionBits)});
-  } else if (second.dc == kLost) {
-    gaps->lost.push_back(partition);
-  }
-  return true;
-}
-
-std::vector<HeardSealLine> OldFormOf(const WriterNews& news) {
-  std::vector<HeardSealLine> lines;
-  lines.reserve(news.listened.size() + news.seals.size() + news.complete.size());
-  for (const EpochRange& range : news.listened) {
-    lines.push_back({"1", {.writer = kSaysListened, .epoch = range.first}, range.limit.value()});
-  }
-  lines.append_range(news.seals);
-  for (const auto& [dc, epoch] : news.complete) {
-    lines.push_back({dc, {.writer = kSaysComplete, .epoch = epoch}});
-  }
-  return lines;
-}
-
-void TakeOldForm(HeardSealLine line, WriterNews* news) {
-  if (line.seal.writer == kSaysComplete) {
-    news->complete[line.dc] = line.seal.epoch;
-  } else if (line.seal.writer == kSaysListened) {
-    news->listened.push_back({.first = line.seal.epoch, .limit = Epoch(line.heard_at)});
-  } else {
-    news->seals.push_back(std::move(line));
-  }
 }
 
 }  // namespace
@@ -212,30 +146,20 @@ void TakeChunkLine(FieldReader* reader, ChunkInfo* info) {
 }
 
 void PutScanReply(Bytes* out, const ScanReply& reply) {
-  const std::optional<LogPosition>& position = reply.writers.position;
-  const std::vector<Second> gaps = position ? std::vector<Second>() : OldFormOf(reply.gaps);
-  PutVarint(out, reply.seconds.size() + gaps.size());
-  for (const auto* seconds : {&reply.seconds, &gaps}) {
-    for (const Second& second : *seconds) PutSecond(out, second);
-  }
+  PutVarint(out, reply.seconds.size());
+  for (const Second& second : reply.seconds) PutSecond(out, second);
   PutFlag(out, reply.next_from.has_value());
   if (reply.next_from) PutVarint(out, reply.next_from->value());
-  const auto lines = position ? std::vector<HeardSealLine>() : OldFormOf(reply.writers);
-  PutVarint(out, lines.size());
-  for (const HeardSealLine& line : lines) PutSealLine(out, line);
-  if (!position) return;
+  PutVarint(out, 0);  // reserved
   if (reply.gaps != ScanGaps()) PutOptional(out, kGapsTag, EncodeGaps(reply.gaps));
-  PutOptional(out, kWritersTag, EncodeWriterNews(reply.writers, *position));
+  PutOptional(out, kWritersTag, EncodeWriterNews(reply.writers));
 }
 
 void TakeScanReply(FieldReader* reader, ScanReply* reply) {
   std::size_t lines_left = kMaxPeerLines;
   reply->seconds = reader->List(kMaxPeerLines, [&] { return TakeSecond(reader, &lines_left); });
-  std::erase_if(reply->seconds, [&](const Second& one) { return TakeOldForm(one, &reply->gaps); });
   if (reader->Flag()) reply->next_from = Epoch(reader->Number(kMaxEpoch + 1));
-  for (HeardSealLine& line : reader->List(kMaxPeerLines, [&] { return TakeSealLine(reader); })) {
-    TakeOldForm(std::move(line), &reply->writers);
-  }
+  reader->Number(0);  // reserved
   reader->Optionals([reply](std::uint64_t tag, FieldReader* field) {
     if (tag == kGapsTag) TakeGaps(field, &reply->gaps);
     if (tag == kWritersTag) TakeWriterNews(field, &reply->writers);

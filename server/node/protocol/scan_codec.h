@@ -9,7 +9,6 @@ namespace carillon::peer {
 void PutChunkLine(Bytes* out, const ChunkInfo& info);
 void TakeChunkLine(FieldReader* reader, ChunkInfo* info);
 
-// A reply without WriterNews::position gets the form that 0.9.0 reads.
 void PutScanReply(Bytes* out, const ScanReply& reply);
 void TakeScanReply(FieldReader* reader, ScanReply* reply);
 

@@ -76,9 +76,6 @@ Status CommitCoordinator::Check(const Scene& scene) const {
 
 void CommitCoordinator::Start(Outbox* out) {
   if (Status status = Check(out->scene()); !status.ok()) return Fail(std::move(status), out);
-  if (out->scene().state->level < kLevelOfCheckedChunks) {
-    for (ChunkInfo& chunk : input_.commit.chunks) chunk.is_checked = false;
-  }
   const Commit& commit = input_.commit;
   if (commit.seal) seal_.Prepare(commit, out->scene());
   version_ = out->scene().state->version;

@@ -35,19 +35,17 @@ void SealWrite::Start(const CommitInput& input, bool adds_chunks, Outbox* out) {
   Seal seal = write_ ? *write_->commit.seal : *commit.seal;
   const auto now_ms =
       static_cast<std::uint64_t>(scene.time.wall.time_since_epoch() / std::chrono::milliseconds(1));
-  if (state.level >= kLevelOfNamedWriters) {
-    if (seal.stamp == 0) {
-      seal.stamp = now_ms;
-      may_restamp_ = !scene.mutations.leaves_are_final;
-      if (!may_restamp_ && seal.leaves()) seal.stamp *= 2;
-    }
-    seal.generation = GenerationOfBucket(state, commit.bucket);
+  if (seal.stamp == 0) {
+    seal.stamp = now_ms;
+    may_restamp_ = !scene.mutations.leaves_are_final;
+    if (!may_restamp_ && seal.leaves()) seal.stamp *= 2;
   }
+  seal.generation = GenerationOfBucket(state, commit.bucket);
   adds_chunks_ = adds_chunks;
   request_ = ProcessOfRequest(input);
   seal.process =
       request_ == 0 ? commit.seal->process & ~kRepeats : request_ | (adds_chunks ? 0 : kRepeats);
-  if (seal.process == 0 && seal.stamp != 0) seal.process = kProcessOfEmptySeal;
+  if (seal.process == 0) seal.process = kProcessOfEmptySeal;
   const std::string key = seal.of_all_buckets() ? ManifestKey(commit.epoch, commit.dc)
                                                 : fmt::format("w{}-{}", seal.number(), commit.dc);
   const BucketProperties& bucket = *state.FindBucket(commit.bucket);
@@ -94,7 +92,7 @@ bool SealWrite::Finish(const WriterOrigin& origin, Outbox* out) {
                                                         .heard_at = out->scene().now_seconds()},
                                                        origin);
   Seal& seal = *commit.seal;
-  if (seal.stamp != 0) Note(own);  // a list may have brought this very seal
+  Note(own);  // a list may have brought this very seal
   const bool is_overtaken = newest_.stamp >= seal.stamp && newest_.has_left != seal.leaves();
   if (!is_overtaken || !may_restamp_ || is_restamped_) return true;
   seal.stamp = newest_.stamp + 1;

@@ -152,23 +152,18 @@ LogPosition Watermarks::PositionOf(const std::string& bucket, const NodeId& peer
   return position == known->second.positions.end() ? LogPosition() : position->second;
 }
 
-WriterNews Watermarks::NewsOf(const std::string& bucket, const std::optional<LogPosition>& since,
+WriterNews Watermarks::NewsOf(const std::string& bucket, const LogPosition& since,
                               std::uint64_t boot) const {
-  WriterNews news{.listened = outages_.Listened(now_)};
-  std::optional<std::uint64_t> sequence;
-  if (since) {
-    sequence = since->boot == boot ? since->sequence : 0;
-    news.position = {.boot = boot, .sequence = sequence_};
-  }
-  for (const auto& [dc, table] : of_all_buckets_) {
-    table.AddNews(dc, sequence, ContextOf(dc, /*is_of_all=*/true), &news.seals);
-  }
+  WriterNews news{.position = {.boot = boot, .sequence = sequence_},
+                  .listened = outages_.Listened(now_)};
+  const std::uint64_t sequence = since.boot == boot ? since.sequence : 0;
+  for (const auto& [dc, table] : of_all_buckets_) table.AddNews(dc, sequence, &news.seals);
   for (HeardSealLine& line : news.seals) line.seal.writer |= Seal::kOfAllBuckets;
   const auto known = buckets_.find(bucket);
   if (known == buckets_.end()) return news;
   news.generation = known->second.generation;
   for (const auto& [dc, table] : known->second.dcs) {
-    table.AddNews(dc, sequence, ContextOf(dc), &news.seals);
+    table.AddNews(dc, sequence, &news.seals);
     if (table.complete()) news.complete[dc] = *table.complete();
   }
   return news;
@@ -180,8 +175,7 @@ void Watermarks::HearNews(const std::string& bucket, const NodeId& peer, const W
     outages_.HearListened({.first = range.first, .limit = std::min(range.limit, Epoch(now_))});
   }
   Judge();
-  Bucket* const known =
-      BucketFor(bucket, news.position ? std::optional(news.generation) : std::nullopt);
+  Bucket* const known = BucketFor(bucket, news.generation);
   // What this node's clock has cut must come again, because that clock may be the wrong one.
   bool is_cut = false;
   for (const HeardSealLine& line : news.seals) {
@@ -193,7 +187,7 @@ void Watermarks::HearNews(const std::string& bucket, const NodeId& peer, const W
     if (epoch <= horizon_) known->dcs[dc].HearComplete(epoch);
   }
   // An older reply may set the position back, which only repeats some news.
-  if (news.position && !is_cut) known->positions[peer] = *news.position;
+  if (!is_cut) known->positions[peer] = news.position;
 }
 
 Watermarks::Known Watermarks::KnownOf(const std::string& bucket) const {

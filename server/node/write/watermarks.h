@@ -79,8 +79,7 @@ class Watermarks {
   // The three steps by which a list learns another node's seals. This node asks `peer` for its news
   // since PositionOf, the peer answers with NewsOf, and this node passes them to HearNews.
   LogPosition PositionOf(const std::string& bucket, const NodeId& peer) const;
-  WriterNews NewsOf(const std::string& bucket, const std::optional<LogPosition>& since,
-                    std::uint64_t boot) const;
+  WriterNews NewsOf(const std::string& bucket, const LogPosition& since, std::uint64_t boot) const;
   void HearNews(const std::string& bucket, const NodeId& peer, const WriterNews& news);
 
   Known KnownOf(const std::string& bucket) const;

@@ -22,9 +22,7 @@ struct HeardSealLine {
 
 // The writers of a bucket that have changed at a node since a position in its changes.
 struct WriterNews {
-  // For the next request. nullopt: the request had none, as below kLevelOfNamedWriters, and the
-  // reply has all writers that count, without names, stamps, and `generation`.
-  std::optional<LogPosition> position = {};
+  LogPosition position = {};     // for the next request
   StateVersion generation = {};  // of the bucket
   std::vector<HeardSealLine> seals = {};
   std::vector<EpochRange> listened = {};       // Outages::Listened

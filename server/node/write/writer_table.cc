@@ -284,17 +284,11 @@ void WriterTable::Fold(const Context& context) {
   Count(number, &folded, context);
 }
 
-void WriterTable::AddNews(const std::string& dc, std::optional<std::uint64_t> sequence,
-                          const Context& context, std::vector<HeardSealLine>* lines) const {
-  bool has_greatest = false;
-  for (auto change = changes_.upper_bound(sequence.value_or(0)); change != changes_.end();
-       ++change) {
+void WriterTable::AddNews(const std::string& dc, std::uint64_t sequence,
+                          std::vector<HeardSealLine>* lines) const {
+  for (auto change = changes_.upper_bound(sequence); change != changes_.end(); ++change) {
     const std::uint64_t number = change->second;
     const Writer& writer = writers_.at(number);
-    if (!sequence && !IsRecent(Join(number, writer, context), context) &&
-        (Join(number, writer, context).sealed < greatest_ || std::exchange(has_greatest, true))) {
-      continue;
-    }
     const Heard& heard = writer.heard;
     lines->push_back({.dc = dc,
                       .seal = {.writer = number | (heard.has_left ? Seal::kLeaves : 0),

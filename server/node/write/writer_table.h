@@ -63,9 +63,8 @@ class WriterTable {
   // Rises whenever a writer turns up that `sealed` did not wait for.
   std::uint64_t arrivals() const { return arrivals_; }
 
-  // Appends the writers that have changed after `sequence`, or without it, those that count.
-  // Linear in the result.
-  void AddNews(const std::string& dc, std::optional<std::uint64_t> sequence, const Context& context,
+  // Appends the writers that have changed after `sequence`. Linear in the result.
+  void AddNews(const std::string& dc, std::uint64_t sequence,
                std::vector<HeardSealLine>* lines) const;
   // Appends the live writers, and those heard since Context::listed_from, by number. Linear.
   void AddStatus(const std::string& dc, const Context& context,

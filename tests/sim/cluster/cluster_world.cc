@@ -92,7 +92,7 @@ void ClusterWorld::FoundCluster() {
   if (settings.expiry) state.buckets[kSimBucketOfExpiry] = {.ttl_seconds = 4};
   if (settings.followers || settings.copies) FeedWorld::AddBuckets(settings, &state);
   if (settings.feed_ttl != 0) state.buckets[kSimBucketOfFeed].ttl_seconds = settings.feed_ttl;
-  if (settings.migrates) state.level = static_cast<RingLevel>(kLevel1 + shared_.random.Below(8));
+  if (settings.migrates) state.level = static_cast<RingLevel>(kLevel1 + shared_.random.Below(9));
   if (settings.all_sizes && settings.removals_per_second != 0) {
     state.buckets[kSimBucketOfRemovals].n_val = 2;
   }

@@ -8,7 +8,7 @@ from harness import releases, support
 
 HISTORY = ("--bucket", "history")
 EVERYTHING = ("--from", 0)
-MIGRATED_LEVEL = 9
+MIGRATED_LEVEL = 10
 
 
 def fields_of(old, new):

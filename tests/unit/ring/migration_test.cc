@@ -32,11 +32,12 @@ ClusterState MigratedAndSent(const ClusterState& state, std::uint64_t now_second
 }
 
 TEST(MigrationTest, EveryEarlierLevelIsRaisedInOneStepAndOnlyOnce) {
-  for (RingLevel level = kLevel1; level <= kLevel8; ++level) {
+  for (RingLevel level = kLevel1; level <= kLevel9; ++level) {
     const ClusterState before = OldRingOf(3, level);
     EXPECT_TRUE(AwaitsMigration(before));
     const ClusterState after = MigratedAndSent(before);
-    EXPECT_EQ(after.level, kLevel9);
+    EXPECT_EQ(after.level, kLevel10);
+    EXPECT_EQ(after.seals_stamped_since, after.version);
     EXPECT_FALSE(AwaitsMigration(after));
     EXPECT_EQ(after.buckets, before.buckets);
     EXPECT_EQ(after.placement, before.placement);
@@ -116,12 +117,20 @@ TEST(MigrationTest, AnEdgeOfEarlyRemovalOutlastsARepair) {
   EXPECT_EQ(RemovalEdgeOf(repaired, "events"), Epoch(40));
 }
 
+// Nodes of 0.9.0 have recorded whose edge it is.
+TEST(MigrationTest, ARepairStillEndsAnEdgeOfEarlyRemovalThatNamesItsNode) {
+  ClusterState before = OldRingOf(3, kLevel9);
+  before.removal_edges["events"][before.members[0].node] = Epoch(40);
+  EXPECT_EQ(MigratedAndSent(before).removal_edges, before.removal_edges);
+}
+
 TEST(MigrationTest, ARecoveryByForceMigratesAndRecordsItsLosses) {
-  for (RingLevel level = kLevel1; level <= kLevel8; ++level) {
+  for (RingLevel level = kLevel1; level <= kLevel9; ++level) {
     const ClusterState before = OldRingOf(3, level);
     const ClusterState after = ForceRecover(before, {TestNode(10)}, TestUuid(5), 60).value().state;
     EXPECT_FALSE(AwaitsMigration(after));
     EXPECT_EQ(after.previous, HashOf(before));
+    EXPECT_EQ(after.seals_stamped_since, after.version);
     EXPECT_EQ(after.losses.size(), before.buckets.size());
   }
 }
@@ -130,12 +139,12 @@ TEST(MigrationTest, WaitsForAMajorityAndForEveryRunningNode) {
   const auto obstacle = [](const std::vector<MemberHealth>& members) {
     return std::string(Message(CheckMayMigrate(OldRingOf(3, kLevel4), members)));
   };
-  const MemberHealth upgraded{.level = kLevel9};
+  const MemberHealth upgraded{.level = kLevel10};
   const MemberHealth dead{.health = Health::kDead, .level = kLevel4};
   EXPECT_EQ(obstacle({upgraded, upgraded, upgraded}), "");
   EXPECT_EQ(obstacle({upgraded, upgraded, dead}), "");
   EXPECT_THAT(obstacle({upgraded, dead, {.health = Health::kLeft}}), HasSubstr("start n20, n30"));
-  EXPECT_THAT(obstacle({upgraded, upgraded, {.level = kLevel8}}), HasSubstr("n30 runs 0.8; stop"));
+  EXPECT_THAT(obstacle({upgraded, upgraded, {.level = kLevel9}}), HasSubstr("n30 runs 0.9; stop"));
   EXPECT_THAT(obstacle({upgraded, upgraded, {.health = Health::kSuspect}}),
               HasSubstr("no answer from n30"));
 }

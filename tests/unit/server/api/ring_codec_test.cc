@@ -22,16 +22,6 @@ TEST(RingCodecTest, AllAdviceIsInOneList) {
   EXPECT_EQ(FromMessage(message), problems);
 }
 
-// For nodes of 0.9.0; goes with the release after 0.10.0.
-TEST(RingCodecTest, AdviceIsReadFromEveryList) {
-  v1::ProblemList message;
-  message.add_problems()->set_kind("gossip_key");
-  message.add_advice()->set_kind("follower_missed");
-  message.add_later_advice()->set_kind("follower_waits");
-  EXPECT_EQ(FromMessage(message).size(), 3u);
-  EXPECT_EQ(VerdictOf(FromMessage(message)), HealthVerdict::kAllWell);
-}
-
 TEST(RingCodecTest, AnUnknownKindIsAFailureUnlessItComesAsAdvice) {
   v1::ProblemList message;
   message.add_other_advice()->set_kind("of_a_later_version");

@@ -233,7 +233,9 @@ TEST(PostTermsTest, StayAsTheyAre) {
                         .max_chunk_bytes = 8 << 20,
                         .fingerprint = FingerprintOf({}, "{}\n")};
   EXPECT_EQ(TermsOfOwner(OwnerOfTerms(terms)), terms);
-  EXPECT_EQ(ToString(OwnerOfTerms(terms).value()), "fa68e5cf-8be1-0000-80bd-41c1b0b4d99f");
+  EXPECT_EQ(ToString(OwnerOfTerms(terms).value()), "fa68e5cf-8b01-0000-80bd-41c1b0b4d99f");
+  // As releases up to 0.10.0 have stored it.
+  EXPECT_EQ(TermsOfOwner(ClaimOwner(*ParseUuid("fa68e5cf-8be1-0000-80bd-41c1b0b4d99f"))), terms);
   EXPECT_EQ(ToString(ClaimIdOfPost("events", "key", 0).value()),
             "3c88bbc3-b70e-1bd4-f0ab-0148df107b68");
   EXPECT_EQ(KeyInGeneration("key", StateVersion(0)), "key");

@@ -54,16 +54,16 @@ TEST_F(NodeMigrationTest, RefusesClientsAdminsAndPeersAndTouchesNoData) {
 }
 
 TEST_F(NodeMigrationTest, ProposesNothingWhileAnOldNodeRuns) {
-  HearFrom(2, kLevel9);
+  HearFrom(2, kLevel10);
   HearFrom(3, kLevel8);
   EXPECT_FALSE(Proposes());
   EXPECT_THAT(WhyNotServing(*node_), HasSubstr("n3 runs 0.8"));
 }
 
 TEST_F(NodeMigrationTest, ProposesOnceItHasHeardTheOthers) {
-  HearFrom(2, kLevel9);
+  HearFrom(2, kLevel10);
   EXPECT_FALSE(Proposes());
-  HearFrom(3, kLevel9);
+  HearFrom(3, kLevel10);
   EXPECT_TRUE(Proposes());
 }
 

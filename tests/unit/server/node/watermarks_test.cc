@@ -31,7 +31,7 @@ class WatermarksTest : public testing::Test {
     marks_.HandleTime(now_ = now, kMaxFuture);
     return marks_;
   }
-  // Without a stamp, as below kLevelOfNamedWriters.
+  // Without a stamp, as the stored seals from before 0.10.0.
   void Hear(std::uint64_t writer, std::uint64_t epoch, std::uint64_t heard_at = 100,
             const std::string& bucket = "e") {
     At(std::max(now_, heard_at))
@@ -79,7 +79,6 @@ TEST_F(WatermarksTest, ForgetWritersThatHaveLeftButNeitherASilentOneNorTheGreate
     Hear(second, second - 1, second);
     Hear(second | Seal::kLeaves, second, second);
   }
-  EXPECT_LT(marks_.NewsOf("e", std::nullopt, 1).seals.size(), 2 * Watermarks::kWriterLifeSeconds);
   EXPECT_LT(Kept(), Watermarks::kListedSeconds * 5 / 4);
   EXPECT_EQ(MarkAt(9000), 9000u);
   Hear(1, 10, 9000);

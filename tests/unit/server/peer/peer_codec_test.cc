@@ -63,31 +63,29 @@ TEST(PeerCodecTest, BringsTheCheckOfAChunkBack) {
   }
 }
 
-TEST(PeerCodecTest, BringsWritersAndGapsBackInBothForms) {
+TEST(PeerCodecTest, BringsWritersAndGapsBack) {
+  const LogPosition position{1, 2};
+  const ReplicaScan scan{
+      .bucket = "b", .partitions = {PartitionId(1)}, .max_chunks = 1, .writers_since = position};
+  const auto request = DecodePeerRequest(Rope(BytesOf(scan)));
+  EXPECT_EQ(std::get<ReplicaScan>(request.value().message).writers_since, position);
+
   const HeardSealLine line{"1", {.writer = 5, .epoch = Epoch(6), .name = "web7", .stamp = 7}, 8, 9};
-  ScanReply reply{
-      .writers = {.generation = StateVersion(3),
+  const ScanReply reply{
+      .writers = {.position = position,
+                  .generation = StateVersion(3),
                   .seals = {line},
                   .listened = {EpochsFrom(0, 4)},
                   .complete = {{"1", Epoch(2)}}},
       .gaps = {true, {{PartitionId(1), std::chrono::milliseconds(2)}}, {PartitionId(3)}}};
-  for (const auto& position : {std::optional<LogPosition>(), {LogPosition{1, 2}}}) {
-    const auto request = DecodePeerRequest(Rope(BytesOf(ReplicaScan{.bucket = "b",
-                                                                    .partitions = {PartitionId(1)},
-                                                                    .max_chunks = 1,
-                                                                    .writers_since = position})));
-    EXPECT_EQ(std::get<ReplicaScan>(request.value().message).writers_since, position);
-    reply.writers.position = position;
-    const auto back =
-        std::get<ScanReply>(DecodePeerReply(EncodePeerReply({.value = reply}))->value);
-    EXPECT_TRUE(back.seconds.empty());
-    EXPECT_EQ(back.gaps, reply.gaps);
-    EXPECT_EQ(back.writers.position, position);
-    EXPECT_EQ(back.writers.listened, reply.writers.listened);
-    EXPECT_EQ(back.writers.complete, reply.writers.complete);
-    ASSERT_EQ(back.writers.seals.size(), 1);
-    EXPECT_EQ(back.writers.seals[0].seal, position ? line.seal : (Seal{5, Epoch(6)}));
-  }
+  const auto back = std::get<ScanReply>(DecodePeerReply(EncodePeerReply({.value = reply}))->value);
+  EXPECT_TRUE(back.seconds.empty());
+  EXPECT_EQ(back.gaps, reply.gaps);
+  EXPECT_EQ(back.writers.position, position);
+  EXPECT_EQ(back.writers.listened, reply.writers.listened);
+  EXPECT_EQ(back.writers.complete, reply.writers.complete);
+  ASSERT_EQ(back.writers.seals.size(), 1);
+  EXPECT_EQ(back.writers.seals[0].seal, line.seal);
 }
 
 TEST(PeerCodecTest, PassesOverAnOptionalFieldOfALaterRelease) {
