@@ -19,7 +19,7 @@ support.TEST_SECONDS = 900
 CONFIG = support.SMALL_SEGMENTS + "partitions = 8\n"
 FIRST_PORT = 7480
 DOWN_SECONDS = 4  # a logger and a dashboard start in each
-DASHBOARD_SECONDS = 60  # of the range that a dashboard reads
+DASHBOARD_SECONDS = 240  # well inside the five minutes that a dashboard reads
 
 
 def commands_of(readme, user):

@@ -65,7 +65,7 @@ class UpgradeTest(cluster.ClusterTest):
         self.check_writers(1)
         self.restart_as(second, support.DAEMON)
         self.check_writers(2)
-        self.assertEqual(first.cli("ring", "upgrade", "--finish").returncode, 1)
+        self.assertTrue(self.upgrade_status("--finish")["finished"])  # and nodes can still go back
         self.restart_as(third, support.DAEMON)
         self.assertEqual(self.upgrade_status()["missing"], [])
         self.assertTrue(complete_seconds.ask(
@@ -100,19 +100,16 @@ class UpgradeTest(cluster.ClusterTest):
         in_string = "line::jsonb ? 'n'"
         self.restart_as(new, support.DAEMON)
         for condition in ("ok", "ok AND sign(epoch) = 1", "ok = 't'", in_string, "_level = 'error'",
-                          """strpos(event::text, '"ok": t') > 0"""):
+                          "ms = 12", """strpos(event::text, '"ok": t') > 0"""):
             self.assertEqual(count(new, condition), EVENTS, condition)
             # Another text, so that no cache answers.
             self.assertEqual(count(old, f"epoch > 0 AND {condition}"), EVENTS, condition)
-        # No answer mixes the rules of both releases.
-        self.assertEqual([count(member, "ms = 12") for member in (new, old)], [EVENTS, 0])
         for member in (old, new):
             member.node.output("delete", "--from", "-3h", "--to", "now", "--yes",
                                "--where", f"NOT ({in_string})")
         self.assertEqual(count(new, "ok"), EVENTS)
 
     def test_a_released_node_runs_the_definitions_that_a_new_node_has_stored(self):
-        """Without their marks, the release reads `body::jsonb` by an older rule, as a string."""
         (member,) = self.make_cluster(1)
         hour = (int(time.time()) // 3600 - 3) * 3600
 

@@ -2,7 +2,7 @@
 
 import os
 
-from harness import hook_program, ports, process, programs
+from harness import hook_program, ports, process
 from model import copies, reads, sum_hook
 from model.nodes import Cluster
 from model.world import accepted
@@ -24,12 +24,9 @@ class Service:
         endpoints = ",".join(node.grpc for node in self.cluster.members)
         # A new tail begins again with the first event.
         mode = "wb" if self.words[0] == "tail" else "ab"
-        # The streams of 0.9.0 go on through a loss by themselves, and lack the flag.
-        words = [one for one in self.words
-                 if one != "--partial" or world.programs == programs.BINARIES]
         with open(world.path(f"{self.name}.out"), mode) as output, world.service_clock.in_use():
             self.running = process.Process(
-                [os.path.join(world.programs, self.program), "--endpoint", endpoints, *words],
+                [os.path.join(world.programs, self.program), "--endpoint", endpoints, *self.words],
                 world.path(f"{self.name}.log"), stdout=output, cwd=world.root)
 
     def check_is_running(self):
