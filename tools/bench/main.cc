@@ -10,7 +10,7 @@
 namespace carillon {
 namespace {
 
-void AddBenchmarks(CommandParser* parser, Session* session) {
+void AddBenchmarks(CommandParser* parser, Session* session, std::string_view /*first*/) {
   AddBenchCommands(parser, [session](const BenchRequest& request) {
     if (const auto notice = QuickBuildNotice()) PrintWarning(*notice);
     return std::visit([session](const auto& options) { return RunBench(session, options); },

@@ -8,6 +8,7 @@
 #include "base/process/process_tuning.h"
 #include "tools/carillon/contexts.h"
 #include "tools/carillon/output/table.h"
+#include "tools/carillon/output/typing_advice.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_argument.h"
 
@@ -46,6 +47,14 @@ void AddGeneralOptions(Command root, GeneralOptions* options, std::string* conte
       "log in as this user; programs set CARILLON_TOKEN, CARILLON_TOKEN_FILE, or "
       "CARILLON_PASSWORD_FILE");
   root.Value("--timeout", &options->timeout, "seconds a call may take, retries included");
+}
+
+// `parser` has only the general options.
+std::string_view FirstCommandOf(const CommandParser& parser,
+                                const std::vector<std::string>& words) {
+  if (words.size() == 1 && words[0] == "--version") return "version";
+  const std::size_t place = PlaceOfCommand(parser.Describe(), words);
+  return place < words.size() ? words[place] : std::string_view();
 }
 
 // What an unset variable leaves of `--context "$CLUSTER"` must not select the default.
@@ -100,7 +109,7 @@ int Finish(Session* session, Outcome outcome) {
 }  // namespace
 
 int RunCommandLine(const std::vector<std::string>& arguments,
-                   void (*add_commands)(CommandParser*, Session*)) {
+                   void (*add_commands)(CommandParser*, Session*, std::string_view)) {
   ::setenv("GRPC_VERBOSITY", "NONE", 0);  // what went wrong is said once, by us
   TuneProcess();
   std::signal(SIGPIPE, SIG_IGN);  // Output sees EPIPE instead
@@ -114,8 +123,9 @@ int RunCommandLine(const std::vector<std::string>& arguments,
   CommandParser parser(kProgram);
   AddGeneralOptions(parser.root(), &session.options, &context);
   parser.SetVersion(kVersionText);
-  add_commands(&parser, &session);
-  const CommandParser::Parsed parsed = parser.Parse(JoinDashedValues(arguments));
+  const std::vector<std::string> words = JoinDashedValues(arguments);
+  add_commands(&parser, &session, FirstCommandOf(parser, words));
+  const CommandParser::Parsed parsed = parser.Parse(words);
   const Status named = CheckTargetsAreNamed(parser, arguments);
   if (!named.ok()) return Finish(&session, UsageError(named));
   if (parsed.run == nullptr) return Finish(&session, parsed.outcome);

@@ -6,65 +6,61 @@
 namespace carillon {
 
 // Every verb, in the order of the help: to add one, add a line here and a file with its function.
-#define CARILLON_VERBS(VERB) \
-  VERB(AddPut)               \
-  VERB(AddLoad)              \
-  VERB(AddHost)              \
-  VERB(AddRiak)              \
-  VERB(AddSeconds)           \
-  VERB(AddGet)               \
-  VERB(AddRead)              \
-  VERB(AddTail)              \
-  VERB(AddSql)               \
-  VERB(AddPsql)              \
-  VERB(AddTypes)             \
-  VERB(AddView)              \
-  VERB(AddHook)              \
-  VERB(AddAlert)             \
-  VERB(AddGraphite)          \
-  VERB(AddConsume)           \
-  VERB(AddGroup)             \
-  VERB(AddExport)            \
-  VERB(AddTop)               \
-  VERB(AddRing)              \
-  VERB(AddForceRecover)      \
-  VERB(AddLocal)             \
-  VERB(AddInit)              \
-  VERB(AddCerts)             \
-  VERB(AddBucket)            \
-  VERB(AddDelete)            \
-  VERB(AddErase)             \
-  VERB(AddJob)               \
-  VERB(AddBackup)            \
-  VERB(AddRestore)           \
-  VERB(AddDictionary)        \
-  VERB(AddReplicate)         \
-  VERB(AddUser)              \
-  VERB(AddLogin)             \
-  VERB(AddLogout)            \
-  VERB(AddContext)           \
-  VERB(AddTenant)            \
-  VERB(AddKey)               \
-  VERB(AddCollector)         \
-  VERB(AddCheck)             \
-  VERB(AddSegment)           \
-  VERB(AddBench)             \
-  VERB(AddHelp)              \
-  VERB(AddVersion)           \
-  VERB(AddNames)             \
-  VERB(AddCompletion)
+// A verb that describes all others has no name here.
+#define CARILLON_VERBS(VERB)             \
+  VERB("put", AddPut)                    \
+  VERB("load", AddLoad)                  \
+  VERB("host", AddHost)                  \
+  VERB("riak", AddRiak)                  \
+  VERB("seconds", AddSeconds)            \
+  VERB("get", AddGet)                    \
+  VERB("read", AddRead)                  \
+  VERB("tail", AddTail)                  \
+  VERB("sql", AddSql)                    \
+  VERB("psql", AddPsql)                  \
+  VERB("types", AddTypes)                \
+  VERB("view", AddView)                  \
+  VERB("hook", AddHook)                  \
+  VERB("alert", AddAlert)                \
+  VERB("graphite", AddGraphite)          \
+  VERB("consume", AddConsume)            \
+  VERB("group", AddGroup)                \
+  VERB("export", AddExport)              \
+  VERB("top", AddTop)                    \
+  VERB("ring", AddRing)                  \
+  VERB("force-recover", AddForceRecover) \
+  VERB("local", AddLocal)                \
+  VERB("init", AddInit)                  \
+  VERB("certs", AddCerts)                \
+  VERB("bucket", AddBucket)              \
+  VERB("delete", AddDelete)              \
+  VERB("erase", AddErase)                \
+  VERB("job", AddJob)                    \
+  VERB("backup", AddBackup)              \
+  VERB("restore", AddRestore)            \
+  VERB("dictionary", AddDictionary)      \
+  VERB("replicate", AddReplicate)        \
+  VERB("user", AddUser)                  \
+  VERB("login", AddLogin)                \
+  VERB("logout", AddLogout)              \
+  VERB("context", AddContext)            \
+  VERB("tenant", AddTenant)              \
+  VERB("key", AddKey)                    \
+  VERB("collector", AddCollector)        \
+  VERB("check", AddCheck)                \
+  VERB("segment", AddSegment)            \
+  VERB("bench", AddBench)                \
+  VERB("", AddHelp)                      \
+  VERB("version", AddVersion)            \
+  VERB("names", AddNames)                \
+  VERB("", AddCompletion)
 
 inline constexpr char kVersionText[] = "carillon " CARILLON_VERSION;
 
 // Adds the verb to the command line. Both pointers outlive the verb's run.
-#define CARILLON_DECLARE_VERB(Function) void Function(CommandParser* parser, Session* session);
+#define CARILLON_DECLARE_VERB(name, Function) \
+  void Function(CommandParser* parser, Session* session);
 CARILLON_VERBS(CARILLON_DECLARE_VERB)
 #undef CARILLON_DECLARE_VERB
-
-inline void AddVerbs(CommandParser* parser, Session* session) {
-#define CARILLON_ADD_VERB(Function) Function(parser, session);
-  CARILLON_VERBS(CARILLON_ADD_VERB)
-#undef CARILLON_ADD_VERB
-}
 
 }  // namespace carillon
