@@ -8,6 +8,10 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   list(APPEND CARILLON_PROCESSOR_FLAGS -msse4.2)
 endif()
 
+# These messages are encoded by reflection, which halves their time to compile. No event, and no
+# request of a logger or a reader, is among them.
+set(CARILLON_ADMINISTRATIVE_PROTOS accounts alerts catalog jobs saved users)
+
 # carillon_generate_protos(TARGET): adds the messages and services of the public API. The services
 # are one unit, as they share gRPC's templates. The local names of the messages clash.
 function(carillon_generate_protos target)
@@ -27,8 +31,12 @@ function(carillon_generate_protos target)
   foreach(proto ${protos})
     cmake_path(GET proto STEM name)
     set(stem ${out}/carillon/v1/${name})
+    set(style)
+    if(name IN_LIST CARILLON_ADMINISTRATIVE_PROTOS)
+      set(style code_size:)
+    endif()
     add_custom_command(OUTPUT ${stem}.pb.h ${stem}.pb.cc ${stem}.grpc.pb.h ${stem}.grpc.pb.cc
-      COMMAND protobuf::protoc -I ${root} --cpp_out ${out} --grpc_out ${out}
+      COMMAND protobuf::protoc -I ${root} --cpp_out ${style}${out} --grpc_out ${out}
         --plugin=protoc-gen-grpc=${plugin} ${proto}
       DEPENDS ${proto} protobuf::protoc VERBATIM)
     list(APPEND messages ${stem}.pb.h ${stem}.pb.cc)
