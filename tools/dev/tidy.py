@@ -3,14 +3,13 @@
 
     tools/dev/tidy.py [--joined] [--changed] [FILE.cc...]     these only, whatever their age
 
-A source that was found clean is left out until it, a header that it includes, or the configuration
-changes. What was clean is kept in the compiler cache's folder, as names of empty files.
-
 --joined reads the sources of a folder together, as the build does, which is quicker. The few
 checks that look only at a main file, such as that for unused `using`, see nothing then.
 
---changed reads only the files that differ from the last release. A header is read through one
-source that includes it. Without that release in the git history, all files are read.
+--changed reads only the files that differ from the commit in .ci/linted, which has passed CI, and
+that were not found clean since. A header is read through one source that includes it. Without that
+commit in the git history, all files count as changed. The compiler cache's folder has an empty
+file for each content that was found clean.
 """
 
 import argparse
@@ -50,9 +49,9 @@ def new_files() -> list[str]:
 
 
 def changed_files() -> set[str] | None:
-    """The files that differ from the last release; None if git lacks its commit."""
-    newest = max(ROOT.glob("tests/data/released/*/made"), key=lambda path: int(path.read_text()))
-    done = subprocess.run(["git", "diff", "--name-only", newest.parent.name, "--"], cwd=ROOT,
+    """The files that differ from the commit in .ci/linted; None if git lacks that commit."""
+    commit = (ROOT / ".ci" / "linted").read_text().splitlines()[-1]
+    done = subprocess.run(["git", "diff", "--name-only", commit, "--"], cwd=ROOT,
                           capture_output=True, text=True)
     if done.returncode != 0:
         return None
@@ -111,64 +110,17 @@ def join(sources: dict[str, list[str]]) -> dict[str, list[str]]:
     return joined
 
 
-@cache
-def digest(path: str) -> str:
-    try:
-        return hashlib.sha256((ROOT / path).read_bytes()).hexdigest()
-    except FileNotFoundError:
-        return "gone"
+class CleanFiles:
+    """Remembers the contents in which this clang-tidy, with this configuration, found nothing."""
 
-
-def included(source: str, flags: list[str]) -> list[str]:
-    words = run(CLANG, *flags, "-M", source).replace("\\\n", " ").split()[1:]
-    paths = {ROOT / word for word in words}
-    return sorted(os.path.relpath(path, ROOT) if path.is_relative_to(ROOT) else str(path)
-                  for path in paths)
-
-
-class Tidy:
-    def __init__(self, wanted: list[str], commands: dict[str, list[str]]) -> None:
-        self.commands = commands
-        self.wanted = set(wanted)
-        # Findings elsewhere are not told.
-        self.lines = json.dumps([{"name": name} for name in wanted])
-        self.settings = digest(".clang-tidy") + run(TIDY, "--version")
-        folder = run("ccache", "--get-config", "cache_dir").strip()
-        self.folder = Path(folder) / "tidy"
+    def __init__(self) -> None:
+        self.settings = (ROOT / ".clang-tidy").read_bytes() + run(TIDY, "--version").encode()
+        self.folder = Path(run("ccache", "--get-config", "cache_dir").strip()) / "tidy"
         self.folder.mkdir(parents=True, exist_ok=True)
-        self.looked_at = 0
 
-    def key(self, *parts: str) -> Path:
-        return self.folder / hashlib.sha256("\n".join(parts).encode()).hexdigest()
-
-    def look(self, source: str) -> bool:
-        """Whether it is clean; prints what is wrong."""
-        flags = self.commands[source]
-        options = " ".join(flags).replace(str(ROOT), ".")
-        headers = self.key(source, options)  # names what the source included when it was last clean
-
-        def clean(files: list[str]) -> Path:
-            seen = (f"{name} {digest(name)} {name in self.wanted}" for name in files)
-            return self.key(self.settings, options, *seen)
-
-        if headers.exists():
-            known = clean(headers.read_text().splitlines())
-            if known.exists():
-                os.utime(headers)
-                os.utime(known)
-                return True
-        files = included(source, flags)
-        if not clean(files).exists():
-            self.looked_at += 1
-            command = [TIDY, "--quiet", f"--line-filter={self.lines}", source, "--", *flags]
-            done = subprocess.run(command, cwd=ROOT, env=HUGE_PAGES | os.environ,
-                                  capture_output=True, text=True)
-            if done.returncode != 0:
-                print(done.stdout or done.stderr, flush=True)
-                return False
-        clean(files).touch()
-        headers.write_text("\n".join(files))
-        return True
+    def mark_of(self, name: str) -> Path:
+        content = self.settings + name.encode() + (ROOT / name).read_bytes()
+        return self.folder / hashlib.sha256(content).hexdigest()
 
     def forget_old(self) -> None:
         for path in self.folder.iterdir():
@@ -176,10 +128,20 @@ class Tidy:
                 path.unlink(missing_ok=True)
 
 
+def is_clean(source: str, flags: list[str], wanted: list[str]) -> bool:
+    """Prints the findings in `source` and its headers, as far as they are among `wanted`."""
+    lines = json.dumps([{"name": name} for name in wanted])
+    done = subprocess.run([TIDY, "--quiet", f"--line-filter={lines}", source, "--", *flags],
+                          cwd=ROOT, env=HUGE_PAGES | os.environ, capture_output=True, text=True)
+    if done.returncode != 0:
+        print(done.stdout or done.stderr, flush=True)
+    return done.returncode == 0
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     parser.add_argument("--joined", action="store_true", help="many sources at once")
-    parser.add_argument("--changed", action="store_true", help="since the last release")
+    parser.add_argument("--changed", action="store_true", help="since the commit in .ci/linted")
     parser.add_argument("files", nargs="*", metavar="FILE.cc", help="only these, of any age")
     options = parser.parse_args()
     if not shutil.which(TIDY):
@@ -188,17 +150,25 @@ def main() -> int:
     wanted = sorted({*new_files(), *options.files})
     commands = prepare()
     sources = {name: commands[name] for name in options.files or wanted if name in commands}
-    changed = changed_files() if options.changed else None
-    if changed is not None and ".clang-tidy" not in changed:
-        sources = {name: sources[name] for name in covering(changed & set(wanted), list(sources))}
+    clean = CleanFiles()
+    marks = {name: clean.mark_of(name) for name in wanted}
+    if options.changed:
+        changed = changed_files()
+        if changed is not None and ".clang-tidy" not in changed:
+            marks = {name: mark for name, mark in marks.items() if name in changed}
+        unread = {name for name, mark in marks.items() if not mark.exists()}
+        sources = {name: sources[name] for name in covering(unread, list(sources))}
+    read = set().union(*map(reached_from, sources))
     if options.joined:
         sources = join(sources)
-    tidy = Tidy(wanted, sources)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        wrong = list(pool.map(tidy.look, sources)).count(False)
-    tidy.forget_old()
-    print(f"tidy: {len(sources)} sources and their headers, {tidy.looked_at} of them changed, "
-          f"{wrong} with findings")
+        wrong = list(pool.map(lambda name: is_clean(name, sources[name], wanted),
+                              sources)).count(False)
+    if not wrong:
+        for name in read & marks.keys():
+            marks[name].touch()
+    clean.forget_old()
+    print(f"tidy: {len(sources)} sources and their headers, {wrong} with findings")
     return 1 if wrong else 0
 
 
