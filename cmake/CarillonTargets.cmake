@@ -101,6 +101,15 @@ function(carillon_library)
   target_link_libraries(${name} PUBLIC carillon_options ${with_UNPARSED_ARGUMENTS})
 endfunction()
 
+# carillon_prefer_optimized(PROGRAM LIBRARY...): links the objects of these optimized libraries before
+# all others in the quick build, because the linker keeps the first copy of an inline function.
+function(carillon_prefer_optimized program)
+  if(CMAKE_BUILD_TYPE STREQUAL "Quick")
+    list(TRANSFORM ARGN REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>")
+    target_link_libraries(${program} PRIVATE ${ARGN})
+  endif()
+endfunction()
+
 # carillon_program(NAME SOURCES files... LINK libraries...): a program that we ship.
 function(carillon_program name)
   cmake_parse_arguments(PARSE_ARGV 1 with "" "" "SOURCES;LINK")
@@ -108,11 +117,7 @@ function(carillon_program name)
   carillon_join(${name})
   carillon_use_precompiled(${name} common_headers)
   carillon_tell_version(${name})
-  if(CMAKE_BUILD_TYPE STREQUAL "Quick")
-    # The linker keeps the first copy of an inline function, so the optimized copies come first.
-    target_link_libraries(${name} PRIVATE
-      $<TARGET_OBJECTS:base> $<TARGET_OBJECTS:base_chunk> $<TARGET_OBJECTS:query>)
-  endif()
+  carillon_prefer_optimized(${name} base base_chunk query)
   target_link_libraries(${name} PRIVATE carillon_options ${with_LINK})
 endfunction()
 
@@ -131,9 +136,9 @@ function(carillon_compile_quickly target)
   endif()
 endfunction()
 
-# carillon_touches_events(TARGET [EXCEPT subfolders...]): for code that runs for every event or byte.
-# The quick build optimizes only these targets, and none under a sanitizer, where optimizing takes
-# too long.
+# carillon_touches_events(TARGET [EXCEPT subfolders...]): for code that runs for every event or byte,
+# or in every step of the simulator. The quick build optimizes only these targets, and none under a
+# sanitizer, where optimizing takes too long.
 function(carillon_touches_events target)
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Quick" OR CARILLON_SANITIZE)
     return()

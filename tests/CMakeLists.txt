@@ -21,10 +21,11 @@ function(carillon_test name label)
   carillon_test_run(${name} ${name} ${label})
 endfunction()
 
-# carillon_test_run(NAME PROGRAM LABEL): a run for ctest. tools/test counts the cases in results/.
+# carillon_test_run(NAME PROGRAM LABEL [arguments...]): a run for ctest. tools/test counts the
+# cases in results/.
 function(carillon_test_run name program label)
   add_test(NAME ${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND ${program} --gtest_brief=1
-    --gtest_output=json:${PROJECT_BINARY_DIR}/results/${label}/${name}.json)
+    --gtest_output=json:${PROJECT_BINARY_DIR}/results/${label}/${name}.json ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 900)
 endfunction()
 
@@ -53,3 +54,22 @@ target_link_libraries(uses_client PRIVATE client)
 add_executable(line_writer system/harness/line_writer.cc)
 target_compile_options(line_writer PRIVATE $<$<CONFIG:Release>:-Og>)
 target_link_libraries(line_writer PRIVATE carillon_options client)
+
+# The programs as the preset `package` links them, in packaged/. Its C++ library is static, so
+# exceptions take another way through them than through the programs in bin/.
+file(READ ${PROJECT_SOURCE_DIR}/CMakePresets.json presets)
+string(REGEX MATCH "\"CMAKE_EXE_LINKER_FLAGS\": \"([^\"]*)" _ "${presets}")
+separate_arguments(package_flags UNIX_COMMAND "${CMAKE_MATCH_1}")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/CMakePresets.json)
+add_custom_target(packaged_programs)
+foreach(program carillond carillon carillon-collector)
+  add_executable(packaged_${program} EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${program}>)
+  get_target_property(libraries ${program} LINK_LIBRARIES)
+  target_link_libraries(packaged_${program} PRIVATE ${libraries})
+  target_link_options(packaged_${program} PRIVATE ${package_flags})
+  set_target_properties(packaged_${program} PROPERTIES OUTPUT_NAME ${program} LINKER_LANGUAGE CXX
+    RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/packaged)
+  get_property(launcher TARGET ${program} PROPERTY CXX_LINKER_LAUNCHER)
+  set_property(TARGET packaged_${program} PROPERTY CXX_LINKER_LAUNCHER ${launcher})
+  add_dependencies(packaged_programs packaged_${program})
+endforeach()

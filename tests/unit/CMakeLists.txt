@@ -1,21 +1,23 @@
 # tests/unit: one program for each folder of the sources; that of server/node is server_node_test.
 add_custom_target(unit_tests)
-add_custom_target(sweep_tests)
 
-# sweep_test(NAME SOURCES LIBRARIES): a program of only those tests whose sweeps grow with
-# CARILLON_EFFORT, and their fixtures. The quick build has run the other tests completely.
-function(sweep_test name sources libraries)
-  set(sweeps)
+# sweep_run(PROGRAM SOURCES): a second run for ctest, of only those suites whose sweeps grow with
+# CARILLON_EFFORT. The first tier runs the other suites completely.
+function(sweep_run program sources)
+  set(suites)
   foreach(source ${sources})
     file(STRINGS ${source} includes REGEX "^#include .(tests/effort|rapidcheck)")
     if(includes)
-      list(APPEND sweeps ${source})
+      file(READ ${source} text)
+      string(REGEX MATCHALL "\n[A-Z_]*TEST[A-Z_]*\\([A-Za-z0-9_]+" tests "${text}")
+      list(TRANSFORM tests REPLACE ".*\\((.+)" "\\1.*:*/\\1.*:\\1/*")
+      list(APPEND suites ${tests})
     endif()
   endforeach()
-  if(sweeps)
-    list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
-    carillon_test(${name} sweep SOURCES ${sources} ${sweeps} LINK ${libraries})
-    add_dependencies(sweep_tests ${name})
+  if(suites)
+    list(REMOVE_DUPLICATES suites)
+    list(JOIN suites : filter)
+    carillon_test_run(${program}_sweeps ${program} sweep --gtest_filter=${filter})
   endif()
 endfunction()
 
@@ -26,9 +28,7 @@ function(unit_test folder)
   set(libraries $<TARGET_NAME_IF_EXISTS:${tested}> ${ARGN})
   carillon_test(${tested}_test unit SOURCES ${sources} LINK ${libraries})
   add_dependencies(unit_tests ${tested}_test)
-  if(CMAKE_BUILD_TYPE STREQUAL "Release")
-    sweep_test(${tested}_sweeps "${sources}" "${libraries}")
-  endif()
+  sweep_run(${tested}_test "${sources}")
 endfunction()
 
 unit_test(base rapidcheck)

@@ -2,6 +2,6 @@
 carillon_library(tests_sim_support server_catalog server_feed feed_jobs feed_services_backup
   feed_services_exports feed_services_replication server_ingest
   FOLDERS ../register ../cluster ../cluster/checkers ../feed)
-carillon_reads_protos(tests_sim_scenario)
+carillon_touches_events(tests_sim_scenario)
 add_executable(carillon-sim ../carillon_sim_main.cc)
 target_link_libraries(carillon-sim PRIVATE tests_sim_scenario)

@@ -11,6 +11,7 @@ BINARIES = os.path.join(REPOSITORY, os.environ.get("CARILLON_BIN", "build/releas
 DAEMON = os.path.join(BINARIES, "carillond")
 COLLECTOR = os.path.join(BINARIES, "carillon-collector")
 CLI = os.path.join(BINARIES, "carillon")
+UNIT_TESTS = os.path.join(REPOSITORY, "build", "quick", "bin")
 PEERS = os.path.join(REPOSITORY, "build", "peers", "bin")  # tests/system/install_peers
 PREFIX = os.environ.get("CARILLON_PREFIX", "/usr")  # where tools/setup has installed its packages
 PYTHON = os.path.join(PREFIX, "bin", "python3")

@@ -5,7 +5,7 @@ import os
 import subprocess
 import unittest
 
-from harness import backups, peers, preload, shim, support
+from harness import backups, peers, preload, programs, shim, support
 from harness.backups import past_hour, visits
 
 
@@ -14,7 +14,7 @@ class DestinationTest(backups.BackupTest):
     def test_s3_does_what_a_directory_does(self):
         weed = peers.SeaweedFs(self)
         done = subprocess.run(
-            [os.path.join(support.BINARIES, "feed_services_destination_test"),
+            [os.path.join(programs.UNIT_TESTS, "feed_services_destination_test"),
              "--gtest_filter=AnyDestinationTest.*"],
             env={**weed.environment, "HOME": self.root, "TEST_TMPDIR": self.root + "/",
                  "CARILLON_TEST_DESTINATION": "s3://logs/a b"},

@@ -1,10 +1,12 @@
 """Each kind of problem has a test that follows its remedy, or a reason why it has none.
 
 Such a test causes the problem, does what the message or MONITORING says, and sees the problem end.
+It runs in `tools/test --full`, which is part of CI, or else in `tools/test --long faults`.
 """
 
 import ast
 import pathlib
+import subprocess
 import unittest
 
 from harness import problem_kinds, support
@@ -111,9 +113,21 @@ NOT_FOLLOWED = {
 
 
 def tests_in(file):
+    """The class of each test in a file. A test that needs CARILLON_LONG is in a block, and is left
+    out."""
     source = pathlib.Path(support.REPOSITORY, "tests/system", f"{file}.py").read_text("utf-8")
-    return {node.name for node in ast.walk(ast.parse(source))
-            if isinstance(node, ast.FunctionDef) and node.name.startswith("test_")}
+    return {test.name: suite.name for suite in ast.parse(source).body
+            if isinstance(suite, ast.ClassDef) and suite.name.endswith("Test")
+            for test in suite.body if isinstance(test, ast.FunctionDef)}
+
+
+def run_by(*tier):
+    """The files, classes, and tests of real processes that `tools/test` runs with these words."""
+    command = [f"{support.REPOSITORY}/tools/test", "--list", *tier]
+    steps = subprocess.check_output(command, text=True)
+    return {f"{program.split('/')[2]}/{name.removesuffix('.py')}"
+            for program, *names in map(str.split, steps.splitlines())
+            if program.startswith("tests/system/") for name in names}
 
 
 class RemedyTableTest(unittest.TestCase):
@@ -122,9 +136,14 @@ class RemedyTableTest(unittest.TestCase):
         self.assertCountEqual([*followed, *NOT_FOLLOWED],
                               [kind.name for kind in problem_kinds.read()])
 
-    def test_every_named_test_exists(self):
+    def test_every_named_test_runs(self):
+        run = run_by("--full") | run_by("--long", "faults")
         for file, tests in FOLLOWED.items():
-            self.assertEqual(set(tests.values()) - tests_in(file), set(), file)
+            suites = tests_in(file)
+            for test in tests.values():
+                self.assertIn(test, suites, file)
+                names = {file, f"{file}.{suites[test]}", f"{file}.{suites[test]}.{test}"}
+                self.assertTrue(names & run, f"tools/test does not run {test} of {file}")
 
 
 if __name__ == "__main__":
