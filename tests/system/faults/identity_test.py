@@ -43,8 +43,10 @@ class IdentityTest(cluster.ClusterTest):
         self.assertIn("created a new cluster", wiped.node.log())
         self.wait_until(lambda: self.health(first, "node3") == "dead", "it is seen dead",
                         support.promised(30))
-        self.assertNotEqual(wiped.view()["cluster"], first.view()["cluster"])
-        self.assertEqual([one["name"] for one in wiped.view()["members"]], ["node3"])
+        own = json.loads(wiped.cli("--format", "json", "ring", "status").stdout)
+        self.assertNotEqual(own["cluster"], first.view()["cluster"])
+        self.assertEqual([one["name"] for one in own["members"]], ["node3"])
+        self.assertIsNone(wiped.view())  # no client may take its ring for the cluster's
         self.loaded()  # the others, that is
         self.assertEqual(wiped.metric("carillon_records_quarantined"), 0)
         self.assertEqual(wiped.metric("carillon_log_appended_bytes_total"), 0)

@@ -250,7 +250,7 @@ class MovedClockTest(Remedies, support.NodeTest):
         self.assertEqual(put(self.node, self.time.now()), 200)
         self.await_problem(self.node, "follower_lags", self.passing(300))
         self.time.advance(11 * HOUR)
-        self.run_command("consume", "billing")
+        self.run_command("consume", "billing", "--partial")  # without it, the consumer stops there
         self.run_next(self.node, self.await_problem(self.node, "follower_missed"))
         self.await_end(self.node, "follower_lags")
         self.await_none(self.node, self.passing(4 * HOUR))
