@@ -45,7 +45,7 @@ StatusOr<std::optional<Rope>> RetryingStream::Await() {
 
 Status RetryingStream::HandleBreak(const Status& status) {
   stream_.reset();
-  last_break_ = status;
+  if (answered_) last_break_ = status;
   view_->HandleEnd(endpoint_, status, std::nullopt);
   const Target next = view_->Find({});
   const bool elsewhere = !next.is_last_resort && next.endpoint != endpoint_;

@@ -29,7 +29,8 @@ class RetryingStream {
   // The next message, of this attempt or the next; nullopt: the call ended well. After an error:
   // the same error again.
   StatusOr<std::optional<Rope>> Next();
-  // Why the attempt before this one ended; OK: there was none.
+  // Why the last attempt ended that a node had begun to answer; OK: there was none. Other attempts
+  // do not count, or a dead node's refused connection would hide the error of a live one.
   const Status& last_break() const { return last_break_; }
   // Whether an attempt has ended with kPartialTrailer.
   bool partial() const { return partial_; }
