@@ -54,26 +54,21 @@ Status RingRangeStream::HandleExpiry(Epoch first) {
 }
 
 Status RingRangeStream::TakeReplacements() {
-  has_removed_ = false;
   Second& second = seconds_.front();
-  ASSIGN_OR_RETURN(const SecondsPage page,
+  ASSIGN_OR_RETURN(SecondsPage page,
                    AskForList({second.epoch, Epoch(second.epoch.value() + 1)}).get());
   partial_ = partial_ || page.partial;
   if (!late_feed_) {
     late_feed_.emplace(calls_->view(), options_, query_.bucket);
     late_from_ = second.chunks.size();
   }
-  const std::size_t known = second.chunks.size();
-  for (const Second& now : page.seconds) {
-    if (now.dc != second.dc) continue;
-    for (const ChunkInfo& chunk : now.chunks) {
-      const auto end = second.chunks.begin() + static_cast<std::ptrdiff_t>(known);
-      const bool is_known = std::any_of(second.chunks.begin(), end,
-                                        [&](const ChunkInfo& one) { return one.key == chunk.key; });
-      if (is_known) continue;
-      late_feed_->Add({.key = chunk.key, .listed_crc = chunk.value_crc}, chunk.value_bytes);
-      second.chunks.push_back(chunk);
-    }
+  const auto now = std::ranges::find(page.seconds, second.dc, &Second::dc);
+  ASSIGN_OR_RETURN(std::vector<ChunkInfo> rest,
+                   read_.Continue(now == page.seconds.end() ? std::vector<ChunkInfo>()
+                                                            : std::move(now->chunks)));
+  for (ChunkInfo& chunk : rest) {
+    late_feed_->Add({.key = chunk.key, .listed_crc = chunk.value_crc}, chunk.value_bytes);
+    second.chunks.push_back(std::move(chunk));
   }
   return OkStatus();
 }
@@ -130,15 +125,19 @@ StatusOr<std::optional<RangeItem>> RingRangeStream::NextItem() {
     if (seconds_.empty()) return std::nullopt;
     Second& second = seconds_.front();
     if (next_chunk_ == second.chunks.size()) {
-      if (!has_removed_) return EndSecond();
+      if (!read_.has_missed()) return EndSecond();
       RETURN_IF_ERROR(TakeReplacements());
       continue;
     }
-    ASSIGN_OR_RETURN(RangeItem item, NextChunk(second.chunks[next_chunk_++]));
+    const ChunkInfo& chunk = second.chunks[next_chunk_++];
+    ASSIGN_OR_RETURN(RangeItem item, NextChunk(chunk));
     if (item.status.ok()) expiry_.NoteDelivery(SystemClock().Now());
-    if (!SaysRemoved(item.status)) return item;
+    if (!SaysRemoved(item.status)) {
+      read_.AddSent(chunk.key);
+      return item;
+    }
     if (SaysExpired(item.status)) RETURN_IF_ERROR(HandleExpiry(item.epoch));
-    has_removed_ = true;
+    read_.AddMissed(chunk.key);
   }
 }
 
@@ -147,6 +146,7 @@ RangeItem RingRangeStream::EndSecond() {
   seconds_.pop_front();
   next_chunk_ = 0;
   late_feed_.reset();
+  read_ = {};
   return {.epoch = second.epoch,
           .dc = std::move(second.dc),
           .complete = second.complete,

@@ -4,6 +4,7 @@
 #include <future>
 #include <optional>
 
+#include "base/model/second_read.h"
 #include "base/model/shortfall.h"
 #include "client/client.h"
 #include "client/read/chunk_feed.h"
@@ -44,7 +45,7 @@ class RingRangeStream final : public RangeStream {
   std::optional<std::future<StatusOr<SecondsPage>>> page_;  // on its way; nullopt: it was the last
   std::deque<Second> seconds_;
   std::size_t next_chunk_ = 0;  // of the first second
-  bool has_removed_ = false;    // chunks of it were removed since they were listed
+  SecondRead read_;             // of that second
   // What took their place, from `late_from_` on: a deletion of single events does that.
   std::optional<ChunkFeed> late_feed_;
   std::size_t late_from_ = 0;

@@ -270,7 +270,7 @@ void OrderedReads::HandleTime(Outbox* out) {
 }
 
 bool OrderedReads::IsAtChangedSecond() const {
-  return has_removed_ && !slots_.empty() &&
+  return second_.has_missed() && !slots_.empty() &&
          slots_.front().item.kind == StreamItem::Kind::kSecondEnd;
 }
 
@@ -296,12 +296,14 @@ void OrderedReads::EmitReady(Outbox* out) {
     bytes_ -= slot.expected_bytes;
     INVARIANT(!slots_.empty() || bytes_ == 0);
     if (slot.item.kind == StreamItem::Kind::kSecondEnd) {
-      passed_.clear();
+      second_ = {};
     } else if (slot.kind == Kind::kOfRange) {
-      passed_.insert(slot.item.key);
-      has_removed_ = has_removed_ || slot.removed;
       NoteOutcome(slot, out->scene().time.now);
-      if (slot.removed) continue;
+      if (slot.removed) {
+        second_.AddMissed(std::move(slot.place.key));
+        continue;
+      }
+      second_.AddSent(std::move(slot.place.key));
     }
     out->Emit(std::move(slot.item));
     --credit_;

@@ -3,10 +3,10 @@
 #include <deque>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
+#include "base/model/second_read.h"
 #include "base/model/shortfall.h"
 #include "server/node/protocol/effects.h"
 #include "server/node/protocol/outbox.h"
@@ -61,13 +61,14 @@ class OrderedReads {
   void HandleNewState(Outbox* out);
 
   // The end of a second is next, and chunks of it were removed since they were listed: others may
-  // have taken their place. It waits for GoPast.
+  // have taken their place. It waits for RestOfSecond.
   bool IsAtChangedSecond() const;
-  // Keys of that second that were added before.
-  bool HasPassed(const std::string& key) const { return passed_.contains(key); }
+  // Those chunks of a new list of that second that are still to be read (SecondRead::Continue).
+  StatusOr<std::vector<ChunkInfo>> RestOfSecond(std::vector<ChunkInfo> listed) {
+    return second_.Continue(std::move(listed));
+  }
   // The last `count` reads that were added come before the end.
   void PutFirst(std::size_t count);
-  void GoPast() { has_removed_ = false; }
 
   // Of the first chunk of a range that was handed out with an error, or that expiry has taken from
   // a read under way. nullopt: there is none.
@@ -114,8 +115,7 @@ class OrderedReads {
   void Repair(const Slot& slot, Outbox* out) const;
 
   std::deque<Slot> slots_;
-  std::set<std::string> passed_;  // of the second that is being handed out
-  bool has_removed_ = false;      // it had chunks that were removed since
+  SecondRead second_;  // that is being handed out
   std::size_t bytes_ = 0;
   std::uint64_t credit_ = 0;
   bool wake_set_ = false;

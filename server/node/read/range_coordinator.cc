@@ -285,17 +285,12 @@ void RangeCoordinator::ConcludeAgain(Outbox* out) {
   again_.reset();
   again_retry_ = {};
   ApplyFilter(input_.filter, &seconds);
-  std::size_t added = 0;
-  for (Second& second : seconds) {
-    if (second.dc != reads_.front().dc) continue;
-    for (ChunkInfo& chunk : second.chunks) {
-      if (reads_.HasPassed(ToString(chunk.key))) continue;
-      AddRead(std::move(chunk), out);
-      ++added;
-    }
-  }
-  reads_.PutFirst(added);
-  reads_.GoPast();
+  const auto second = std::ranges::find(seconds, reads_.front().dc, &Second::dc);
+  StatusOr<std::vector<ChunkInfo>> rest = reads_.RestOfSecond(
+      second == seconds.end() ? std::vector<ChunkInfo>() : std::move(second->chunks));
+  if (!rest.ok()) return End(rest.status(), out);
+  for (ChunkInfo& chunk : *rest) AddRead(std::move(chunk), out);
+  reads_.PutFirst(rest->size());
   GoOn(out);
 }
 

@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 import os
 import re
+import subprocess
 import threading
 import time
 
@@ -176,6 +177,28 @@ class DeleteTest(support.NodeTest):
         ended.set()
         reader.join()
         self.assertEqual(short, [])
+
+    def test_slow_readers_inside_a_second_get_no_event_twice(self):
+        """The deletion replaces chunks that the readers have got, and chunks that they have not."""
+        size, second = 7000, self.first
+        with self.node.client() as client:
+            for part in range(6):
+                body = "".join(f'{{"n":{n},"pad":"{os.urandom(500).hex()}"}}\n'
+                               for n in range(part * size, (part + 1) * size))
+                answer = client.request("PUT", f"/v1/writers/web7/{second}", body, part=part)
+                self.assertEqual(answer.status, 200, answer)
+            client.connection.request("GET", f"/v1/events?from={second}&to={second + 1}")
+            command = self.spawn(support.CLI, "--endpoint", self.node.grpc, "read", "--from",
+                                 str(second), stdout=subprocess.PIPE)
+            readers = [client.connection.getresponse(), command.stdout]
+            beginnings = [reader.read(1 << 20) for reader in readers]
+            self.cli("delete", *self.range, "--yes", "--where", "n % 20 = 7")
+            for beginning, reader in zip(beginnings, readers):
+                lines = (beginning + reader.read()).splitlines()
+                numbers = {json.loads(line)["n"] for line in lines}
+                self.assertEqual(len(lines), len(numbers))
+                self.assertEqual({n % 20 for n in set(range(6 * size)) - numbers}, {7})
+        self.assertEqual(command.wait(), 0)
 
     def numbers(self):
         return sorted(json.loads(line)["n"] for line in
