@@ -177,12 +177,16 @@ StatusOr<ClusterState> WithRightsRevoked(const ClusterState& state, const std::s
 
 StatusOr<ClusterState> WithPassword(const ClusterState& state, const std::string& name,
                                     const std::string& password) {
-  return NextOf(state, name,
-                fmt::format("user {}: password {}", name, password.empty() ? "removed" : "set"),
-                [&](User* user) {
-                  user->password = password;
-                  return OkStatus();
-                });
+  return NextOf(
+      state, name, fmt::format("user {}: password {}", name, password.empty() ? "removed" : "set"),
+      [&](User* user) {
+        if (user->password != password) {
+          std::erase_if(user->tokens,
+                        [](const auto& one) { return one.second.note.starts_with(kLoginNote); });
+        }
+        user->password = password;
+        return OkStatus();
+      });
 }
 
 StatusOr<ClusterState> WithTokenAdded(const ClusterState& state, const std::string& name,

@@ -21,6 +21,9 @@ inline constexpr std::size_t kMaxSessionsOfUser = 32;
 inline constexpr std::size_t kMaxSessions = 2'000;  // of all users: 160 KB of the cluster state
 bool IsSession(const TokenRecord& token);
 
+// The note of a token that `carillon login` has got for a password begins with this.
+inline constexpr std::string_view kLoginNote = "carillon login on ";
+
 // Checks the rules at the top of this file, such as that an admin remains, for a state whose users
 // were changed by other code.
 Status CheckChangedUsers(const ClusterState& next);
@@ -37,7 +40,8 @@ StatusOr<ClusterState> WithRightsGranted(const ClusterState& state, const std::s
 StatusOr<ClusterState> WithRightsRevoked(const ClusterState& state, const std::string& name,
                                          const Grants& grants);
 
-// `password`: a hash as in net/login/password.h; empty disables login by password.
+// `password`: a hash as in net/login/password.h; empty disables login by password. Ends the
+// logins that the old password has made (kLoginNote), because that password may have leaked.
 StatusOr<ClusterState> WithPassword(const ClusterState& state, const std::string& name,
                                     const std::string& password);
 

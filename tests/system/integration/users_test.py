@@ -180,6 +180,21 @@ class UsersTest(support.NodeTest):
         self.assertEqual(node.cli("user", "list", environment=old).returncode, 1)
         self.assertEqual(node.cli("logout", environment=kept).returncode, 1)
 
+    def test_a_new_password_ends_the_logins_of_the_old_one(self):
+        node = self.start()
+        self.assert_done(self.create(node, "ann"))
+        ann, kept = self.environment(), {"CARILLON_PROFILE": f"{self.root}/profile.json"}
+        password = ("--password-file", ann["CARILLON_PASSWORD_FILE"])
+        node.output("user", "create", "bob", "--read", "events", *password, environment=ann)
+        program = self.environment(self.new_token(node, "bob"))
+        node.output("login", "bob", environment={**ann, **kept})
+        node.output("read", environment=kept)
+        node.output("user", "password", "bob", *password, environment=ann)
+        self.wait_until(lambda: node.cli("read", environment=kept).returncode == 1, "it ends")
+        node.output("read", environment=program)
+        node.output("login", "bob", environment={**ann, **kept})
+        node.output("read", environment=kept)
+
     def test_a_reader_logs_out_and_its_token_can_do_no_more_than_that(self):
         node = self.start()
         self.assert_done(self.create(node, "ann"))

@@ -73,6 +73,19 @@ TEST_F(UserChangeTest, SessionsGiveWayToTokens) {
             StatusCode::kFailedPrecondition);
 }
 
+TEST_F(UserChangeTest, ANewPasswordEndsLoginsAndKeepsTheTokensOfPrograms) {
+  ASSERT_TRUE(Apply(WithUserCreated(state_, "ann", Admin())).ok());
+  const TokenRecord login{.note = "carillon login on web7"};
+  ASSERT_TRUE(Apply(WithTokenAdded(state_, "ann", HashWith(1), login)).ok());
+  ASSERT_TRUE(Apply(WithTokenAdded(state_, "ann", HashWith(2), {.note = "login service"})).ok());
+  ASSERT_TRUE(Apply(WithRightsGranted(state_, "ann", {{"shop", kWrite}})).ok());
+  ASSERT_TRUE(Apply(WithPassword(state_, "ann", UserOf("ann").password)).ok());  // as in a retry
+  EXPECT_EQ(UserOf("ann").tokens.size(), 2);
+  ASSERT_TRUE(Apply(WithPassword(state_, "ann", "")).ok());
+  EXPECT_FALSE(UserOf("ann").tokens.contains(HashWith(1)));
+  EXPECT_TRUE(UserOf("ann").tokens.contains(HashWith(2)));
+}
+
 TEST_F(UserChangeTest, AFullClusterLosesItsOldestSession) {
   ASSERT_TRUE(Apply(WithUserCreated(state_, "ann", Admin())).ok());
   ASSERT_TRUE(Apply(WithSessionAdded(state_, "ann", HashWith(1), 100)).ok());

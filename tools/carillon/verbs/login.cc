@@ -6,6 +6,7 @@
 
 #include "base/process/machine_name.h"
 #include "net/login/token.h"
+#include "ring/changes/user_change.h"
 #include "tools/carillon/new_token.h"
 #include "tools/carillon/verbs/verbs.h"
 #include "tools/load/time_text.h"
@@ -59,8 +60,9 @@ Outcome RunLogin(Session* session, const LoginOptions& options) {
   if (listed.users().empty()) {
     return FailedPrecondition("this cluster has no users: no login is needed");
   }
-  ASSIGN_OR_RETURN(const NewToken made,
-                   MakeToken(admin, options.name, "carillon login on " + MachineName(), seconds));
+  ASSIGN_OR_RETURN(
+      const NewToken made,
+      MakeToken(admin, options.name, std::string(kLoginNote) + MachineName(), seconds));
   Profile profile{.login = {.certs = login.certs, .token = made.token}};
   if (!login.certs.empty()) profile.login.certs = std::filesystem::absolute(login.certs);
   ASSIGN_OR_RETURN(profile.endpoints, ParseEndpoints(session->options.endpoint));

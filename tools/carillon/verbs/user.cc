@@ -153,9 +153,11 @@ Outcome RunPassword(Session* session, const UserOptions& options) {
   auto request = RequestFor<v1::SetPasswordRequest>(options.name);
   ASSIGN_OR_USAGE(*request.mutable_password(), PasswordText(options));
   ASSIGN_OR_RETURN(const StateVersion version, admin->Change(request));
-  return PrintUserChange(
-      session, options.no_password ? "password login is disabled" : "changed the password",
-      version);
+  return PrintUserChange(session,
+                         options.no_password
+                             ? "password login is disabled, and the user's logins have ended"
+                             : "changed the password, and ended the user's logins",
+                         version);
 }
 
 Outcome RunToken(Session* session, const TokenOptions& options) {
