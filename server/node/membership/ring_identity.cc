@@ -78,13 +78,15 @@ void RingControl::HearOfPoll(const PeerSender& sender, Outbox* out) {
   const Member* const member = committed()->FindMember(sender.node);
   const Peer* const peer = swim_.table().Find(sender.node);
   if (sender.cluster != committed()->cluster || member == nullptr || peer == nullptr) return;
+  if (sender.boot.id == 0 || sender.boot.id == member->life.id) return;
   // A refused process does not gossip, and so knows nothing of who is up.
-  if (sender.boot.id == 0 || sender.boot.id == member->life.id || (!refused() && peer->IsUp())) {
-    return;
-  }
+  const bool is_up = !refused() && peer->IsUp();
+  // The poll of a copy counts while its node still seems up. An admin runs `force-recover` as soon
+  // as the node is listed as dead, and without a poll that command would leave the copy refused.
+  if (is_up && !IsCopy(sender)) return;
   const Instant now = out->scene().time.now;
   polls_[sender.node] = {.life = sender.boot, .at = now};
-  if (refused()) return;
+  if (refused() || is_up) return;
   // A node behind a firewall polls too, and is no copy.
   if (sender.boot.id != peer->boot.id && (member->life != BootId{} || IsCopy(sender))) {
     duplicates_[sender.node].seen = now;
