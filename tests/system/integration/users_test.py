@@ -187,6 +187,8 @@ class UsersTest(support.NodeTest):
         password = ("--password-file", ann["CARILLON_PASSWORD_FILE"])
         node.output("user", "create", "bob", "--read", "events", *password, environment=ann)
         program = self.environment(self.new_token(node, "bob"))
+        self.assert_done(node.cli("user", "token", "bob", "--note", "carillon login on ci",
+                                  environment=ann), 2)
         node.output("login", "bob", environment={**ann, **kept})
         node.output("read", environment=kept)
         node.output("user", "password", "bob", *password, environment=ann)

@@ -5,6 +5,7 @@
 #include "base/text/units.h"
 #include "net/login/password.h"
 #include "net/login/token.h"
+#include "ring/changes/user_change.h"
 #include "ring/state/user_section.h"
 #include "tools/carillon/if_not_exists.h"
 #include "tools/carillon/new_token.h"
@@ -153,16 +154,17 @@ Outcome RunPassword(Session* session, const UserOptions& options) {
   auto request = RequestFor<v1::SetPasswordRequest>(options.name);
   ASSIGN_OR_USAGE(*request.mutable_password(), PasswordText(options));
   ASSIGN_OR_RETURN(const StateVersion version, admin->Change(request));
-  return PrintUserChange(session,
-                         options.no_password
-                             ? "password login is disabled, and the user's logins have ended"
-                             : "changed the password, and ended the user's logins",
-                         version);
+  return PrintUserChange(
+      session, options.no_password ? "password login is disabled" : "changed the password",
+      version);
 }
 
 Outcome RunToken(Session* session, const TokenOptions& options) {
   ASSIGN_OR_USAGE(const std::uint64_t seconds, ParseTtl(options.expires));
   if (const Status good = CheckToken({.note = options.note}); !good.ok()) return UsageError(good);
+  if (options.note.starts_with(kLoginNote)) {  // a new password would end such a token
+    return UsageError(InvalidArgument("notes that begin with '{}' are reserved", kLoginNote));
+  }
   ASSIGN_OR_RETURN(AdminCalls* const admin, session->users());
   RETURN_IF_ERROR(admin->Call(v1::ListUsersRequest()).status());  // finds an endpoint that answers
   if (!options.revoke.empty()) {
@@ -314,7 +316,8 @@ void AddPasswordAndToken(Command* user, Session* session) {
   Command change =
       user->AddVerb({"password", "", "Change a user's password",
                      "Users may change their own password, but not with a token, such as\n"
-                     "that of carillon login: --user asks for the current password.\n\n"
+                     "that of carillon login: --user asks for the current password.\n"
+                     "The change ends the user's logins and sessions. Other tokens stay valid.\n\n"
                      "  carillon --user ann user password ann"});
   change.Positional("NAME", &password->name, "the user");
   AddPassword(&change, password.get());
