@@ -323,16 +323,15 @@ std::vector<ClientSecondWriter::Put> ClientSecondWriter::Pack(const Job& job) {
                    .raw_bytes = chunk.raw_bytes,
                    .value_bytes = static_cast<std::uint32_t>(chunk.value.size()),
                    .value_crc = Crc32c(chunk.value)};
-    std::uint32_t lines_crc = 0;
     if (batch.source != 0) {
       const ByteSpan lines = ByteSpan(batch.lines).substr(byte, chunk.raw_bytes);
       info.key.number = ChunkNumberOf({batch.source, batch.records[line]}, lines);
-      lines_crc = Crc32c(lines);
+      info.lines_crc = LinesCrcOf(lines);
     }
     line += chunk.events;
     byte += chunk.raw_bytes;
-    puts.push_back({job.round, std::move(info), SharedBytes(std::move(chunk.value)),
-                    batch.source != 0, lines_crc});
+    puts.push_back(
+        {job.round, std::move(info), SharedBytes(std::move(chunk.value)), batch.source != 0});
   }
   return puts;
 }
@@ -388,7 +387,6 @@ void ClientSecondWriter::HandleStored(Put put) {
     const std::lock_guard lock(mutex_);
     ++acknowledged_.chunks;
     acknowledged_.value_bytes += put.info.value_bytes;
-    if (put.numbered_by_lines) lines_crcs_[put.info.key] = put.lines_crc;
     ledger_.HandleStored(put.round, std::move(put.info), &orders);
     if (stopping_ || !failure_.ok()) orders.clear();
     in_flight_ += orders.size();
@@ -464,9 +462,7 @@ void ClientSecondWriter::SendReady() {
 void ClientSecondWriter::SendCommit(CommitOrder order) {
   std::unique_lock lock(mutex_);
   const std::size_t left_out = std::erase_if(order.commit.chunks, [this](const ChunkInfo& chunk) {
-    if (left_out_.erase(chunk.key) == 0) return false;
-    lines_crcs_.erase(chunk.key);
-    return true;
+    return left_out_.erase(chunk.key) != 0;
   });
   lock.unlock();
   if (left_out > 0 && order.commit.chunks.empty() && !order.commit.seal) {
@@ -493,7 +489,6 @@ void ClientSecondWriter::EndCommit(const CommitOrder& order, Status status) {
   {
     const std::lock_guard lock(mutex_);
     --committing_;
-    for (const ChunkInfo& chunk : order.commit.chunks) lines_crcs_.erase(chunk.key);
     if (IsSkipped(status)) {
       for (const ChunkInfo& chunk : order.commit.chunks) {
         acknowledged_.expired_events += chunk.events;

@@ -6,6 +6,7 @@
 
 #include "base/process/log.h"
 #include "base/process/process_tuning.h"
+#include "server/local/local_store.h"
 #include "server/shell/loss_recorder.h"
 
 namespace carillon {
@@ -48,9 +49,10 @@ TaskGroup::Task AnnouncementsOf(ServerCore* core) {
 
 TaskGroup::Task RecordingOfLosses(ServerCore* core, const std::vector<std::string>& directories) {
   static constexpr Duration kPollEvery = std::chrono::seconds(2);
-  const auto recorder =
-      std::make_shared<LossRecorder>(core->node(), &core->store(), &core->clock(), directories);
-  const auto step = [recorder] {
+  const auto buckets = std::make_shared<LocalStore>(core->node(), &core->clock());
+  const auto recorder = std::make_shared<LossRecorder>(core->node(), &core->store(), buckets.get(),
+                                                       &core->clock(), directories);
+  const auto step = [buckets, recorder] {
     recorder->Poll();
     return kPollEvery;
   };

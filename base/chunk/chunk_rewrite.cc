@@ -10,6 +10,7 @@
 #include "base/chunk/chunk_codec.h"
 #include "base/contains.h"
 #include "base/model/event_origin.h"
+#include "base/model/expiry.h"
 #include "base/model/removed_chunk.h"
 #include "base/model/restore_mark.h"
 #include "base/reason.h"
@@ -236,7 +237,7 @@ Status ChunkRewrite::Plan(Item* item, ByteSpan value) {
   ASSIGN_OR_RETURN(const Bytes wanted, rule_(key, lines));
   const std::uint64_t events = CountLines(lines);
   const std::uint64_t wanted_events = CountLines(wanted);
-  const bool may_stay = !drops_dictionaries_ || DictionaryIdOf(value) == 0;
+  const bool may_stay = key != insisted_ && (!drops_dictionaries_ || DictionaryIdOf(value) == 0);
   if (may_stay && wanted_events == events && (wanted == lines || HasOnlyLinesOf(wanted, lines))) {
     results_.push_back(item->chunk);
     item->state = State::kDone;
@@ -446,6 +447,25 @@ StatusOr<ChunkInfo> RestoreChunk(ChunkOpener* opener, const std::string& bucket,
   RETURN_IF_ERROR(rewrite.Run());
   if (rewrite.results().empty()) return IsRemoved(remainder);
   return rewrite.results().front();
+}
+
+StatusOr<bool> MergeCompressions(ChunkOpener* opener, const std::string& bucket,
+                                 const ChunkInfo& entry, std::size_t max_chunk_bytes) {
+  if (entry.lines_crc == 0) return false;
+  const StatusOr<SharedBytes> value =
+      opener->store()->GetChunks(bucket, {{.key = entry.key}})->Next();
+  if (SaysRemoved(value.status()) || SaysExpired(value.status())) return true;
+  const StatusOr<Bytes> lines =
+      value.ok() ? opener->Open(bucket, entry.key, value->view()) : value.status();
+  if (lines.status().code() == StatusCode::kUnavailable) return lines.status();
+  if (!lines.ok() || !ListsLines(entry, *lines)) return false;
+  ChunkRewrite rewrite(
+      opener, bucket, [](const ChunkKey&, ByteSpan all) { return StatusOr<Bytes>(Bytes(all)); },
+      max_chunk_bytes);
+  rewrite.InsistOn(entry.key);
+  RETURN_IF_ERROR(rewrite.Add(entry, value->view()));
+  RETURN_IF_ERROR(rewrite.Run());
+  return true;
 }
 
 }  // namespace carillon

@@ -94,6 +94,8 @@ class ChunkRewrite {
   // From now on, a chunk that was compressed with a dictionary is replaced by one compressed
   // without it, even if the Rule leaves its lines unchanged.
   void DropDictionaries() { drops_dictionaries_ = true; }
+  // The chunk with this key is replaced even if the Rule leaves its lines unchanged.
+  void InsistOn(ChunkKey key) { insisted_ = std::move(key); }
   // Whether Run has nothing to do.
   bool empty() const { return items_.empty(); }
 
@@ -149,6 +151,7 @@ class ChunkRewrite {
   const std::size_t max_chunk_bytes_;
   const DeletionMutations mutations_;
   bool drops_dictionaries_ = false;
+  std::optional<ChunkKey> insisted_;
   std::vector<Item> items_;
   Status refusal_;  // the last one that a rival caused
   DeletedCounts counts_;
@@ -164,5 +167,13 @@ bool HasOnlyLinesOf(ByteSpan part, ByteSpan all);
 StatusOr<ChunkInfo> RestoreChunk(ChunkOpener* opener, const std::string& bucket,
                                  const ChunkKey& remainder, ByteSpan lines,
                                  std::size_t max_chunk_bytes);
+
+// Replaces a chunk that two attempts have committed in different compressions by one successor.
+// Entries never change, so the replicas could not agree on one of the two otherwise, and the bytes
+// of either may be gone. `entry` is either one. True: the chunk is replaced, removed, or expired.
+// False: the stored bytes do not hold its events, or none are stored. After an error, call it
+// again.
+StatusOr<bool> MergeCompressions(ChunkOpener* opener, const std::string& bucket,
+                                 const ChunkInfo& entry, std::size_t max_chunk_bytes);
 
 }  // namespace carillon

@@ -83,10 +83,9 @@ ChunkWrites::ChunkWrites(Order order)
   for (ChunkToWrite& chunk : std::exchange(order_.chunks, {})) {
     items_.push_back({.chunk = std::move(chunk)});
   }
-  for (StoredChunk& chunk : std::exchange(order_.stored, {})) {
-    items_.push_back({.chunk = {.info = std::move(chunk.info), .value = {}},
+  for (ChunkInfo& chunk : std::exchange(order_.stored, {})) {
+    items_.push_back({.chunk = {.info = std::move(chunk), .value = {}},
                       .step = Step::kCommit,
-                      .lines_crc = chunk.lines_crc,
                       .has_value = false});
   }
   order_.last.bucket = order_.bucket;
@@ -377,6 +376,7 @@ Status ChunkWrites::HandleValue(const SharedBytes& value, Item* item) {
   }
   const std::size_t events = ForEachEvent(*stored, [](std::string_view) { return true; });
   item->chunk = MakeChunkToWrite(item->key(), value, events, stored->size());
+  item->chunk.info.lines_crc = LinesCrcOf(*stored);
   if (!item->listed && std::exchange(item->has_adopted, true)) {
     return Unavailable("the replicas of chunk {} disagree", ToString(item->key()));
   }
@@ -390,8 +390,9 @@ void ChunkWrites::HandleOtherBytes(const Result& result, Item* item) const {
   if (!result.status.ok()) return;
   ChunkInfo& info = item->chunk.info;
   const StatusOr<Bytes> lines = Open(*item, result.value.view());
-  if (!lines.ok() || lines->size() != info.raw_bytes || Crc32c(*lines) != item->lines_crc) return;
-  info = MakeChunkToWrite(info.key, result.value, info.events, info.raw_bytes).info;
+  if (!lines.ok() || !ListsLines(info, *lines)) return;
+  info.value_bytes = static_cast<std::uint32_t>(result.value.size());
+  info.value_crc = Crc32c(result.value.view());
 }
 
 Status ChunkWrites::Lose(Item* item) const {
@@ -437,7 +438,8 @@ Status ChunkWrites::HandleCommit(const Result& result, const Items& items) {
       goes_on = true;
       item->step = Step::kGet;
     } else if (HasReason(status, ErrorReason::kChunkDiffers) &&
-               (item->has_value || item->lines_crc) && !std::exchange(item->has_differed, true)) {
+               (item->has_value || item->chunk.info.lines_crc != 0) &&
+               !std::exchange(item->has_differed, true)) {
       // A fallback has taken the put while a replica was slow.
       goes_on = true;
       item->step = item->has_value ? Step::kList : Step::kGet;

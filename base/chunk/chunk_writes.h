@@ -57,18 +57,13 @@ class ChunkWrites {
     kOwn,
   };
 
-  // A chunk that was put earlier, and whose bytes the caller no longer has.
-  struct StoredChunk {
-    ChunkInfo info;
-    // Of its events. If it is set, the commit takes other stored bytes that hold these events.
-    std::optional<std::uint32_t> lines_crc = {};
-  };
-
   struct Order {
     std::string bucket = {};
     std::vector<ChunkToWrite> chunks = {};  // ordered by key, and of one dc
-    // These are only committed. A removed one counts as delivered, and any other refusal is final.
-    std::vector<StoredChunk> stored = {};
+    // These were put earlier, and are only committed. If one has a `lines_crc`, the commit takes
+    // other stored bytes that hold its events. A removed one counts as delivered, and any other
+    // refusal is final.
+    std::vector<ChunkInfo> stored = {};
     Keys keys = Keys::kMovable;
     bool commits = true;  // false: the request ends before its commits, with Outcome::stored
     // The last commit gets this one's seal and removals. Requires: it has no other chunks, and if
@@ -152,7 +147,6 @@ class ChunkWrites {
     std::optional<bool> was_key_used = {};  // before this request's first put
     std::optional<ChunkInfo> listed = {};   // the key's entry
     SharedBytes rival = {};
-    std::optional<std::uint32_t> lines_crc = {};
     int moves = 0;
     bool has_value = true;  // false: it is of Order::stored
     bool is_removed = false;

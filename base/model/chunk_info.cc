@@ -1,8 +1,10 @@
 #include "base/model/chunk_info.h"
 
+#include <algorithm>
 #include <charconv>
 #include <set>
 
+#include "base/checksum.h"
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/model/event_name.h"
@@ -51,6 +53,10 @@ Seal TakeStampedSeal(Epoch second, Decoder* decoder) {
 }
 
 }  // namespace
+
+std::uint32_t LinesCrcOf(ByteSpan lines) {
+  return std::max(Crc32c(lines) & kMaxLinesCrc, 1U);
+}
 
 Seal SealOf(std::string_view name, Epoch epoch, std::uint64_t marks) {
   std::uint64_t number = 0;

@@ -25,6 +25,9 @@ struct ChunkInfo {
   // object, and EndsLinesOnlyAtNewlines holds. Clients neither set nor see it. Replicas may differ
   // in it, so == ignores it.
   bool is_checked = false;
+  // LinesCrcOf the events before compression; 0: not known. A writer sets it if another attempt may
+  // store the same events under this key in other bytes. == ignores it, and lists do not show it.
+  std::uint32_t lines_crc = 0;
 
   friend bool operator==(const ChunkInfo& a, const ChunkInfo& b) {
     return a.key == b.key && a.events == b.events && a.raw_bytes == b.raw_bytes &&
@@ -32,14 +35,30 @@ struct ChunkInfo {
   }
 };
 
-// `value_bytes` and `is_checked` in one number, as disks and nodes encode them.
+// 30 bits of the CRC32C of `lines`; never 0.
+std::uint32_t LinesCrcOf(ByteSpan lines);
+inline constexpr std::uint32_t kMaxLinesCrc = (1U << 30) - 1;
+
+// Whether two entries of one key are known to list the same events, in whatever bytes.
+inline bool ListSameEvents(const ChunkInfo& a, const ChunkInfo& b) {
+  return a.lines_crc != 0 && a.lines_crc == b.lines_crc && a.raw_bytes == b.raw_bytes;
+}
+// Whether `lines` are known to be the events that `entry` lists.
+inline bool ListsLines(const ChunkInfo& entry, ByteSpan lines) {
+  return entry.raw_bytes == lines.size() && entry.lines_crc == LinesCrcOf(lines);
+}
+
+// `value_bytes`, `is_checked`, and `lines_crc` in one number, as disks and nodes encode them.
 inline constexpr std::uint64_t kCheckedBit = std::uint64_t{1} << 32;
+inline constexpr int kLinesCrcShift = 33;
 inline std::uint64_t PackSize(const ChunkInfo& chunk) {
-  return chunk.value_bytes | (chunk.is_checked ? kCheckedBit : 0);
+  return chunk.value_bytes | (chunk.is_checked ? kCheckedBit : 0) |
+         (std::uint64_t{chunk.lines_crc & kMaxLinesCrc} << kLinesCrcShift);
 }
 inline void UnpackSize(std::uint64_t number, ChunkInfo* chunk) {
   chunk->value_bytes = static_cast<std::uint32_t>(number);
   chunk->is_checked = (number & kCheckedBit) != 0;
+  chunk->lines_crc = static_cast<std::uint32_t>(number >> kLinesCrcShift) & kMaxLinesCrc;
 }
 
 // The line that removes a chunk (IsRemoval): it has a key, and nothing else.

@@ -19,6 +19,7 @@ void Fill(const ChunkInfo& chunk, v1::ChunkInfo* message) {
   message->set_raw_bytes(chunk.raw_bytes);
   message->set_value_bytes(chunk.value_bytes);
   message->set_value_crc32c(chunk.value_crc);
+  message->set_lines_crc(chunk.lines_crc);
 }
 
 v1::SyncMode ToMessage(SyncMode mode) {

@@ -63,7 +63,6 @@ class ClientSecondWriter final : public SecondWriter {
     ChunkInfo info;
     SharedBytes value;
     bool numbered_by_lines = false;
-    std::uint32_t lines_crc = 0;  // if numbered_by_lines
   };
   struct Learned {
     std::string type;
@@ -135,10 +134,9 @@ class ClientSecondWriter final : public SecondWriter {
   bool sending_ = false;  // a thread is in SendReady
   std::deque<Job> jobs_;
   std::size_t job_bytes_ = 0;
-  std::deque<Put> taken_;                         // their keys were refused
-  std::deque<CommitOrder> contested_;             // likewise; they still count in committing_
-  std::map<ChunkKey, std::uint32_t> lines_crcs_;  // of stored Puts, until their commit
-  std::vector<const Job*> encoding_;              // as they came
+  std::deque<Put> taken_;              // their keys were refused
+  std::deque<CommitOrder> contested_;  // likewise; they still count in committing_
+  std::vector<const Job*> encoding_;   // as they came
   std::vector<Learned> learned_;
   std::size_t in_flight_ = 0;  // batches, puts, and commits
   std::size_t put_bytes_ = 0;  // of the puts that were sent

@@ -70,15 +70,9 @@ StatusOr<std::optional<ChunkInfo>> ClientSecondWriter::StoreLines(const Put& put
 
 void ClientSecondWriter::Settle(const CommitOrder& order) {
   ChunkWrites::Order again{.last = order.commit};
-  std::unique_lock lock(mutex_);
-  for (ChunkInfo& chunk : std::exchange(again.last.chunks, {})) {
-    const auto crc = lines_crcs_.find(chunk.key);
-    again.stored.push_back({.info = std::move(chunk)});
-    if (crc != lines_crcs_.end()) again.stored.back().lines_crc = crc->second;
-  }
-  lock.unlock();
+  again.stored = std::exchange(again.last.chunks, {});
   const StatusOr<ChunkWrites::Outcome> outcome = Write(std::move(again));
-  lock.lock();
+  std::unique_lock lock(mutex_);
   if (outcome.ok()) acknowledged_.deleted_events += outcome->deleted_events;
   lock.unlock();
   EndCommit(order, outcome.status());

@@ -12,8 +12,8 @@ bool Runs(Health health) {
 }  // namespace
 
 std::string_view VersionOfLevel(RingLevel level) {
-  constexpr std::array kVersions = {"?",   "0.1", "0.2", "0.3", "0.4", "0.5",
-                                    "0.6", "0.7", "0.8", "0.9", "0.10"};
+  constexpr std::array kVersions = {"?",   "0.1", "0.2", "0.3", "0.4",  "0.5",
+                                    "0.6", "0.7", "0.8", "0.9", "0.10", "0.11"};
   static_assert(kVersions.size() == kNewestLevel + 1);
   return level < kVersions.size() ? kVersions[level] : "newer";
 }

@@ -27,10 +27,13 @@ inline constexpr RingLevel kLevel7 = 7;
 inline constexpr RingLevel kLevel8 = 8;
 inline constexpr RingLevel kLevel9 = 9;
 inline constexpr RingLevel kLevel10 = 10;
+// From it on, a manifest entry may have a CRC of its lines (ChunkInfo::lines_crc). Nodes of 0.10.0
+// refuse such an entry in a list.
+inline constexpr RingLevel kLevelOfLinesCrcs = 11;
 
 inline constexpr RingLevel kLowestServedLevel = kLevel10;
 // The highest level that this program supports, and that of a new cluster.
-inline constexpr RingLevel kNewestLevel = kLevel10;
+inline constexpr RingLevel kNewestLevel = 11;
 
 // The first version that knows a level, for people: "0.2". A level that this program does not
 // know: "newer"; kLevelUnknown: "?".

@@ -61,7 +61,8 @@ StatusOr<ChunkInfo> FromProto(const v1::ChunkInfo& info) {
                    .events = info.events(),
                    .raw_bytes = info.raw_bytes(),
                    .value_bytes = info.value_bytes(),
-                   .value_crc = info.value_crc32c()};
+                   .value_crc = info.value_crc32c(),
+                   .lines_crc = info.lines_crc() & kMaxLinesCrc};
 }
 
 StatusOr<Commit> FromProto(const v1::CommitSecondRequest& request) {

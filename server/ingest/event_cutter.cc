@@ -211,6 +211,7 @@ ChunkToWrite MakeCheckedChunk(ChunkKey key, SharedBytes value, std::uint64_t eve
                               ByteSpan lines) {
   ChunkToWrite chunk = MakeChunkToWrite(std::move(key), std::move(value), events, lines.size());
   chunk.info.is_checked = EndsLinesOnlyAtNewlines(lines);
+  chunk.info.lines_crc = LinesCrcOf(lines);
   return chunk;
 }
 

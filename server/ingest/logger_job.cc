@@ -85,8 +85,11 @@ class LoggerJob final : public IngestJob {
         .last = {.epoch = epoch(), .dc = request().target.dc, .seal = request().seal}};
     ASSIGN_OR_RETURN(SharedBytes frame, UnpackFrame());
     if (request().blob && !frame.view().empty()) order.other_crc = Crc32c(frame.view());
-    // If one fallback can acknowledge a repeat alone, each attempt must make the same bytes.
-    if (bucket().AcksWanted() == 1 && state.members.size() > 1) frame = {};
+    // Only for an unfinished upgrade from 0.10.0: its entries cannot show that two attempts with
+    // different bytes have the same events, so each attempt must make the same bytes.
+    if (state.level < kLevelOfLinesCrcs && bucket().AcksWanted() == 1 && state.members.size() > 1) {
+      frame = {};
+    }
     RETURN_IF_ERROR(CheckEpoch());
     RETURN_IF_ERROR(memory().Cover(2 * request().body.size()));
     RETURN_IF_ERROR(request().blob ? CutBlob(std::move(frame), &order) : CutSecond(frame, &order));

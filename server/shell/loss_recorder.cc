@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/chunk/chunk_rewrite.h"
 #include "base/hash.h"
 #include "base/model/epoch_set.h"
 #include "ring/state/bucket_ttl.h"
@@ -40,10 +41,11 @@ std::uint64_t HashOfDamaged(const SyncEntry& chunk) {
 
 }  // namespace
 
-LossRecorder::LossRecorder(NodeLoop* node, const Store* store, const Clock* clock,
-                           std::vector<std::string> directories)
+LossRecorder::LossRecorder(NodeLoop* node, const Store* store, BasicBucketStore* buckets,
+                           const Clock* clock, std::vector<std::string> directories)
     : node_(node),
       store_(store),
+      buckets_(buckets),
       clock_(clock),
       unchecked_(std::move(directories)),
       counts_(DamageCountsOf(*store)) {
@@ -51,17 +53,32 @@ LossRecorder::LossRecorder(NodeLoop* node, const Store* store, const Clock* cloc
 }
 
 void LossRecorder::Poll() {
+  for (const MergeChunk& one : node_->TakeChunksToMerge()) {
+    // A reader that fails because of such a chunk brings it up again.
+    if (!Merge(one.bucket, one.entry).ok()) break;
+  }
   const auto suspected = node_->TakeSuspectedLosses();
   for (const auto& [bucket, second] : suspected) {
     const std::uint64_t now = WallSeconds(clock_->WallNow());
     if (!WithLostSecond(*node_->state(), bucket, second, now).ok()) continue;
     // After a failure, the next reader of that second raises the suspicion again.
     const auto lost = ListLost(bucket, second, LostChunks::kSought);
-    if (lost && !lost->empty() && !RecordLostSecond(bucket, second)) break;
+    const auto is_gone = [&](const ChunkInfo& entry) {
+      return !Merge(bucket, entry).value_or(true);
+    };
+    if (lost && std::ranges::any_of(*lost, is_gone) && !RecordLostSecond(bucket, second)) break;
   }
   RecordNewDamage();
   std::erase_if(unchecked_, [this](const std::string& one) { return RecordAcceptedLoss(one); });
   if (!node_->state()->losses.empty()) UpdateLosses();
+}
+
+StatusOr<bool> LossRecorder::Merge(const std::string& bucket, const ChunkInfo& entry) {
+  const SharedState state = node_->state();
+  const BucketProperties* const properties = state->FindBucket(bucket);
+  if (properties == nullptr) return true;
+  ChunkOpener opener(buckets_);
+  return MergeCompressions(&opener, bucket, entry, properties->max_chunk_bytes);
 }
 
 bool LossRecorder::RecordLostSecond(const std::string& bucket, Epoch second) {

@@ -519,6 +519,17 @@ std::set<std::pair<std::string, Epoch>> NodeLoop::TakeSuspectedLosses() {
   return std::exchange(suspected_losses_, {});
 }
 
+void NodeLoop::Perform(MergeChunk effect) {
+  constexpr std::size_t kMaxChunks = 10'000;
+  const std::scoped_lock lock(suspected_mutex_);
+  if (chunks_to_merge_.size() < kMaxChunks) chunks_to_merge_.push_back(std::move(effect));
+}
+
+std::vector<MergeChunk> NodeLoop::TakeChunksToMerge() {
+  const std::scoped_lock lock(suspected_mutex_);
+  return std::exchange(chunks_to_merge_, {});
+}
+
 void NodeLoop::Perform(Answer effect) {
   const auto asker = askers_.find(effect.request.value());
   if (asker == askers_.end()) return;

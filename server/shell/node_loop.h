@@ -126,6 +126,8 @@ class NodeLoop final : public PeerSink {
   std::vector<Transfer> transfers() const;
   // The buckets and seconds of the SuspectLoss effects since the last call; at most 64.
   std::set<std::pair<std::string, Epoch>> TakeSuspectedLosses();
+  // The MergeChunk effects since the last call; at most 10,000.
+  std::vector<MergeChunk> TakeChunksToMerge();
   // Runs `look` on the node, which does not change meanwhile. It must be quick.
   void Look(const std::function<void(const Node&)>& look) const;
   std::vector<std::pair<std::string, Epoch>> WatermarksOf(const std::string& bucket) const;
@@ -189,6 +191,7 @@ class NodeLoop final : public PeerSink {
   void Perform(SetClock effect);
   void Perform(Alarm effect);
   void Perform(SuspectLoss effect);
+  void Perform(MergeChunk effect);
   void Perform(Answer effect);
   void Perform(StreamItem effect);
   void Perform(StreamEnd effect);
@@ -257,6 +260,7 @@ class NodeLoop final : public PeerSink {
 
   std::mutex suspected_mutex_;
   std::set<std::pair<std::string, Epoch>> suspected_losses_;
+  std::vector<MergeChunk> chunks_to_merge_;
 };
 
 }  // namespace carillon

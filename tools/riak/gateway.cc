@@ -441,9 +441,7 @@ StatusOr<std::set<std::string>> Gateway::CommitList(const Request& request,
   }
   std::erase_if(keys, [&known](const ChunkKey& key) { return known.contains(key); });
   RETURN_IF_ERROR(Describe(keys, &chunks));
-  ChunkWrites::Order order;
-  for (ChunkInfo& chunk : chunks) order.stored.push_back({.info = std::move(chunk)});
-  RETURN_IF_ERROR(Write(std::move(order)).status());
+  RETURN_IF_ERROR(Write({.stored = std::move(chunks)}).status());
   if (IsBackfill(second, page)) return std::set<std::string>();
   // A logger may append its keys to the list of other cells, and does not seal for those.
   return keys.empty() ? cells : CellsOfKeys(keys);

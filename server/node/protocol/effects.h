@@ -138,6 +138,12 @@ struct SuspectLoss {
   std::string bucket;
   Epoch second;
 };
+// Two nodes list the same events under this chunk's key in different bytes. The shell replaces both
+// entries by one (MergeCompressions).
+struct MergeChunk {
+  std::string bucket;
+  ChunkInfo entry;
+};
 // Something that people must know: logged, counted.
 struct Alarm {
   std::string text;
@@ -205,7 +211,7 @@ using Effect =
     std::variant<StoreChunk, StoreCommit, StoreClaims, StatChunks, ReadChunk, ScanSeconds,
                  ListDigests, ListEntries, ListClaims, ListHeld, MeasureHeld, ListRemovals,
                  DropPartition, RenumberStore, SaveRing, AskPeer, AnswerPeer, SendGossip, SetClock,
-                 Alarm, Answer, StreamItem, StreamEnd, ListHourDigests, SuspectLoss>;
+                 Alarm, Answer, StreamItem, StreamEnd, ListHourDigests, SuspectLoss, MergeChunk>;
 using Effects = std::vector<Effect>;
 
 }  // namespace carillon

@@ -141,7 +141,7 @@ void PutChunkLine(Bytes* out, const ChunkInfo& info) {
 void TakeChunkLine(FieldReader* reader, ChunkInfo* info) {
   info->events = reader->Number();
   info->raw_bytes = reader->Number();
-  UnpackSize(reader->Number(2 * kCheckedBit - 1), info);
+  UnpackSize(reader->Number(), info);
   info->value_crc = reader->Fixed<std::uint32_t>();
 }
 

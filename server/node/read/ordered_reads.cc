@@ -125,6 +125,7 @@ void OrderedReads::HandleMissing(Slot* slot, Outbox* out) {
   } else if (may_be_lost && !slot->is_in_loss && key.epoch >= edges.ShownFor(1) &&
              !IsSystemBucket(slot->bucket, *bucket)) {
     out->Do(SuspectLoss{.bucket = slot->bucket, .second = key.epoch});
+    if (!slot->mismatch.ok() && slot->damage.ok()) return ListSecondOf(slot, out);
   }
   if (!slot->doubt.ok() || is_stored_badly) {
     // One of so many replicas has every acknowledged write.
@@ -137,6 +138,11 @@ void OrderedReads::HandleMissing(Slot* slot, Outbox* out) {
   }
   if (key.epoch < edges.ShownFor(1)) return GiveUp(slot, true);
   if (key.epoch >= edges.whole) return GiveUp(slot, false);
+  ListSecondOf(slot, out);
+}
+
+void OrderedReads::ListSecondOf(Slot* slot, Outbox* out) {
+  const ChunkKey& key = slot->place.key;
   slot->listing = std::make_unique<ManifestReads>();
   slot->listing->Start(slot->bucket, {.first = key.epoch, .limit = Epoch(key.epoch.value() + 1)},
                        key.dc, kMaxListedChunks, out);
@@ -158,6 +164,19 @@ void OrderedReads::HandleListing(Slot* slot) {
       return std::ranges::count(second.chunks, key, &ChunkInfo::key) > 0;
     });
   };
+  if (!slot->mismatch.ok()) {
+    // The other bytes may hold the same events. The shell finds out, and then merges the two or
+    // records a loss.
+    const auto may_be_merged = [&](const ChunkInfo& entry) {
+      return entry.key == slot->place.key && entry.lines_crc != 0 &&
+             entry.value_crc == slot->item.info.value_crc;
+    };
+    if (!seconds.empty() && std::ranges::any_of(seconds.front().chunks, may_be_merged)) {
+      slot->mismatch = Unavailable("chunk {} is stored in other bytes, which are being checked",
+                                   ToString(slot->place.key));
+    }
+    return GiveUp(slot, false);
+  }
   const bool is_listed = has(slot->place.key);
   if (slot->kind != Kind::kNamed) return GiveUp(slot, !is_listed);
   if (is_listed && !has(RemovalLine(slot->place.key).key)) slot->kind = Kind::kListed;

@@ -26,7 +26,7 @@ namespace carillon {
 // ChunkHasExpired. This class makes that decision for every reader. If a raise of the ttl leaves it
 // open, the chunk's second is listed again, and the chunk is lost only if it is still listed. A
 // lost chunk outside the bucket's losses is reported (SuspectLoss), and one in a closed loss counts
-// as expired.
+// as expired. Other bytes that may hold the listed events are UNAVAILABLE until that is checked.
 //
 // Pure. One owner at a time.
 class OrderedReads {
@@ -108,6 +108,7 @@ class OrderedReads {
   bool AskNext(Slot* slot, Outbox* out);
   void Fill(Slot* slot, ReadDone done, MemberIndex from, Outbox* out);
   static void HandleMissing(Slot* slot, Outbox* out);
+  static void ListSecondOf(Slot* slot, Outbox* out);
   static void HandleListing(Slot* slot);
   static void GiveUp(Slot* slot, bool has_expired);
   static Status CheckListed(const Slot& slot, const ReadDone& done);

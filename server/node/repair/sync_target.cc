@@ -307,9 +307,8 @@ void SyncTarget::Handle(EntriesDone done, Outbox* out) {
   if (done_) return;
   if (!done.status.ok()) return End(std::move(done.status));
   for (EntryLine& entry : done.page.entries) {
-    our_entries_.emplace(
-        EntryName(entry.manifest, std::move(entry.info.key)),
-        ChunkFound{.value_bytes = entry.info.value_bytes, .value_crc = entry.info.value_crc});
+    EntryName name(entry.manifest, std::exchange(entry.info.key, {}));
+    our_entries_.emplace(std::move(name), std::move(entry.info));
   }
   if (!done.page.next.empty()) return AskOurs(std::move(done.page.next), out);
   ours_whole_ = true;
@@ -353,8 +352,11 @@ void SyncTarget::FindMissing(Outbox* out) {
     const bool removes_ours = has_ours && is_removed && ours->second.value_bytes != 0;
     if (only_removals_ && !removes_ours) continue;
     if (has_ours && !removes_ours) {
-      if (ours->second.value_bytes != 0 && ours->second.value_crc != entry.info.value_crc) {
+      if (ours->second.value_bytes == 0 || ours->second.value_crc == entry.info.value_crc) continue;
+      if (!entry.manifest || !ListSameEvents(ours->second, entry.info)) {
         NoteDifference(std::move(entry), out->scene());
+      } else if (!our_entries_.contains({true, RemovalOf(entry.info.key)})) {
+        out->Do(MergeChunk{.bucket = hours_.front().bucket, .entry = std::move(entry.info)});
       }
       continue;
     }

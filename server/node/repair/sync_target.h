@@ -187,7 +187,7 @@ class SyncTarget {
   std::deque<HourName> hours_;                // left, the first is under way
 
   std::vector<EntryLine> their_entries_;
-  std::map<EntryName, ChunkFound> our_entries_;
+  std::map<EntryName, ChunkInfo> our_entries_;  // the values have no keys
   bool theirs_whole_ = false;
   bool ours_whole_ = false;
   std::deque<EntryLine> missing_chunks_;

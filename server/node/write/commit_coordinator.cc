@@ -267,6 +267,9 @@ void CommitCoordinator::Write(Outbox* out) {
   if (bucket == nullptr) return Fail(NotFound("no bucket '{}'", commit.bucket), out);
   phase_ = Phase::kWriting;
   if (!scene.mutations.seals_with_chunks) commit.seal.reset();
+  if (scene.state->level < kLevelOfLinesCrcs) {
+    for (ChunkInfo& chunk : commit.chunks) chunk.lines_crc = 0;
+  }
   const StorePlace place =
       PlaceOf(*scene.state, commit.bucket, ManifestKey(commit.epoch, commit.dc));
   writes_.Start(ReplicaCommit{.place = place,

@@ -107,6 +107,7 @@ class ClusterNode {
   void Do(SetClock effect);
   void Do(Alarm effect);
   void Do(const SuspectLoss& /*effect*/) {}  // the checkers judge the read itself
+  void Do(const MergeChunk& /*effect*/) {}   // each simulated writer has one compression
   void Do(Answer effect);
   void Do(StreamItem effect);
   void Do(StreamEnd effect);

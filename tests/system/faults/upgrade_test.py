@@ -65,7 +65,7 @@ class UpgradeTest(cluster.ClusterTest):
         self.check_writers(1)
         self.restart_as(second, support.DAEMON)
         self.check_writers(2)
-        self.assertTrue(self.upgrade_status("--finish")["finished"])  # and nodes can still go back
+        self.assertEqual(first.cli("ring", "upgrade", "--finish").returncode, 1)
         self.restart_as(third, support.DAEMON)
         self.assertEqual(self.upgrade_status()["missing"], [])
         self.assertTrue(complete_seconds.ask(

@@ -57,7 +57,7 @@ TEST(GossipCodecTest, WritesTheBytesItAlwaysWrote) {
   Bytes hex;
   for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   EXPECT_EQ(hex,
-            "01010a0301000000000000000000000000000001"
+            "01010b0301000000000000000000000000000001"
             "02000000000000000000000000000002"
             "03000000000000000000000000000003"
             "0788776655443322110100c801"

@@ -76,7 +76,7 @@ TEST_F(ChunkWritesStepsTest, ARemovedChunkCountsAsDeliveredWithoutAList) {
   ASSERT_EQ(put.status(), OkStatus());
   EXPECT_TRUE(put->stored.empty());
   EXPECT_EQ(put->deleted_events, 1U);
-  const auto commit = RunBlind({.bucket = "events", .stored = {{Chunk(1).info}, {Chunk(2).info}}});
+  const auto commit = RunBlind({.bucket = "events", .stored = {Chunk(1).info, Chunk(2).info}});
   ASSERT_EQ(commit.status(), OkStatus());
   EXPECT_EQ(commit->deleted_events, 1U);
   EXPECT_EQ(bucket_.CommittedLines(), "{}\n");
@@ -86,11 +86,13 @@ TEST_F(ChunkWritesStepsTest, ACommitTakesOtherBytesOnlyIfTheyHoldItsEvents) {
   Store(Chunk(1));
   ChunkInfo info = Chunk(1).info;
   ++info.value_crc;
-  for (const auto crc : {std::optional<std::uint32_t>(), std::optional(Crc32c("[]\n"))}) {
-    EXPECT_EQ(bucket_.Run({.bucket = "events", .stored = {{info, crc}}}).status().code(),
+  for (const std::uint32_t crc : {0U, LinesCrcOf("[]\n")}) {
+    info.lines_crc = crc;
+    EXPECT_EQ(bucket_.Run({.bucket = "events", .stored = {info}}).status().code(),
               StatusCode::kFailedPrecondition);
   }
-  EXPECT_TRUE(bucket_.Run({.bucket = "events", .stored = {{info, Crc32c("{}\n")}}}).ok());
+  info.lines_crc = LinesCrcOf("{}\n");
+  EXPECT_TRUE(bucket_.Run({.bucket = "events", .stored = {info}}).ok());
   EXPECT_EQ(bucket_.committed.at(info.key), Chunk(1).info);
 }
 

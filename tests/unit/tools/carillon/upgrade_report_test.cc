@@ -25,17 +25,17 @@ ClusterView ViewOfLevels(RingLevel of_state, std::vector<RingLevel> of_nodes) {
 TEST(UpgradeReportTest, SaysWhoIsMissing) {
   const ClusterView view = ViewOfLevels(kNewestLevel, {kLater, kNewestLevel, kLater});
   const std::string text = UpgradeText(view);
-  EXPECT_THAT(text, HasSubstr("n2      0.10     alive\n"));
-  EXPECT_THAT(text, HasSubstr("works as version 0.10: every node can be downgraded to it\n"));
-  EXPECT_THAT(text, HasSubstr("missing: n2 runs version 0.10\n"));
+  EXPECT_THAT(text, HasSubstr("n2      0.11     alive\n"));
+  EXPECT_THAT(text, HasSubstr("works as version 0.11: every node can be downgraded to it\n"));
+  EXPECT_THAT(text, HasSubstr("missing: n2 runs version 0.11\n"));
   EXPECT_THAT(text, Not(HasSubstr("--finish")));
-  EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("missing":["n2 runs version 0.10"])"));
+  EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("missing":["n2 runs version 0.11"])"));
   EXPECT_THAT(UpgradeHint(view), HasSubstr("2 of 3 members"));
 }
 
 TEST(UpgradeReportTest, SaysThatTheUpgradeIsFinished) {
   const ClusterView view = ViewOfLevels(kNewestLevel, {kNewestLevel, kNewestLevel, kNewestLevel});
-  EXPECT_THAT(UpgradeText(view), HasSubstr("works as version 0.10: the upgrade is finished"));
+  EXPECT_THAT(UpgradeText(view), HasSubstr("works as version 0.11: the upgrade is finished"));
   EXPECT_THAT(UpgradeJson(view), HasSubstr(R"("finished":true)"));
   EXPECT_THAT(UpgradeHint(view), IsEmpty());
 }
