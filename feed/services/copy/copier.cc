@@ -230,6 +230,7 @@ Status Copier::Refresh(HourSchedule* schedule) {
   target_ttl_ = to.ttl_seconds;
 
   const EpochRange range = KeptRange();
+  source_keys_.erase(source_keys_.begin(), source_keys_.lower_bound({.epoch = range.first}));
   SideHours source;
   SideHours target;
   if (range.first < range.limit) {
@@ -342,10 +343,17 @@ Status Copier::RepeatListed(const std::vector<SideSecond>& here, std::vector<Sid
 // `there`: the lines of the target, at least those of `range`.
 Status Copier::AddDifferences(const EpochRange& range, const std::vector<SideSecond>& there,
                               PendingCopy* plan) {
-  ASSIGN_OR_RETURN(const auto here, ListAll(source_, range, CopySide::Detail::kLines));
+  ASSIGN_OR_RETURN(auto here, ListAll(source_, range, CopySide::Detail::kLines));
   const SideSecond empty;
-  for (const SideSecond& second : here) {
+  for (SideSecond& second : here) {
     const SideSecond* const same = FindSame(there, second);
+    // Only a cluster has a removal time. A backup as the source is simply older than its target.
+    const bool may_diverge = same != nullptr && options_.source_removed_at;
+    if (may_diverge) {
+      ASSIGN_OR_RETURN(const std::vector<ChunkKey> undecided,
+                       AlignRivals(source_, &second, target_, *same, &source_keys_));
+      for (const ChunkKey& key : undecided) NoteConflict(key);
+    }
     SecondDifference difference =
         Difference(second, same == nullptr ? empty : *same, target_->bucket());
     for (const ChunkKey& key : difference.conflicts) NoteConflict(key);
@@ -353,11 +361,10 @@ Status Copier::AddDifferences(const EpochRange& range, const std::vector<SideSec
       ++totals_.lost;
       totals_.last_lost = key;
     }
-    // Only a cluster has a removal time. A backup as the source is simply older than its target.
-    if (same != nullptr && options_.source_removed_at) {
+    if (may_diverge) {
       for (const ChunkKey& key : OvertakenRemainders(second, *same)) NoteConflict(key);
       ASSIGN_OR_RETURN(const auto diverged,
-                       FindDivergedRemainders(source_, second, target_, *same));
+                       FindDivergedRemainders(source_, second, target_, *same, source_keys_));
       for (const ChunkKey& key : diverged) {
         if (second.lost.contains(key)) continue;
         NoteConflict(key);
@@ -460,11 +467,13 @@ Status Copier::NoteIfNewestVersion(const ChunkKey& unreadable) {
 
 Status Copier::MoveValues(Batch* batch) {
   std::vector<ChunkInfo> chunks;
+  std::vector<ChunkInfo> in_source;
   std::vector<Commit*> commit_of;
   for (Commit& commit : batch->commits) {
     for (const ChunkInfo& line : commit.chunks) {
       if (IsRemoval(line.key)) continue;
       chunks.push_back(line);
+      in_source.push_back(InSource(line, source_keys_));
       commit_of.push_back(&commit);
     }
   }
@@ -472,33 +481,35 @@ Status Copier::MoveValues(Batch* batch) {
 
   std::vector<std::size_t> started;
   std::vector<ChunkKey> unreadable_progress;
-  const Status read = source_->ReadValues(chunks, [&](std::size_t i, StatusOr<SharedBytes> value) {
-    const ChunkKey& key = chunks[i].key;
-    // A node that has missed the removal of progress lists it after the others have merged it away.
-    // That concerns only a backup. A restore, whose target is a cluster, must report damage.
-    const bool may_be_merged = !options_.repeats_from &&
-                               value.status().code() == StatusCode::kDataLoss &&
-                               IsProgressKey(source_->bucket(), key);
-    if (may_be_merged) unreadable_progress.push_back(key);
-    if (SaysExpired(value.status())) batch->newest_expired = key.epoch;
-    if (may_be_merged || SaysExpired(value.status())) {  // a later list would not have shown it
-      WithholdChain(key, commit_of[i]);
-      return OkStatus();
-    }
-    const auto again = batch->comparisons_again->find(key.epoch);
-    if (SaysRemoved(value.status()) &&
-        (again == batch->comparisons_again->end() || again->second < kMaxComparisonsAgain)) {
-      Withhold(key, commit_of[i]);
-      batch->outdated.insert(key.epoch);
-      return OkStatus();
-    }
-    const Status ready =
-        value.ok() ? CopyDictionary(key, DictionaryIdOf(value->view()), batch) : value.status();
-    if (!ready.ok()) return HandleRefusal(key, ready, commit_of[i], batch);
-    target_->StartPut(chunks[i], *std::move(value));
-    started.push_back(i);
-    return OkStatus();
-  });
+  const Status read =
+      source_->ReadValues(in_source, [&](std::size_t i, StatusOr<SharedBytes> value) {
+        const ChunkKey& key = chunks[i].key;
+        // A node that has missed the removal of progress lists it after the others have merged it
+        // away. That concerns only a backup. A restore, whose target is a cluster, must report
+        // damage.
+        const bool may_be_merged = !options_.repeats_from &&
+                                   value.status().code() == StatusCode::kDataLoss &&
+                                   IsProgressKey(source_->bucket(), key);
+        if (may_be_merged) unreadable_progress.push_back(key);
+        if (SaysExpired(value.status())) batch->newest_expired = key.epoch;
+        if (may_be_merged || SaysExpired(value.status())) {  // a later list would not have shown it
+          WithholdChain(key, commit_of[i]);
+          return OkStatus();
+        }
+        const auto again = batch->comparisons_again->find(key.epoch);
+        if (SaysRemoved(value.status()) &&
+            (again == batch->comparisons_again->end() || again->second < kMaxComparisonsAgain)) {
+          Withhold(key, commit_of[i]);
+          batch->outdated.insert(key.epoch);
+          return OkStatus();
+        }
+        const Status ready =
+            value.ok() ? CopyDictionary(key, DictionaryIdOf(value->view()), batch) : value.status();
+        if (!ready.ok()) return HandleRefusal(key, ready, commit_of[i], batch);
+        target_->StartPut(chunks[i], *std::move(value));
+        started.push_back(i);
+        return OkStatus();
+      });
   const std::vector<Status> puts = target_->FinishPuts();
   RETURN_IF_ERROR(read);
   for (const ChunkKey& key : unreadable_progress) RETURN_IF_ERROR(NoteIfNewestVersion(key));

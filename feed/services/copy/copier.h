@@ -13,6 +13,7 @@
 #include "base/model/epoch_set.h"
 #include "base/time/clock.h"
 #include "feed/services/copy/hour_schedule.h"
+#include "feed/services/copy/rival_chunks.h"
 #include "feed/services/copy/side.h"
 
 namespace carillon {
@@ -83,7 +84,8 @@ bool IsSourceRemoved(const Status& status);
 // Copies the chunks and removals (manifest entries that mark a chunk as deleted) that a target
 // lacks from a source. It compares the digests of hours (tokens), then the digests of seconds, and
 // then single manifest entries. It decompresses a chunk only if both clusters may have deleted
-// events from it independently (divergence.h). It keeps no position, so any call may be interrupted
+// events from it independently (divergence.h), or have different bytes under its key
+// (rival_chunks.h). It keeps no position, so any call may be interrupted
 // and repeated, and two copiers may work on one target.
 //
 // It puts back the chunks that the target has lost, and passes those that the source has lost.
@@ -172,6 +174,7 @@ class Copier {
   std::vector<BucketLoss> target_losses_;
   EpochSet unacknowledged_;  // the target may list a failed commit of these seconds
   std::optional<CopiedUpTo> copied_up_to_;
+  SourceKeys source_keys_;
   CopyTotals totals_;
 };
 

@@ -7,26 +7,11 @@
 #include <string_view>
 #include <utility>
 
-#include "base/chunk/chunk_codec.h"
 #include "base/model/event_origin.h"
 #include "base/text/split.h"
 
 namespace carillon {
 namespace {
-
-// nullopt: the chunk is gone, or has no events.
-StatusOr<std::optional<Bytes>> ReadEventLines(CopySide* side, const ChunkInfo& chunk) {
-  std::optional<Bytes> lines;
-  const auto take = [&](std::size_t /*index*/, const StatusOr<SharedBytes>& value) {
-    const StatusOr<Bytes> decoded = value.ok() ? DecodeChunkValue(value->view()) : value.status();
-    if (decoded.ok()) lines = *decoded;
-    const StatusCode code = value.status().code();
-    return code == StatusCode::kNotFound || code == StatusCode::kDataLoss ? OkStatus()
-                                                                          : value.status();
-  };
-  RETURN_IF_ERROR(side->ReadValues({chunk}, take));
-  return lines;
-}
 
 std::vector<std::string_view> SortedEventLines(std::string_view lines) {
   std::vector<std::string_view> sorted;
@@ -103,14 +88,15 @@ std::vector<ChunkKey> OvertakenRemainders(const SideSecond& source, const SideSe
 StatusOr<std::vector<ChunkKey>> FindDivergedRemainders(CopySide* source_side,
                                                        const SideSecond& source,
                                                        CopySide* target_side,
-                                                       const SideSecond& target) {
+                                                       const SideSecond& target,
+                                                       const SourceKeys& keys) {
   std::vector<ChunkKey> diverged;
   for (const Successor& successor : FindSuccessors(source, target)) {
     if (successor.continues_target) continue;
     const ChunkInfo& chunk = source.chunks[successor.index];
     if (successor.kept != nullptr) {
       ASSIGN_OR_RETURN(const auto kept, ReadEventLines(target_side, *successor.kept));
-      ASSIGN_OR_RETURN(const auto coming, ReadEventLines(source_side, chunk));
+      ASSIGN_OR_RETURN(const auto coming, ReadEventLines(source_side, InSource(chunk, keys)));
       if (kept && coming &&
           std::ranges::includes(SortedEventLines(*kept), SortedEventLines(*coming))) {
         continue;

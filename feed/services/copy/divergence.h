@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "feed/services/copy/rival_chunks.h"
 #include "feed/services/copy/side.h"
 
 // Two clusters can delete from the same chunk independently: after a failover, or after one of them
@@ -41,6 +42,7 @@ std::vector<ChunkKey> OvertakenRemainders(const SideSecond& source, const SideSe
 StatusOr<std::vector<ChunkKey>> FindDivergedRemainders(CopySide* source_side,
                                                        const SideSecond& source,
                                                        CopySide* target_side,
-                                                       const SideSecond& target);
+                                                       const SideSecond& target,
+                                                       const SourceKeys& keys);
 
 }  // namespace carillon

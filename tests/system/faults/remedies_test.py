@@ -305,6 +305,7 @@ class CopyTest(Remedies, replication.ReplicationTest):
         for number, one in enumerate((source, target)):
             one.output("put", f"{second}:ams:cell0:order::chunk1", "-", "--encode", "--commit",
                        stdin=b'{"id":%d}\n' % number)
+        source.output("delete", "--from", second, "--to", second + 1, "--yes")
         service = self.serve([source], [target], "ams", "--max-lag", "4s")
         self.await_problem(target, "copy_conflicts")
         service.stop()

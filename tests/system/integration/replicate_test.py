@@ -250,10 +250,22 @@ class ReplicateTest(replication.ReplicationTest):
         load(self.ams, orders([2]), "asm")
         self.await_state(self.lhr, "ok")
 
+    def test_a_deletion_leaves_the_targets_own_events_under_the_same_key(self):
+        key = f"{int(time.time())}:ams:cell0:order::chunk1"
+        for one, lines in ((self.ams, b'{"id":0}\n{"id":1}\n'), (self.lhr, b'{"id":2}\n')):
+            one.output("put", key, "-", "--encode", "--commit", stdin=lines)
+        for source, target in ((self.ams, self.lhr), (self.lhr, self.ams), (self.ams, self.lhr)):
+            self.assertEqual(self.once(source, target)["conflicts"], 0)
+            self.await_events(target, [0, 1, 2])
+        self.ams.output("delete", "--where", "id = 0", *ALL)
+        self.lhr.cli("replicate", self.ams.grpc, "--dc", "ams", "--once")
+        self.await_events(self.lhr, [1, 2])
+
     def test_conflicts_and_a_stopped_service_are_problems(self):
         key = f"{int(time.time())}:ams:cell0:order::chunk1"
         for number, one in enumerate((self.ams, self.lhr)):
             one.output("put", key, "-", "--encode", "--commit", stdin=b'{"id":%d}\n' % number)
+        self.ams.output("delete", *ALL)
         self.assertEqual(self.once(self.ams, self.lhr, code=3)["conflicts"], 1)
         self.await_events(self.lhr, [1])
         service = self.serve([self.ams], [self.lhr], "ams", "--max-lag", "4s")
