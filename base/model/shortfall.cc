@@ -29,6 +29,9 @@ std::string RemedyOf(const Shortfall& shortfall) {
       return "begin at " + TextOfEdge(shortfall.seconds.limit);
     case Shortfall::Cause::kMissingWriter:
       return "let the writer send those seconds, dismiss it with carillon seconds --dismiss";
+    case Shortfall::Cause::kGapInView:
+      return fmt::format("give the hour up with carillon delete --bucket {} --from {} --to {}",
+                         shortfall.bucket, shortfall.seconds.first, shortfall.seconds.limit);
     case Shortfall::Cause::kExpiry:
       break;
   }
@@ -92,6 +95,11 @@ Shortfall ShortfallOfLoss(std::string_view bucket, const BucketLoss& loss) {
   const bool is_early = loss.cause == LossCause::kEarlyRemoval;
   return {is_early ? Shortfall::Cause::kEarlyRemoval : Shortfall::Cause::kLoss, std::string(bucket),
           loss.seconds, std::string(TextOfLossCause(loss.cause))};
+}
+
+Shortfall ShortfallOfViewGap(std::string_view view, const EpochRange& hour) {
+  return {Shortfall::Cause::kGapInView, std::string(view), hour,
+          "the view could not store this hour whole before its events expired"};
 }
 
 std::optional<Shortfall> FindLoss(std::string_view bucket, const BucketEdges& edges,

@@ -28,6 +28,7 @@ struct Shortfall {
     kLoss,
     kEarlyRemoval,
     kExpiry,
+    kGapInView,
     kMissingWriter  // only for a caller that has asked for complete seconds
   };
 
@@ -55,6 +56,8 @@ Shortfall ShortfallOfDecoding(std::string_view bucket, const ChunkKey& key, cons
 // Of a read that expiry has overtaken at the second `first`.
 Shortfall ShortfallOfExpiry(std::string_view bucket, Epoch first);
 Shortfall ShortfallOfLoss(std::string_view bucket, const BucketLoss& loss);
+// Of an expired hour that a view has not stored whole.
+Shortfall ShortfallOfViewGap(std::string_view view, const EpochRange& hour);
 // Of the first open loss that may have taken events of `range`. nullopt: there is none.
 std::optional<Shortfall> FindLoss(std::string_view bucket, const BucketEdges& edges,
                                   const EpochRange& range);

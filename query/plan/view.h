@@ -16,6 +16,14 @@ inline constexpr char kViewType[] = "view";  // of their chunks
 // The types of the chunks in a view's own bucket, which store its groups.
 inline constexpr std::string_view kHourType = "hour";
 inline constexpr std::string_view kDayType = "day";
+// A slice of a large result, and the mark of a gap, have one of these types with "-" and a suffix.
+inline std::string_view WithoutTypeSuffix(std::string_view type) {
+  return type.substr(0, type.find('-'));
+}
+inline bool IsTypeOfViewRows(std::string_view type) {
+  return WithoutTypeSuffix(type) == kHourType || WithoutTypeSuffix(type) == kDayType;
+}
+inline constexpr std::string_view kGapType = "hour-gap";
 
 }  // namespace carillon
 

@@ -148,8 +148,9 @@ Status CountViewRows(BucketStore* store, const std::string& view, v1::ViewRows* 
       bool has_hour = false;  // in one version or more
       bool has_day = false;
       for (const ChunkInfo& chunk : second.chunks) {
-        has_hour = has_hour || chunk.key.type == kHourType;
-        has_day = has_day || chunk.key.type == kDayType;
+        if (chunk.key.type == kGapType) continue;
+        has_hour = has_hour || WithoutTypeSuffix(chunk.key.type) == kHourType;
+        has_day = has_day || WithoutTypeSuffix(chunk.key.type) == kDayType;
         kept->set_bytes(kept->bytes() + chunk.value_bytes);
       }
       if (has_day) kept->set_days(kept->days() + 1);
@@ -168,8 +169,7 @@ Status CheckMayRemoveRows(const CatalogCall& call, const std::string& view) {
   if (call.May(Right::kAdmin, view) || !call.store()->FindBucket(view)) return OkStatus();
   return ForEachPage(call.store(), view, kEveryEpoch, {}, [&](const SecondsAnswer& page) {
     const auto is_row = [](const ChunkInfo& chunk) {
-      return chunk.key.cell.starts_with("view") &&
-             (chunk.key.type == kHourType || chunk.key.type == kDayType);
+      return chunk.key.cell.starts_with("view") && IsTypeOfViewRows(chunk.key.type);
     };
     for (const Second& second : page.seconds) {
       if (std::ranges::all_of(second.chunks, is_row)) continue;

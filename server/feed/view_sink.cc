@@ -18,7 +18,8 @@ constexpr std::uint64_t kLongestRest = 30;
 constexpr std::uint64_t kWarmEvery = 5;  // of the hour that has begun
 constexpr std::uint64_t kWarmSeconds = 120;
 
-// When another try can do better. A piece that is too large stays so until its events change.
+// When another try can do better. A piece that exceeds the limits of a query does so until its
+// events change.
 std::optional<std::uint64_t> PieceRetryAfter(const Status& status) {
   const StatusCode code = status.code();
   if (code == StatusCode::kInvalidArgument || code == StatusCode::kOutOfRange) return std::nullopt;
@@ -88,7 +89,7 @@ Status ViewSink::Audit() {
   for (const auto& [hour, note] : state_.notes) {
     const ViewPiece piece{.start = hour * kHourSeconds};
     const bool is_right = note == 0 ? stored.Of(piece).empty() : stored.IsRight(piece, note);
-    if (!is_right) state_.due.try_emplace(piece, 0);
+    if (!is_right || (stored.HasGap(piece) && !IsInLoss(piece))) state_.due.try_emplace(piece, 0);
   }
   for (const ViewPiece& piece : stored.pieces()) {
     const ViewPiece day = DayOfPiece(piece.start);
@@ -116,7 +117,9 @@ void ViewSink::WarmUp(const EpochSet& pending, std::uint64_t now) {
 StatusOr<Duration> ViewSink::Follow(const Turn& turn) {
   if (!turn.trouble.ok()) return kNoTurn;
   const std::uint64_t now = store_->NowSeconds();
-  if (now >= state_.audit_at) RETURN_IF_ERROR(Audit());
+  std::vector<BucketLoss> losses = store_->Edges(view_.bucket).losses;
+  if (now >= state_.audit_at || losses != state_.losses) RETURN_IF_ERROR(Audit());
+  state_.losses = std::move(losses);
   turn.pending->Erase(EpochsFrom(0, FirstHour()));
   std::erase_if(state_.rests_until, [&](const auto& one) { return one.second <= now; });
   WarmUp(*turn.pending, now);
@@ -126,6 +129,8 @@ StatusOr<Duration> ViewSink::Follow(const Turn& turn) {
     return Duration(0);
   }
   std::uint64_t next = state_.audit_at;
+  // No change of the events tells that a loss was closed.
+  if (!std::ranges::all_of(state_.losses, &BucketLoss::is_closed)) next = now + 1;
   for (const auto& [waiting, at] : state_.due) next = std::min(next, at);
   if (const auto begun = turn.pending->FirstIn(kEveryEpoch)) {
     const std::uint64_t hour = begun->first.value() / kHourSeconds;
@@ -190,6 +195,10 @@ void ViewSink::Refresh(const ViewPiece& piece) {
   }
 }
 
+bool ViewSink::IsInLoss(const ViewPiece& hour) const {
+  return !store_->Edges(view_.bucket).LossesIn(hour.range()).empty();
+}
+
 Status ViewSink::RefreshHour(const ViewPiece& hour) {
   state_.notes.erase(hour.start / kHourSeconds);
   ASSIGN_OR_RETURN(const StoredPieces stored, ListPieces(store_, view_, hour.range(), false));
@@ -205,15 +214,27 @@ Status ViewSink::RefreshHour(const ViewPiece& hour) {
   // Queries take a stored hour for whole, whatever early removal has taken since.
   const bool is_short =
       versions.empty() && store_->Edges(view_.bucket).WasRemovedEarly(hour.range());
+  const bool is_in_loss = IsInLoss(hour);
+  // A refill changes no digest, so the hour is computed again when its loss is closed.
+  const bool ends_gap = stored.HasGap(hour) && !is_in_loss;
+  if (is_short && !is_empty) RETURN_IF_ERROR(LeaveOnlyGap(stored, hour));
+  if (ends_gap && has_outlived(listed)) {
+    RETURN_IF_ERROR(RemoveChunks(store_, view_.name, {stored.gaps().find(hour.start)->second}));
+  }
   if (!is_empty && !is_short && !has_outlived(listed) &&
-      !stored.IsRight(hour, of_sql_ ^ listed.digest)) {
+      (ends_gap || !stored.IsRight(hour, of_sql_ ^ listed.digest))) {
     StatusOr<ViewComputer::Part> made = computer_->Make(view_, hour.range());
     // What was committed since the list is in it, and what has expired since is not.
     const ListedSeconds& events = made.ok() ? made->listed : listed;
     if (events.partial) return ListIsPartial();
     if (!has_outlived(events)) {
       note = of_sql_ ^ events.digest;
-      RETURN_IF_ERROR(Replace(stored, hour, events.Cell(), note,
+      RETURN_IF_ERROR(Replace(stored,
+                              {.piece = hour,
+                               .cell = events.Cell(),
+                               .digest = note,
+                               .groups = {},
+                               .has_gap = is_in_loss || IsInLoss(hour)},
                               made.ok() ? StatusOr<Bytes>(made->partial) : made.status()));
     }
   }
@@ -226,22 +247,29 @@ Status ViewSink::RefreshDay(const ViewPiece& day) {
   const std::optional<std::uint64_t> digest = stored.DigestOfHours(day);
   if (!digest) return RemoveChunks(store_, view_.name, stored.Replaced(day));
   if (stored.IsRight(day, *digest)) return OkStatus();
-  return Replace(stored, day, ListedSeconds().Cell(), *digest,
+  return Replace(stored,
+                 {.piece = day, .cell = ListedSeconds().Cell(), .digest = *digest, .groups = {}},
                  computer_->Merge(view_, stored.HoursOf(day)));
 }
 
 // The old versions go also if the new one cannot be had for long: they may hold deleted events, and
 // would be taken for right once the events have expired.
-Status ViewSink::Replace(const StoredPieces& stored, const ViewPiece& piece,
-                         const std::string& cell, std::uint64_t digest,
+Status ViewSink::Replace(const StoredPieces& stored, NewPiece next,
                          const StatusOr<Bytes>& partial) {
-  const Status status = partial.ok()
-                            ? StorePiece(store_, view_, stored, piece, cell, digest, *partial)
-                            : partial.status();
-  if (!status.ok() && PieceRetryAfter(status) != kRetrySoon) {
-    RETURN_IF_ERROR(RemoveChunks(store_, view_.name, stored.Replaced(piece)));
+  if (partial.ok()) next.groups = *partial;
+  const Status status = partial.ok() ? StorePiece(store_, view_, stored, next) : partial.status();
+  if (status.ok() || PieceRetryAfter(status) == kRetrySoon) return status;
+  // A full disk takes removals, but no mark.
+  if (next.piece.seconds != kHourSeconds || !LeaveOnlyGap(stored, next.piece).ok()) {
+    RETURN_IF_ERROR(RemoveChunks(store_, view_.name, stored.Replaced(next.piece)));
   }
   return status;
+}
+
+Status ViewSink::LeaveOnlyGap(const StoredPieces& stored, const ViewPiece& hour) {
+  if (stored.HasGap(hour) && stored.Replaced(hour).size() == 1) return OkStatus();
+  return StorePiece(store_, view_, stored,
+                    {.piece = hour, .cell = ListedSeconds().Cell(), .groups = {}, .has_gap = true});
 }
 
 }  // namespace carillon

@@ -32,9 +32,10 @@ class ViewComputer {
 // and has events, newest first, and a merged piece for each day of such hours. A piece depends only
 // on the chunks that the manifests list, so a node may stop at any point.
 //
-// A piece that is outdated and cannot be replaced is removed. An hour's piece stays unchanged once
-// some of its events have expired. For each hour, the view's checkpoint records a digest that
-// identifies the stored piece, and is also in that piece's chunk key. Design:
+// A piece that is outdated and cannot be replaced is removed, and its hour gets a gap mark. So does
+// an hour that is computed in an open loss, until that loss is closed. An hour's piece stays
+// unchanged once some of its events have expired. For each hour, the view's checkpoint records a
+// digest that identifies the stored piece, and is also in that piece's chunk key. Design:
 // docs/design/0017-views.md.
 class ViewSink final : public Sink {
  public:
@@ -64,8 +65,9 @@ class ViewSink final : public Sink {
     // computed again.
     std::map<ViewPiece, std::uint64_t> rests_until;
     std::uint64_t audit_at = 0;
-    std::uint64_t warmed = 0;  // WarmUp has asked for the seconds before it
-    std::string trouble;       // of the last hour, if it is to be tried again
+    std::vector<BucketLoss> losses;  // of the source, as of the last audit
+    std::uint64_t warmed = 0;        // WarmUp has asked for the seconds before it
+    std::string trouble;             // of the last hour, if it is to be tried again
     bool last_was_empty = false;
     bool has_warned = false;
   };
@@ -81,8 +83,10 @@ class ViewSink final : public Sink {
   void Refresh(const ViewPiece& piece);
   Status RefreshHour(const ViewPiece& hour);
   Status RefreshDay(const ViewPiece& day);
-  Status Replace(const StoredPieces& stored, const ViewPiece& piece, const std::string& cell,
-                 std::uint64_t digest, const StatusOr<Bytes>& partial);
+  bool IsInLoss(const ViewPiece& hour) const;
+  // `next` has no groups yet.
+  Status Replace(const StoredPieces& stored, NewPiece next, const StatusOr<Bytes>& partial);
+  Status LeaveOnlyGap(const StoredPieces& stored, const ViewPiece& hour);
 
   BucketStore* const store_;
   ViewComputer* const computer_;

@@ -69,7 +69,7 @@ bool SavedBucket::is_system() const {
 }
 
 bool IsViewPiece(const ChunkKey& key) {
-  return key.cell.starts_with("view") && (key.type == kHourType || key.type == kDayType);
+  return key.cell.starts_with("view") && IsTypeOfViewRows(key.type);
 }
 
 const SavedBucket* SavedState::FindBucket(const std::string& name) const {

@@ -182,6 +182,7 @@ Status QueryState::CheckWhole() {
   }
   if (std::optional<Shortfall> loss = FindLossOf(*this)) shortfalls.push_back(*std::move(loss));
   if (unreadable_chunks > 0) shortfalls.push_back(first_unreadable);
+  if (view_gap) shortfalls.push_back(*view_gap);
   const auto missing = std::ranges::find_if(request->missing_writers, [&](const Shortfall& one) {
     const EpochRange range = SecondsToRead();
     return one.bucket == source->bucket &&

@@ -106,6 +106,7 @@ struct QueryState : QueryInput {
   std::map<std::string, ChunkInfo> skipped;  // by type: a chunk that a condition has ruled out
   std::uint64_t unreadable_chunks = 0;       // that were left out
   Shortfall first_unreadable;
+  std::optional<Shortfall> view_gap;
   EpochSet summarized;       // the seconds whose groups came from a view's stored rows
   bool met_removal = false;  // a listed chunk is gone, so the attempt must be repeated
   bool met_expiry = false;   // a listed chunk has expired, so `listed` has more than was read

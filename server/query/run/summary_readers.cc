@@ -42,6 +42,7 @@ StatusOr<EpochSet> ViewReader::Read(const EpochRange& range) {
   };
   ASSIGN_OR_RETURN(const ViewChecker::Cover cover, state_->RetryPartialList(find_cover));
   state_->answer.partial = cover.partial;
+  if (cover.gap) state_->view_gap = ShortfallOfViewGap(view.name, cover.gap->range());
   const Status status = groups_->Read(cover.kept, state_->partial.get());
   state_->met_removal = status.code() == StatusCode::kNotFound;
   RETURN_IF_ERROR(status);

@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "base/chunk/chunk_codec.h"
 #include "base/hash.h"
 #include "base/time/event_time.h"
 #include "query/plan/fingerprint.h"
 #include "query/plan/view.h"
+#include "server/query/views/piece_slices.h"
 #include "server/query/views/view_pieces.h"
 
 namespace carillon {
@@ -21,7 +21,7 @@ StoredGroups::StoredGroups(const QueryInput* input, PartialCache* cache, std::st
 
 Status StoredGroups::Merge(const Pieces& pieces, sql::Partial* source) const {
   const auto values = input_->store->GetChunks(view_, pieces);
-  for (std::size_t i = 0; i < pieces.size(); ++i) RETURN_IF_ERROR(MergeNext(values.get(), source));
+  for (const ChunkInfo& piece : pieces) RETURN_IF_ERROR(MergeNext(piece, values.get(), source));
   return OkStatus();
 }
 
@@ -103,7 +103,7 @@ Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) co
   for (std::size_t i = 0; i < days.size(); ++i) {
     if (known[i] == nullptr) {
       sql::Partial groups(&source_, input_->limits);
-      RETURN_IF_ERROR(MergeNext(values.get(), &groups));
+      RETURN_IF_ERROR(MergeNext(days[i], values.get(), &groups));
       ASSIGN_OR_RETURN(const sql::Result rows, groups.Finish());
       known[i] = Keep(KeyOf(what, {&days[i], 1}), sql::EncodeRows(rows));
     }
@@ -112,10 +112,11 @@ Status StoredGroups::ForEachDay(const Pieces& days, const RowsVisitor& visit) co
   return OkStatus();
 }
 
-Status StoredGroups::MergeNext(ValueStream* values, sql::Partial* source) const {
+Status StoredGroups::MergeNext(const ChunkInfo& piece, ValueStream* values,
+                               sql::Partial* source) const {
   if (input_->cancelled->load()) return Cancelled("the query was cancelled");
   ASSIGN_OR_RETURN(const SharedBytes value, input_->AwaitValue(values));
-  ASSIGN_OR_RETURN(const Bytes groups, DecodeChunkValue(value.view()));
+  ASSIGN_OR_RETURN(const Bytes groups, JoinSlices(input_->store, view_, piece.key, value.view()));
   return source->Merge(ByteSpan(groups));
 }
 

@@ -51,7 +51,7 @@ class StoredGroups {
   Status GroupDays(const Pieces& days);
   Status ReadRows(const Pieces& days);
   Status ForEachDay(const Pieces& days, const RowsVisitor& visit) const;
-  Status MergeNext(ValueStream* values, sql::Partial* source) const;
+  Status MergeNext(const ChunkInfo& piece, ValueStream* values, sql::Partial* source) const;
   PartialCache::Key KeyOf(Bytes what, std::span<const ChunkInfo> pieces) const;
   SharedPart Keep(const PartialCache::Key& key, Bytes bytes) const;
 

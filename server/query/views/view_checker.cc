@@ -79,9 +79,15 @@ StatusOr<ViewChecker::Cover> ViewChecker::CoverOf(const MaintainedView& view, Ep
   for (const ViewPiece& piece : stored.pieces()) {
     if (piece.end() > now) stored.Drop(piece);
   }
+  const std::uint64_t first_whole = FirstWholeHour(store_->FindBucket(view.bucket), now);
+  std::optional<ViewPiece> gap;
+  if (const auto mark = stored.gaps().lower_bound(range.first.value());
+      mark != stored.gaps().end() && mark->first < std::min(first_whole, range.limit.value())) {
+    gap = ViewPiece{.start = mark->first};
+  }
   // The hours that are over, and whose events are all there.
   const EpochRange checked =
-      EpochsFrom(std::max(day, FirstWholeHour(store_->FindBucket(view.bucket), now)),
+      EpochsFrom(std::max(day, first_whole),
                  std::min(WholeHoursOf(range).limit.value(), now / kHourSeconds * kHourSeconds));
   EpochSet empty;  // hours without events
   if (checked.first < checked.limit && !mutations_.trusts_views) {
@@ -101,7 +107,7 @@ StatusOr<ViewChecker::Cover> ViewChecker::CoverOf(const MaintainedView& view, Ep
     const std::vector<ChunkInfo> kept = stored.CoverOf(first_day).kept;
     if (kept.size() == 1 && IsDay(kept[0].key)) range.first = first_day.first;
   }
-  Cover cover{stored.CoverOf(range), partial};
+  Cover cover{stored.CoverOf(range), partial, gap};
   const std::uint64_t shown = store_->Edges(view.bucket).shown.value();
   if (shown > kHourSeconds) empty.Add(EpochsFrom(0, shown - kHourSeconds));
   for (EpochRange& one : cover.missing) one.first = std::max(one.first, first_minute);

@@ -28,6 +28,8 @@ class ViewChecker {
 
   struct Cover : StoredPieces::Cover {
     bool partial = false;  // too few nodes answer: it may be outdated
+    // The first hour that has a gap mark, and whose events have begun to expire.
+    std::optional<ViewPiece> gap = {};
   };
   // Splits `range` into the hours and days that have valid stored results of the view, and the
   // ranges whose events must be read. The start is rounded down to a minute; to an hour if that

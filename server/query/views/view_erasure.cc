@@ -3,8 +3,8 @@
 #include <set>
 #include <utility>
 
-#include "base/chunk/chunk_codec.h"
 #include "base/hash.h"
+#include "server/query/views/piece_slices.h"
 
 namespace carillon {
 
@@ -51,7 +51,7 @@ StatusOr<Bytes> ViewErasure::ReadPiece(const ChunkInfo& piece) const {
   // The follower has replaced the piece since the list. The next attempt finds the new one.
   if (value.status().code() == StatusCode::kNotFound) return Aborted("{}", Message(value.status()));
   RETURN_IF_ERROR(value.status());
-  return DecodeChunkValue(value->view());
+  return JoinSlices(store_, view_.name, piece.key, value->view());
 }
 
 // Only what is outdated goes, because the follower is sure to replace that. It would not notice the
@@ -68,13 +68,14 @@ Status ViewErasure::RemoveOutdated(const ViewPiece& day) {
     if (IsMadeFrom(chunk.key, Hash64(view_.sql) ^ listed.digest) || listed.LacksSomeOf(chunk.key)) {
       continue;
     }
-    for (const ChunkInfo& version : stored.Of(hour)) keys.push_back(version.key);
+    for (const ChunkInfo& version : stored.Of(hour)) keys.append_range(SlicesOf(version.key));
   }
   const bool has_outdated_hour = !keys.empty();
   const std::optional<std::uint64_t> digest = stored.DigestOfHours(day);
   for (const ChunkInfo& version : stored.Of(day)) {
-    if (has_outdated_hour || !digest || !IsMadeFrom(version.key, *digest))
-      keys.push_back(version.key);
+    if (has_outdated_hour || !digest || !IsMadeFrom(version.key, *digest)) {
+      keys.append_range(SlicesOf(version.key));
+    }
   }
   return RemoveChunks(store_, view_.name, keys);
 }
@@ -108,8 +109,12 @@ Status ViewErasure::DropSelected(const ViewPiece& day) {
     if (std::exchange(has_day, false)) {
       RETURN_IF_ERROR(RemoveChunks(store_, view_.name, stored.Replaced(day)));
     }
-    RETURN_IF_ERROR(
-        StorePiece(store_, view_, stored, hour, chunk.key.cell, chunk.key.number, *kept));
+    RETURN_IF_ERROR(StorePiece(store_, view_, stored,
+                               {.piece = hour,
+                                .cell = chunk.key.cell,
+                                .digest = chunk.key.number,
+                                .groups = *kept,
+                                .has_gap = stored.HasGap(hour)}));
   }
   return OkStatus();
 }

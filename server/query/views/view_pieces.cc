@@ -2,10 +2,11 @@
 
 #include <algorithm>
 
+#include "base/chunk/chunk_codec.h"
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/model/second_digest.h"
-#include "feed/documents.h"
+#include "server/query/views/piece_slices.h"
 
 namespace carillon {
 namespace {
@@ -31,7 +32,7 @@ ChunkKey KeyOf(const ViewPiece& piece, std::uint64_t version, std::uint64_t dige
 }
 
 bool IsDay(const ChunkKey& key) {
-  return key.type == kDayType;
+  return WithoutTypeSuffix(key.type) == kDayType;
 }
 
 std::uint64_t VersionOf(const ChunkKey& key) {
@@ -45,21 +46,28 @@ bool IsMadeFrom(const ChunkKey& key, std::uint64_t digest) {
 StoredPieces::StoredPieces(std::uint64_t of_sql)
     : of_sql_(of_sql), subtype_(KeyOf({}, 0, 0, of_sql).subtype) {}
 
-void StoredPieces::Add(Second second) {
-  for (ChunkInfo& chunk : second.chunks) {
+void StoredPieces::Add(const Second& second) {
+  const auto is_listed = [&](const ChunkKey& key) {
+    return std::ranges::contains(second.chunks, key, &ChunkInfo::key);
+  };
+  for (const ChunkInfo& chunk : second.chunks) {
+    if (!IsTypeOfViewRows(chunk.key.type)) continue;
     const bool is_day = IsDay(chunk.key);
-    if (!is_day && chunk.key.type != kHourType) continue;
+    const std::vector<ChunkKey> slices = SlicesOf(chunk.key);
     // Groups without a subtype were stored before there was one.
-    if (!chunk.key.subtype.empty() && chunk.key.subtype != subtype_) {
-      foreign_.push_back(std::move(chunk.key));
+    if ((!chunk.key.subtype.empty() && chunk.key.subtype != subtype_) ||
+        !std::ranges::all_of(slices, is_listed)) {
+      foreign_.push_back(chunk.key);
       continue;
     }
+    if (chunk.key.type == kGapType) gaps_.emplace(second.epoch.value(), chunk.key);
+    if (chunk.key.type == kGapType || chunk.key != slices.front()) continue;
     std::vector<ChunkInfo>& versions =
         pieces_[{second.epoch.value(), is_day ? ViewPiece::kDay : ViewPiece::kHour}];
     const auto later = std::find_if(versions.begin(), versions.end(), [&](const ChunkInfo& one) {
       return one.key.number > chunk.key.number;
     });
-    versions.insert(later, std::move(chunk));
+    versions.insert(later, chunk);
   }
 }
 
@@ -81,13 +89,17 @@ std::vector<ChunkKey> StoredPieces::Replaced(const ViewPiece& piece) const {
     const bool is_day = piece.seconds == ViewPiece::kDay;
     if (key.epoch.value() == piece.start && IsDay(key) == is_day) keys.push_back(key);
   }
-  for (const ChunkInfo& version : Of(piece)) keys.push_back(version.key);
+  for (const ChunkInfo& version : Of(piece)) keys.append_range(SlicesOf(version.key));
+  if (HasGap(piece)) {
+    const auto [first, limit] = gaps_.equal_range(piece.start);
+    for (auto gap = first; gap != limit; ++gap) keys.push_back(gap->second);
+  }
   return keys;
 }
 
 bool StoredPieces::IsRight(const ViewPiece& piece, std::uint64_t digest) const {
-  return Of(piece).size() == 1 && Replaced(piece).size() == 1 &&
-         IsMadeFrom(Of(piece)[0].key, digest);
+  if (Of(piece).size() != 1 || !IsMadeFrom(Of(piece)[0].key, digest)) return false;
+  return Replaced(piece).size() == SlicesOf(Of(piece)[0].key).size() + (HasGap(piece) ? 1 : 0);
 }
 
 std::vector<ChunkInfo> StoredPieces::HoursOf(const ViewPiece& day) const {
@@ -174,7 +186,7 @@ StatusOr<StoredPieces> ListPieces(BucketStore* store, const MaintainedView& view
                               {.takes_partial = true, .allow_partial = allow_partial},
                               [&](SecondsAnswer& page) {
                                 pieces.partial = pieces.partial || page.partial;
-                                for (Second& second : page.seconds) pieces.Add(std::move(second));
+                                for (const Second& second : page.seconds) pieces.Add(second);
                                 return OkStatus();
                               }));
   return pieces;
@@ -194,15 +206,35 @@ StatusOr<ListedSeconds> ListEventSeconds(BucketStore* store, const MaintainedVie
 }
 
 Status StorePiece(BucketStore* store, const MaintainedView& view, const StoredPieces& stored,
-                  const ViewPiece& piece, const std::string& cell, std::uint64_t digest,
-                  ByteSpan groups) {
+                  const NewPiece& next) {
   constexpr int kMaxTries = 20;  // numbers that others began to store, and did not commit
-  std::uint64_t version = stored.Of(piece).empty() ? 0 : VersionOf(stored.Of(piece).back().key);
+  const std::optional<BucketProperties> bucket = store->FindBucket(view.name);
+  if (!bucket) return NotFound("no bucket '{}'", view.name);
+  ChunkKey key = KeyOf(next.piece, 0, next.digest, Hash64(view.sql));
+  key.cell = next.cell;
+  std::vector<ChunkToWrite> chunks;
+  if (next.groups) chunks = CutIntoSlices(key, *next.groups, bucket->max_chunk_bytes);
+  if (next.has_gap) {
+    key.type = kGapType;
+    chunks.push_back(MakeChunkToWrite(key, SharedBytes(EncodeChunkValue("")), 0, 0));
+  }
+  const std::vector<ChunkKey> replaced = stored.Replaced(next.piece);
+  std::uint64_t version = 0;
+  for (const ChunkKey& old : replaced) version = std::max(version, VersionOf(old));
+  const auto store_version = [&]() -> Status {
+    Commit commit{.bucket = view.name, .epoch = key.epoch, .dc = key.dc};
+    for (ChunkToWrite& chunk : chunks) {
+      chunk.info.key.number = KeyOf(next.piece, version, next.digest).number;
+      RETURN_IF_ERROR(store->PutChunk(view.name, chunk.info.key, Bytes(chunk.value.view())));
+      commit.chunks.push_back(chunk.info);
+    }
+    for (const ChunkKey& old : replaced) commit.chunks.push_back(RemovalLine(old));
+    return store->CommitSecond(std::move(commit));
+  };
   Status status;
   for (int tries = 0; tries < kMaxTries; ++tries) {
-    ChunkKey key = KeyOf(piece, ++version, digest, Hash64(view.sql));
-    key.cell = cell;
-    status = StoreLine(store, view.name, key, groups, stored.Replaced(piece));
+    ++version;
+    status = store_version();
     if (status.code() != StatusCode::kAlreadyExists) break;
   }
   return status;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,6 +23,10 @@
 // view may be removed and its name reused while results of the old view are still being stored. The
 // `cell` of an hour's key has the number of seconds that had events, so comparing it with the
 // hour's manifests shows whether some of those seconds have expired.
+//
+// A piece that does not fit into one chunk is cut into slices (piece_slices.h). An hour whose piece
+// is missing or may lack events has a *gap mark*, so that it does not pass for whole when its
+// events have expired.
 namespace carillon {
 
 struct MaintainedView {
@@ -61,19 +66,26 @@ class StoredPieces {
  public:
   explicit StoredPieces(std::uint64_t of_sql);
 
-  void Add(Second second);
+  void Add(const Second& second);
   // Treats this hour or day as not stored from now on. Its chunks are not deleted.
   void Drop(const ViewPiece& piece) { pieces_.erase({piece.start, piece.seconds}); }
   // The hours and days that have at least one stored chunk, in no order.
   std::vector<ViewPiece> pieces() const;
   // The chunks that a new result for this hour or day replaces: all of its stored versions, also
-  // those of an earlier view with the same name and another SELECT.
+  // those of an earlier view with the same name and another SELECT, and its gap marks.
   std::vector<ChunkKey> Replaced(const ViewPiece& piece) const;
   // Whether the view has exactly one stored chunk for this hour or day, and its key shows that it
   // was computed from input with the digest `digest`.
   bool IsRight(const ViewPiece& piece, std::uint64_t digest) const;
 
+  // The gap marks, by the first second of their hours.
+  const std::multimap<std::uint64_t, ChunkKey>& gaps() const { return gaps_; }
+  bool HasGap(const ViewPiece& piece) const {
+    return piece.seconds == ViewPiece::kHour && gaps_.contains(piece.start);
+  }
+
   // The stored versions of this hour or day; the last one is current. Usually there is at most one.
+  // The first slice stands for a version that has several.
   const std::vector<ChunkInfo>& Of(const ViewPiece& piece) const;
   // The current version of each stored hour of a day.
   std::vector<ChunkInfo> HoursOf(const ViewPiece& day) const;
@@ -93,7 +105,8 @@ class StoredPieces {
   bool partial = false;  // as of SecondsAnswer
 
  private:
-  std::vector<ChunkKey> foreign_;  // of another SELECT
+  std::vector<ChunkKey> foreign_;  // of another SELECT, or slices whose siblings are lost
+  std::multimap<std::uint64_t, ChunkKey> gaps_;
   const std::uint64_t of_sql_;
   const std::string subtype_;
   absl::flat_hash_map<std::pair<std::uint64_t, std::uint64_t>, std::vector<ChunkInfo>>
@@ -132,10 +145,16 @@ StatusOr<StoredPieces> ListPieces(BucketStore* store, const MaintainedView& view
 StatusOr<ListedSeconds> ListEventSeconds(BucketStore* store, const MaintainedView& view,
                                          const ViewPiece& hour, bool allow_partial);
 
-// Stores `groups`, an encoded sql::Partial, as the next version of `piece`, and removes the
-// versions in `stored` by the same commit. `cell` and `digest` become parts of its key.
+struct NewPiece {
+  ViewPiece piece;
+  std::string cell;  // it and `digest` become parts of the key
+  std::uint64_t digest = 0;
+  std::optional<ByteSpan> groups;  // an encoded sql::Partial of any size; nullopt: there is none
+  bool has_gap = false;
+};
+// Stores the next version of a piece, and removes what `stored` has of it by the same commit.
+// Requires: it has groups or a gap.
 Status StorePiece(BucketStore* store, const MaintainedView& view, const StoredPieces& stored,
-                  const ViewPiece& piece, const std::string& cell, std::uint64_t digest,
-                  ByteSpan groups);
+                  const NewPiece& next);
 
 }  // namespace carillon
