@@ -33,6 +33,9 @@ struct BackupPasses::BucketCopy {
   std::optional<Epoch> last_pass;  // when the last pass began that reached the bucket's end
   Epoch shown;                     // the first second that the cluster showed at the last pass
   MissedSeconds missed;
+  SavedGaps gaps;         // as they should be stored
+  SavedGaps stored_gaps;  // as this process has last read or written them
+  bool has_saved_gaps = false;
   SourceLosses losses;
   Epoch removed_before;  // the edge of early removal that `losses` has seen
   // The cluster's finished deletions that were examined. nullopt: none was listed yet.
@@ -120,6 +123,22 @@ void WarnIfUnchecked(const Status& check, std::string_view subject, const SavedB
   result->warnings.push_back(
       fmt::format("cannot check whether this backup has missed {} of bucket {}: {}", subject,
                   bucket.life.name, Message(check)));
+}
+
+void ReportLostChunks(const std::string& bucket, const CopyTotals& before, const CopyTotals& totals,
+                      BackupPassResult* result) {
+  if (totals.lost_progress > before.lost_progress) {
+    result->warnings.push_back(
+        fmt::format("this backup lacks progress that no node can read, such as {} in bucket {}; "
+                    "after a restore, its owner may repeat work",
+                    ToString(totals.last_lost_progress), bucket));
+  }
+  if (totals.lost > before.lost) {
+    result->lost.push_back(
+        fmt::format("this backup lacks chunks that the cluster has lost, such as {}: refill bucket "
+                    "{} from another copy, or run {}",
+                    ToString(totals.last_lost), bucket, CommandToCloseLoss(bucket)));
+  }
 }
 
 }  // namespace
@@ -226,12 +245,18 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
   constexpr int kMaxRounds = 3;
   std::unique_ptr<BucketCopy>& copy = buckets_[bucket.life];
   if (copy == nullptr) {
+    ASSIGN_OR_RETURN(const FoundGaps found, ReadGaps(repository_, bucket.life));
     copy =
         std::make_unique<BucketCopy>(client_, repository_, &packs_, bucket.life, options_.progress);
+    copy->gaps = copy->stored_gaps = found.gaps;
   }
   const std::uint64_t now = repository_->Now();
   ASSIGN_OR_RETURN(const BucketEdges edges, EdgesOfSource(&copy->source, bucket, now));
   NoteLosses(bucket, edges, copy.get(), result);
+  // Before the pass, whose files would hide the pause if it were killed.
+  FindMissedSeconds(bucket, now, copy.get(), result);
+  copy->gaps.Follow(edges, Epoch(now), /*is_complete=*/false);
+  RETURN_IF_ERROR(SaveGaps(bucket, copy.get()));
   const Epoch shown = edges.shown;
   if (IsFromFuture(std::exchange(copy->shown, shown).value(), shown.value())) {
     copy->schedule.HandleTokens({}, {});  // an hour that was cut has more to copy
@@ -255,8 +280,13 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
     copy->has_noted_pass = status.ok();
   }
 
-  FindMissedSeconds(bucket, now, copy.get(), result);
-  if (has_ended && status.ok()) copy->last_pass = Epoch(now);
+  if (has_ended && status.ok()) {
+    copy->last_pass = Epoch(now);
+    copy->gaps.Follow(edges, Epoch(now), copy->schedule.CountIncomplete() == 0);
+    copy->gaps.passed_at = Epoch(now);
+    status = SaveGaps(bucket, copy.get());
+    copy->has_saved_gaps = true;
+  }
   if (has_ended && status.ok() && !bucket.is_system()) {
     const Status examined = FindMissedDeletions(catalog_, repository_, bucket.life, now,
                                                 &copy->deletions, &result->missed);
@@ -264,18 +294,7 @@ Status BackupPasses::SaveBucket(const SavedBucket& bucket, BackupPassResult* res
   }
 
   const CopyTotals& totals = copy->copier.totals();
-  if (totals.lost_progress > before.lost_progress) {
-    result->warnings.push_back(
-        fmt::format("this backup lacks progress that no node can read, such as {} in bucket {}; "
-                    "after a restore, its owner may repeat work",
-                    ToString(totals.last_lost_progress), bucket.life.name));
-  }
-  if (totals.lost > before.lost) {
-    result->lost.push_back(fmt::format(
-        "this backup lacks chunks that the cluster has lost, such as {}: refill bucket "
-        "{} from another copy, or run {}",
-        ToString(totals.last_lost), bucket.life.name, CommandToCloseLoss(bucket.life.name)));
-  }
+  ReportLostChunks(bucket.life.name, before, totals, result);
   result->chunks += totals.chunks - before.chunks;
   if (!bucket.is_system()) result->events += copy->target.events() - events_before;
   result->value_bytes += totals.value_bytes - before.value_bytes;
@@ -298,28 +317,50 @@ void BackupPasses::NoteLosses(const SavedBucket& bucket, const BucketEdges& edge
     const auto has_reached = HasChunkAt(repository_, bucket.life, oldest.value() - 1);
     WarnIfUnchecked(has_reached.status(), "removed events", bucket, result);
     if (has_reached.ok()) copy->removed_before = oldest;
-    if (!has_reached.value_or(true)) oldest = Epoch();
+    if (!has_reached.value_or(true)) {
+      oldest = Epoch();
+      copy->gaps.missed.Add({.first = edges.shown, .limit = edges.removed_before});
+    }
   }
   copy->losses.Observe(edges, oldest, repository_->Now());
   std::string note = copy->losses.Describe("this backup", bucket.life.name);
   if (!note.empty()) result->losses.push_back(std::move(note));
 }
 
-// A pass without changes writes no file. So the files count only if the bucket has new events.
 void BackupPasses::FindMissedSeconds(const SavedBucket& bucket, std::uint64_t began,
                                      BucketCopy* copy, BackupPassResult* result) {
   const std::uint64_t ttl = bucket.properties.ttl_seconds;
   if (ttl == 0 || bucket.is_system()) return;
-  std::optional<Epoch> last = copy->last_pass ? copy->last_pass : last_pass_;
-  if (!last && copy->target.events() > 0) {
+  Epoch last =
+      copy->last_pass.value_or(std::max(last_pass_.value_or(Epoch()), copy->gaps.passed_at));
+  const Epoch shown = EdgesOf({.ttl_seconds = ttl}, began).shown;
+  if (!copy->last_pass && last < shown) {
+    // Releases before 0.11.0 recorded no pass, and neither does a bucket without a ttl.
     const auto written = LastWriteBefore(repository_, bucket.life, began);
     WarnIfUnchecked(written.status(), "expired events", bucket, result);
-    if (written.ok()) last = *written;
+    const std::optional<Epoch> newest = written.value_or(std::nullopt);
+    if (!newest && copy->gaps.passed_at == Epoch()) return;  // the bucket is new to the backup
+    last = std::max(last, newest.value_or(Epoch()));
   }
-  if (last) copy->missed.Observe(*last, ttl, began);
+  if (last >= shown) return;
+  result->has_missed_seconds = true;
+  copy->gaps.missed.Add({.first = last, .limit = shown});
+  copy->missed.Observe(last, ttl, began);
   if (const auto missed = copy->missed.TakeReport(began)) {
     result->missed.push_back(DescribeMissed("this backup", bucket.life.name, *missed));
   }
+}
+
+// Another process may have changed the gaps since, such as a prune that has closed them. So only
+// this process's changes are applied to the newest file.
+Status BackupPasses::SaveGaps(const SavedBucket& bucket, BucketCopy* copy) {
+  const std::uint64_t ttl = bucket.is_system() ? 0 : bucket.properties.ttl_seconds;
+  if (!copy->gaps.Outdates(copy->stored_gaps, ttl, copy->has_saved_gaps)) return OkStatus();
+  ASSIGN_OR_RETURN(const FoundGaps found, ReadGaps(repository_, bucket.life));
+  const SavedGaps next = copy->gaps.RebasedOn(copy->stored_gaps, found.gaps);
+  RETURN_IF_ERROR(WriteGaps(repository_, bucket.life, found, next));
+  copy->gaps = copy->stored_gaps = next;
+  return OkStatus();
 }
 
 BackupPassResult BackupPasses::RunPass() {

@@ -11,6 +11,7 @@
 #include "client/admin/catalog.h"
 #include "client/client.h"
 #include "feed/services/backup/check.h"
+#include "feed/services/backup/gaps.h"
 #include "feed/services/backup/packs.h"
 #include "ring/state/cluster_state.h"
 
@@ -23,6 +24,7 @@ struct BackupPassResult {
   std::uint64_t removals = 0;
   std::uint64_t compared_hours = 0;
   bool has_saved_state = false;
+  bool has_missed_seconds = false;  // it has added them to the backup's gaps
 
   std::uint64_t incomplete_hours = 0;  // a chunk of each was left out
   Status last_left_out;
@@ -59,8 +61,8 @@ class BackupPasses {
   // destination as this cluster's backup. True: the destination held no backup yet. Errors: as
   // Repository::Claim.
   StatusOr<bool> Begin();
-  // Sets when the last complete pass of an earlier process began. Without it, the time of a
-  // bucket's newest file shows whether events have expired unsaved.
+  // Sets when the last complete pass of an earlier process began, which may be later than the
+  // backup's own record of it (SavedGaps).
   void SetLastPass(Epoch began) { last_pass_ = began; }
   // Requires: Begin was OK.
   BackupPassResult RunPass();
@@ -76,6 +78,7 @@ class BackupPasses {
                   BackupPassResult* result);
   void FindMissedSeconds(const SavedBucket& bucket, std::uint64_t began, BucketCopy* copy,
                          BackupPassResult* result);
+  Status SaveGaps(const SavedBucket& bucket, BucketCopy* copy);
 
   Client* const client_;
   carillon::Catalog* const catalog_;

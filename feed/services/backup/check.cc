@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "feed/services/backup/gaps.h"
 #include "feed/services/backup/packs.h"
 
 namespace carillon::backup {
@@ -55,7 +56,7 @@ Status VerifyHour(Repository* repository, const SavedBucket& bucket, std::uint64
 }
 
 std::string FirstPassName(const BucketLife& bucket) {
-  return DirectoryOf("passes/", bucket) + "first";
+  return DirectoryOf(kPassesRoot, bucket) + "first";
 }
 
 }  // namespace
@@ -182,6 +183,8 @@ StatusOr<Verified> Verify(Repository* repository, const std::string& only_bucket
   for (const auto& [id, damage] : states.damage) verified.damage.push_back(damage);
   ASSIGN_OR_RETURN(verified.buckets, states.newest.BucketsWithEvents(only_bucket));
   for (const SavedBucket& bucket : verified.buckets) {
+    ASSIGN_OR_RETURN(const FoundGaps found, ReadGaps(repository, bucket.life));
+    for (const auto& [id, damage] : found.damage) verified.damage.push_back(damage);
     ASSIGN_OR_RETURN(const auto hours, repository->ListHours(bucket.life));
     for (const auto& [hour, unused] : hours) {
       RETURN_IF_ERROR(progress(0));

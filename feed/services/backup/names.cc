@@ -129,6 +129,7 @@ std::optional<ParsedName> ParseName(std::string_view name) {
   if (!id) return std::nullopt;
   parsed.id = *id;
   if (std::string(name) + "/" == kStatesRoot) return parsed;
+  if (!is_receipt && name.starts_with(kPassesRoot)) return parsed;
   parsed.hour = ParseHour(TakeLastPart(&name));
   TakeLastPart(&name);  // the bucket
   const std::string root = std::string(name) + "/";

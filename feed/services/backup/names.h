@@ -16,6 +16,7 @@ inline constexpr char kIdentityName[] = "identity";
 inline constexpr char kStatesRoot[] = "states/";
 inline constexpr char kPacksRoot[] = "packs/";
 inline constexpr char kCatalogsRoot[] = "catalogs/";
+inline constexpr char kPassesRoot[] = "passes/";
 // A receipt records that a file was written, so that its loss is noticed. The receipt of the file X
 // is the empty file "receipts/X", or "receipts/X.TOKEN".
 inline constexpr char kReceiptsRoot[] = "receipts/";
@@ -57,7 +58,7 @@ std::string CatalogName(const BucketHour& hour, const FileId& id);
 std::string ReceiptName(std::string_view file, ByteSpan token);
 
 struct ParsedName {
-  std::optional<std::uint64_t> hour;  // nullopt: of a state
+  std::optional<std::uint64_t> hour;  // nullopt: of a state, or of a list of gaps
   FileId id;
   Bytes token;  // of a receipt
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "feed/services/backup/gaps.h"
 #include "feed/services/backup/packs.h"
 
 namespace carillon::backup {
@@ -25,6 +26,7 @@ class Pruner {
                             ? RemoveHour({bucket.life, hour})
                             : PruneHour({bucket.life, hour}));
       }
+      RETURN_IF_ERROR(PruneGaps(bucket, stored));
     }
     if (options_.is_dry_run) return OkStatus();
     return repository_->RemoveLeftovers(rules().now + 1 -
@@ -101,6 +103,29 @@ class Pruner {
     pruned_.keeps_versions = repository_->KeepsVersions();
     pruned_.removed_files += 1;
     pruned_.removed_bytes += bytes;
+    return OkStatus();
+  }
+
+  // A gap goes with its hours. Only the newest intact file stays.
+  Status PruneGaps(const SavedBucket& bucket, Epoch stored) {
+    ASSIGN_OR_RETURN(FoundGaps found, ReadGaps(repository_, bucket.life));
+    for (const auto& [id, damage] : found.damage) pruned_.damage.push_back(damage);
+    if (!found.damage.empty() && !options_.drops_damage) return OkStatus();
+    SavedGaps kept = found.gaps;
+    for (const EpochSet* const set : {&found.gaps.missed, &found.gaps.lost}) {
+      for (const EpochRange& gap : set->ranges()) {
+        const std::uint64_t last_hour = (gap.limit.value() - 1) / kHourSeconds;
+        if (options_.closes_gaps || IsHourExpired(bucket, stored, last_hour, rules())) {
+          kept.Erase(gap);
+        }
+      }
+    }
+    if (kept != found.gaps || !found.damage.empty()) {
+      if (!options_.is_dry_run) RETURN_IF_ERROR(WriteGaps(repository_, bucket.life, found, kept));
+    } else if (!found.files.empty()) {
+      found.files.pop_back();
+    }
+    for (const FileId& id : found.files) RETURN_IF_ERROR(Remove(GapsName(bucket.life, id)));
     return OkStatus();
   }
 

@@ -15,7 +15,8 @@ struct PruneOptions {
   // Whether the prune reads all chunks, and drops the damaged or missing ones from the backup.
   // Otherwise it leaves an hour with damage unchanged.
   bool drops_damage = false;
-  bool is_dry_run = false;  // changes nothing, and counts the packs that it would move as removed
+  bool closes_gaps = false;  // the admin accepts them (gaps.h)
+  bool is_dry_run = false;   // changes nothing, and counts the packs that it would move as removed
   Progress progress = [](std::uint64_t) { return OkStatus(); };
 };
 

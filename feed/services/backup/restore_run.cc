@@ -7,6 +7,7 @@
 #include "base/model/system_buckets.h"
 #include "client/read/client_bucket_store.h"
 #include "feed/documents.h"
+#include "feed/services/backup/gaps.h"
 #include "feed/services/cluster/refill_target.h"
 #include "proto/replicated_dc.h"
 #include "ring/changes/bucket_change.h"
@@ -159,6 +160,15 @@ Status RestoreRun::PrepareBucket(Bucket* bucket, const std::vector<NamedBucket>&
   ASSIGN_OR_RETURN(const std::string unfinished,
                    DescribeUnfinishedPass(repository_, bucket->saved.life, choice_.filter.as_of));
   if (!unfinished.empty()) warnings_.push_back(unfinished);
+
+  ASSIGN_OR_RETURN(FoundGaps found, ReadGaps(repository_, bucket->saved.life));
+  // The bucket itself knows whether its loss is still open.
+  if (is_own_cluster_ && there != present.end() && bucket->name == bucket->saved.life.name) {
+    found.gaps.lost = {};
+  }
+  found.gaps.Erase(
+      {.first = Epoch(), .limit = FirstTaken(bucket->properties.ttl_seconds, repository_->Now())});
+  bucket->gaps = found.gaps.Describe(bucket->saved.life.name, bucket->request.range);
 
   // Without --from, the bucket must take what the saved one would still keep.
   const bool keeps_as_long = wanted_ttl == bucket->properties.ttl_seconds;

@@ -46,6 +46,7 @@ class RestoreRun {
     // again, and what RefillTarget::DescribeRest says.
     std::uint64_t deleted_events = 0;
     RemainingLoss rest = {};
+    std::vector<std::string> gaps = {};  // a sentence for each gap of the backup that it meets
   };
 
   // All pointers outlive it.

@@ -8,6 +8,7 @@
 #include "base/process/parallel.h"
 #include "base/reason.h"
 #include "feed/services/backup/check.h"
+#include "feed/services/backup/gaps.h"
 #include "feed/services/backup/restore_source.h"
 #include "query/compute.h"
 #include "query/events/field_check.h"
@@ -56,16 +57,26 @@ class BackupQueryRun {
     if (!warning.empty() && !Contains(warnings_, warning)) warnings_.push_back(std::move(warning));
   }
 
-  Status CheckWhole(const backup::BucketLife& bucket) {
+  Status CheckWhole(const backup::BucketLife& bucket, const EpochRange& range) {
     ASSIGN_OR_RETURN(std::string unfinished, DescribeUnfinishedPass(repository_, bucket));
-    if (unfinished.empty()) return OkStatus();
+    if (!unfinished.empty()) {
+      RETURN_IF_ERROR(FallShort(std::move(unfinished), "let carillon backup finish"));
+    }
+    ASSIGN_OR_RETURN(const backup::FoundGaps found, ReadGaps(repository_, bucket));
+    if (!found.damage.empty()) return DataLoss("{}", ToString(found.damage.begin()->second));
+    for (std::string& gap : found.gaps.Describe(bucket.name, range)) {
+      RETURN_IF_ERROR(FallShort(std::move(gap), backup::kAdviceOnGaps));
+    }
+    return OkStatus();
+  }
+
+  Status FallShort(std::string cause, std::string_view remedy) {
     if (!query_.allow_partial) {
-      return WithReason(
-          DataLoss("{}; let carillon backup finish{}", unfinished, kRefusalOfPartialMark),
-          ErrorReason::kPartialAnswer);
+      return WithReason(DataLoss("{}; {}{}", cause, remedy, kRefusalOfPartialMark),
+                        ErrorReason::kPartialAnswer);
     }
     is_partial_ = true;
-    Warn(std::move(unfinished));
+    Warn(std::move(cause));
     return OkStatus();
   }
 
@@ -77,7 +88,7 @@ class BackupQueryRun {
       return NotFound("the backup has no bucket '{}'. In a backup, FROM names no view or type",
                       source.bucket);
     }
-    RETURN_IF_ERROR(CheckWhole(bucket->life));
+    RETURN_IF_ERROR(CheckWhole(bucket->life, SecondsOf(source.times)));
     ASSIGN_OR_RETURN(const std::vector<Share> shares,
                      SharesOf(bucket->life, SecondsOf(source.times)));
     std::deque<sql::Partial> partials;  // one for each thread

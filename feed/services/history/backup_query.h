@@ -36,10 +36,9 @@ struct BackupAnswer {
 
 // Answers a statement from the events that a restore would bring back, whatever their age. FROM
 // names buckets. DATA_LOSS: a file that the query needs is damaged or missing; or, with the reason
-// kPartialAnswer, the backup has never finished a bucket. Other errors: as AnswerInStages and the
-// Repository.
-// Memory of a thread: the backup's catalog entries for one hour, 36 MiB of chunks, and a partial
-// result, which can be as large as the whole result.
+// kPartialAnswer, the backup has never finished a bucket, or has a gap in the range. Other errors:
+// as AnswerInStages and the Repository. Memory of a thread: the backup's catalog entries for one
+// hour, 36 MiB of chunks, and a partial result, which can be as large as the whole result.
 StatusOr<BackupAnswer> QueryBackup(backup::Repository* repository, const BackupQuery& query,
                                    BackupQueryProgress* progress);
 

@@ -76,7 +76,7 @@ StatusOr<DestinationSurvey> SurveyDestination(Destination* destination, const st
     }
   }
   for (const auto& [prefix, has_packs] : survey.backups) {  // its other files have no events
-    const std::string passes = prefix + "passes/";
+    const std::string passes = prefix + backup::kPassesRoot;
     std::erase(survey.foreign, prefix + backup::kIdentityName);
     std::erase_if(survey.foreign,
                   [&](const std::string& name) { return name.starts_with(passes); });

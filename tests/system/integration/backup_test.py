@@ -369,7 +369,7 @@ class S3Test(Scenarios):
         os.remove(path)
         self.assertGreater(self.back_up(node, destination)["stored_bytes"], megabytes * 10 ** 6)
         puts = destination.proxy.methods["PUT"]
-        self.assertLessEqual(puts, 25 if support.LONG else 9)
+        self.assertLessEqual(puts, 27 if support.LONG else 11)
         self.back_up(node, destination)
         self.assertEqual(destination.proxy.methods["PUT"], puts)
 

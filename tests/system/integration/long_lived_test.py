@@ -291,12 +291,21 @@ class FollowerTest(LongLivedTest):
 
     def test_a_backup_reports_the_events_that_expired_between_two_runs(self):
         for name, options in (("reported", ("--max-lag", "25h")), ("unreported", ())):
-            def back_up():
-                done = self.node.cli("backup", os.path.join(self.root, name), "--once", *options)
-                return self.assert_done(done).stderr.decode()
+            path = os.path.join(self.root, name)
+
+            def back_up(code=0):
+                done = self.node.cli("backup", path, "--once", *options)
+                return self.assert_done(done, code).stderr.decode()
+
+            def count(since, *flags):
+                return self.node.cli("sql", "--backup", path, *flags,
+                                     f"SELECT count(*) FROM events WHERE time > '{since}'")
 
             self.store(0)
             self.assertNotIn("missed", back_up())
+            for _ in range(2):  # a quiet bucket gets no files of events
+                self.time.advance(TTL - DAY)
+                self.assertNotIn("missed", back_up())
             self.time.advance(TTL - DAY)
             self.store(1)
             self.assertNotIn("missed", back_up())
@@ -304,8 +313,17 @@ class FollowerTest(LongLivedTest):
             second = self.store(2)
             self.time.advance(TTL + DAY)
             self.store(3)
-            self.await_missed(back_up, "warning: this backup", second)
+            self.await_missed(lambda: back_up(3), "warning: this backup", second)
             self.assertNotIn("missed", back_up())
+            self.assert_done(count("-1h"))
+            for done in (count("-400d"), count("-400d", "--partial"),
+                         self.node.cli("backup", "verify", path),
+                         self.node.cli("backup", "status", path),
+                         self.node.cli("restore", path, "--bucket", "events", "--into", name,
+                                       "--ttl", "forever", "--yes")):
+                self.assertIn(b"may lack events of bucket events", self.assert_done(done, 3).stderr)
+            self.node.output("backup", "prune", path, "--close-gaps")
+            self.assert_done(count("-400d"))
 
     def test_a_replication_reports_the_events_that_expired_while_it_was_stopped(self):
         target = self.start(os.path.join(self.root, "target"), CONFIG)

@@ -145,8 +145,8 @@ class WaysOut:
         stored = self.ledger.stored()
         first = min(self.ledger.entries[n].second for n in stored)
         done = support.run_cli("sql", "--backup", self.root / "backup.files", "--as", "csv",
-                               f"SELECT n FROM events WHERE epoch >= {first}")
-        assert done.returncode == 0, done.stderr
+                               "--partial", f"SELECT n FROM events WHERE epoch >= {first}")
+        assert done.returncode in (0, 3), done.stderr
         return self.ledger.difference(collections.Counter(map(int, done.stdout.split()[1:])),
                                       stored)
 

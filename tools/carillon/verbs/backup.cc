@@ -239,7 +239,7 @@ class BackupRun {
     RETURN_IF_ERROR(session_->out().Write(SummaryOfPass(*session_, pass)));
     const std::string trouble = TroubleOfPass(*session_, pass);
     for (const std::string& lost : pass.lost) PrintError(lost);
-    const bool is_whole = pass.lost.empty() && pass.losses.empty();
+    const bool is_whole = pass.lost.empty() && pass.losses.empty() && !pass.has_missed_seconds;
     if (trouble.empty()) return is_whole ? ExitCode::kDone : ExitCode::kPartial;
     PrintError(trouble);
     return ExitCode::kPartial;

@@ -7,6 +7,7 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "client/admin/catalog.h"
+#include "feed/services/backup/gaps.h"
 #include "feed/services/backup/prune.h"
 #include "tools/carillon/output/table.h"
 #include "tools/carillon/verbs/backup_support.h"
@@ -30,7 +31,8 @@ const VerbText kBackupVerifyText = {
     .description = "Check that no file of a backup is missing or damaged",
     .examples =
         "Reads all catalogs, and compares the sizes of the packs. Names each damaged or missing\n"
-        "file, and then exits with 1. It needs no cluster.\n\n"
+        "file, and then exits with 1. It exits with 3 if the backup has a gap. It needs no\n"
+        "cluster.\n\n"
         "  carillon backup verify s3://safe/cluster1 --read",
 };
 const VerbText kBackupPruneText = {
@@ -60,6 +62,7 @@ struct BackupUpkeepOptions {
   std::uint64_t keep_deleted = backup::PruneRules().keep_deleted;
   std::uint64_t keep_unfinished = backup::PruneRules().keep_unfinished;
   bool damaged = false;
+  bool close_gaps = false;
   bool dry_run = false;
 };
 
@@ -165,14 +168,21 @@ std::string BackupStatusText(const Uuid& cluster, const backup::SavedState& stat
                      all.empty() ? "no events\n" : table.Render(), notes);
 }
 
-Status WarnOfUnfinishedPasses(backup::Repository* repository,
-                              const std::vector<backup::SavedBucket>& buckets) {
+// Prints a warning for each unfinished bucket and each gap. Returns whether there is a gap.
+StatusOr<bool> WarnOfGaps(backup::Repository* repository,
+                          const std::vector<backup::SavedBucket>& buckets) {
+  bool has_gap = false;
   for (const backup::SavedBucket& bucket : buckets) {
     if (bucket.removed_at != 0) continue;
     ASSIGN_OR_RETURN(const std::string warning, DescribeUnfinishedPass(repository, bucket.life));
     if (!warning.empty()) PrintWarning(warning);
+    ASSIGN_OR_RETURN(const backup::FoundGaps found, ReadGaps(repository, bucket.life));
+    for (const std::string& gap : found.gaps.Describe(bucket.life.name, kEveryEpoch)) {
+      PrintWarning(fmt::format("{}; {}", gap, backup::kAdviceOnGaps));
+      has_gap = true;
+    }
   }
-  return OkStatus();
+  return has_gap;
 }
 
 Outcome RunBackupStatus(Session* session, backup::Repository* repository,
@@ -182,14 +192,14 @@ Outcome RunBackupStatus(Session* session, backup::Repository* repository,
   const backup::SavedState state = found ? found->second : backup::SavedState();
   ASSIGN_OR_RETURN(const auto buckets, state.BucketsWithEvents(options.bucket));
   ASSIGN_OR_RETURN(const std::vector<SavedFiles> all, ListSavedFiles(repository, buckets));
-  RETURN_IF_ERROR(WarnOfUnfinishedPasses(repository, buckets));
+  ASSIGN_OR_RETURN(const bool has_gap, WarnOfGaps(repository, buckets));
   const std::vector<v1::Copy> reports = ReportsOfBackup(session, repository->place(), cluster);
   RETURN_IF_ERROR(session->out().Write(
       (session->json() ? BackupStatusJson : BackupStatusText)(cluster, state, all, reports)));
   const bool is_well = std::ranges::all_of(reports, [](const v1::Copy& report) {
     return report.state() == "ok" || report.state() == "starting";
   });
-  return is_well ? ExitCode::kDone : ExitCode::kPartial;
+  return is_well && !has_gap ? ExitCode::kDone : ExitCode::kPartial;
 }
 
 void AddDamageJson(const std::vector<backup::Damage>& damage, JsonWriter* json) {
@@ -206,7 +216,7 @@ Outcome RunBackupVerify(Session* session, backup::Repository* repository,
   ASSIGN_OR_RETURN(const backup::Verified verified,
                    Verify(repository, options.bucket, options.read, meter->AsProgress()));
   meter.reset();
-  RETURN_IF_ERROR(WarnOfUnfinishedPasses(repository, verified.buckets));
+  ASSIGN_OR_RETURN(const bool has_gap, WarnOfGaps(repository, verified.buckets));
   std::string text;
   if (session->json()) {
     JsonWriter json;
@@ -221,7 +231,7 @@ Outcome RunBackupVerify(Session* session, backup::Repository* repository,
                         Counted(verified.hours, "hour"), FormatBytes(verified.value_bytes));
   }
   RETURN_IF_ERROR(session->out().Write(text));
-  if (verified.damage.empty()) return ExitCode::kDone;
+  if (verified.damage.empty()) return has_gap ? ExitCode::kPartial : ExitCode::kDone;
   return DataLoss(
       "{} damaged or missing. After carillon backup prune --damaged, the next pass saves again "
       "what the cluster still has",
@@ -260,6 +270,7 @@ Outcome RunBackupPrune(Session* session, backup::Repository* repository,
                                                 .keep_unfinished = options.keep_unfinished},
                                       .only_bucket = options.bucket,
                                       .drops_damage = options.damaged,
+                                      .closes_gaps = options.close_gaps,
                                       .is_dry_run = options.dry_run,
                                       .progress = meter->AsProgress()}));
   meter.reset();
@@ -306,6 +317,8 @@ void AddBackupUpkeep(Command* backup, const CommandParser* parser, Session* sess
                  "less only while no backup runs");
   prune.Flag("--damaged", &options->damaged,
              "read the whole backup, and drop the data that is damaged or missing");
+  prune.Flag("--close-gaps", &options->close_gaps,
+             "accept that the backup lacks the events that it has missed");
   prune.Flag("--dry-run", &options->dry_run, "only count what would be removed");
 
   Command forget = backup->AddVerb(kBackupForgetText);

@@ -113,6 +113,7 @@ struct RestoreOutlook {
   std::uint64_t pruned = 0;
   std::uint64_t first_whole_time = 0;
   std::vector<backup::Damage> damage;
+  std::vector<std::string> gaps;
 };
 
 // The rows of a view and the cluster's own documents are no events.
@@ -134,6 +135,7 @@ RestoreOutlook OutlookOf(const RestoreRun& run) {
     all.pruned += preview.pruned_events;
     all.first_whole_time = std::max(all.first_whole_time, preview.first_whole_time);
     std::ranges::copy(preview.damage, std::back_inserter(all.damage));
+    all.gaps.append_range(bucket.gaps);
   }
   return all;
 }
@@ -301,7 +303,8 @@ Outcome FinishRestore(Session* session, RestoreRun* run, const RestoreOutlook& o
     return ExitCode::kPartial;
   }
   RETURN_IF_ERROR(has_accounts.status());
-  const bool is_whole = done.left_out + done.events_staying_deleted == 0 && outlook.damage.empty();
+  const bool is_whole = done.left_out + done.events_staying_deleted == 0 &&
+                        outlook.damage.empty() && outlook.gaps.empty();
   return is_whole ? ExitCode::kDone : ExitCode::kPartial;
 }
 
@@ -332,6 +335,7 @@ Outcome RunRestore(Session* session, const RestoreOptions& options, bool names_b
     RETURN_IF_ERROR(session->out().Flush());
   }
   WarnOfExpiredEvents(run);
+  for (const std::string& gap : outlook.gaps) PrintWarning(gap);
   if (run.WantsAccounts() && !run.has_saved_accounts()) {
     PrintWarning("the backup was made with --no-accounts: create the users and tenants yourself");
   }
