@@ -20,6 +20,7 @@ inline constexpr char kAlertStateType[] = "state";
 
 // An ordinary bucket, which the first alert creates. It has an event for each change of state.
 inline constexpr char kAlertHistoryBucket[] = "alert_history";
+inline constexpr char kAlertHistoryType[] = "ALERT";
 inline constexpr std::uint64_t kAlertHistoryTtlSeconds = std::uint64_t{90} * 86'400;
 
 inline constexpr std::size_t kMaxAlerts = 256;  // of a cluster

@@ -65,8 +65,10 @@ Status AlertSink::ReadState() {
   if (!record) return OkStatus();
   if (record->NextSecond() != next_second_) conflicts_ = 0;
   next_second_ = record->NextSecond();
-  // What this node has sent without storing it must not be sent again.
-  if (was_read && !is_stored_ && state_.evaluated_at >= record->state.evaluated_at) {
+  // What this node has sent without storing it must not be sent again, but deleted values must
+  // not return either.
+  if (was_read && !is_stored_ && state_.evaluated_at >= record->state.evaluated_at &&
+      state_.erasures >= record->state.erasures) {
     return OkStatus();
   }
   const AlertState blind = std::exchange(state_, std::move(record->state));
@@ -193,8 +195,8 @@ Status AlertSink::StoreHistory() {
     return NotFound("no bucket '{0}' (create it: carillon bucket create {0})", kAlertHistoryBucket);
   }
   for (const auto& [second, events] : lines) {
-    const ChunkKey key{Epoch(second), "1",         alert_.RecordCell(),
-                       "ALERT",       alert_.name, Hash64(events) >> 2};
+    const ChunkKey key{Epoch(second),     "1",         alert_.RecordCell(),
+                       kAlertHistoryType, alert_.name, Hash64(events) >> 2};
     const Status stored = StoreLine(store_, kAlertHistoryBucket, key, events);
     const bool is_deleted_or_expired =
         stored.code() == StatusCode::kNotFound || stored.code() == StatusCode::kOutOfRange;

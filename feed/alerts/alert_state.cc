@@ -344,10 +344,18 @@ void WriteInstance(const AlertInstance& instance, JsonWriter* json) {
   json->Field("resolved_at", instance.resolved_at);
 }
 
+std::optional<AlertInstance> DecodeAlertInstance(std::string_view line) {
+  simdjson::dom::parser parser;
+  simdjson::dom::element element;
+  if (parser.parse(line.data(), line.size()).get(element) != simdjson::SUCCESS) return std::nullopt;
+  return ReadInstance(element);
+}
+
 std::string EncodeAlertState(const AlertState& state) {
   JsonWriter json;
   json.BeginObject().Field("evaluated_at", state.evaluated_at).Field("trouble", state.trouble);
   json.Field("read_until", state.read_until);
+  if (state.erasures != 0) json.Field("erasures", state.erasures);
   json.Field("delivery_trouble", state.delivery_trouble).Key("warnings").BeginArray();
   for (const std::string& warning : state.warnings) json.Text(warning);
   json.EndArray().Key("instances").BeginArray();
@@ -372,7 +380,8 @@ StatusOr<AlertState> DecodeAlertState(std::string_view line) {
                    .read_until = json.NumberOrZero("read_until"),
                    .trouble = json.Text("trouble"),
                    .warnings = json.Texts("warnings"),
-                   .delivery_trouble = json.Text("delivery_trouble")};
+                   .delivery_trouble = json.Text("delivery_trouble"),
+                   .erasures = json.NumberOrZero("erasures")};
   for (const simdjson::dom::element element : json.Elements("instances")) {
     std::optional<AlertInstance> instance = ReadInstance(element);
     if (!instance) return malformed;

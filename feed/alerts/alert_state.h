@@ -68,6 +68,9 @@ struct AlertInstance {
 // caller has opened.
 void WriteInstance(const AlertInstance& instance, JsonWriter* json);
 
+// Reads such an object, as of the history. nullopt: `line` is none.
+std::optional<AlertInstance> DecodeAlertInstance(std::string_view line);
+
 // Records that a row of an alert has changed its phase, such as from pending to firing. `instance`
 // is a copy of the row and its times at that moment.
 struct AlertChange {
@@ -89,6 +92,7 @@ struct AlertState {
   std::string trouble = {};  // of the last evaluation
   std::vector<std::string> warnings = {};
   std::string delivery_trouble = {};  // of the last notification, or of the history
+  std::uint64_t erasures = 0;         // how often a deletion has taken values out of the state
   friend bool operator==(const AlertState&, const AlertState&) = default;
 };
 

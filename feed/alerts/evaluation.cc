@@ -13,7 +13,6 @@
 namespace carillon {
 namespace {
 
-constexpr std::size_t kMaxLabelBytes = 200;
 constexpr std::size_t kMaxRowBytes = 1200;  // so that a state fits into a chunk
 constexpr std::size_t kMaxMessageBytes = 500;
 constexpr std::size_t kMaxWarnings = 10;
@@ -24,26 +23,6 @@ std::string CutText(std::string_view text, std::size_t bytes) {
   if (text.size() <= bytes) return RepairUtf8(text);
   while (bytes > 0 && (static_cast<unsigned char>(text[bytes]) & 0xc0) == 0x80) --bytes;
   return RepairUtf8(text.substr(0, bytes)) + "...";
-}
-
-// Alertmanager takes [a-zA-Z_][a-zA-Z0-9_]*. The node sets the names that are taken from the start.
-std::vector<std::string> LabelNamesOf(const std::vector<std::string>& columns) {
-  constexpr std::size_t kMaxNameBytes = 64;
-  std::set<std::string> taken = {"alertname"};
-  std::vector<std::string> names;
-  for (const std::string& column : columns) {
-    std::string name = column.substr(0, kMaxNameBytes);
-    const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-    const auto is_unfit = [&](char c) {
-      return !is_digit(c) && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z');
-    };
-    std::ranges::replace_if(name, is_unfit, '_');
-    if (name.empty() || is_digit(name.front())) name.insert(0, 1, '_');
-    std::string unique = name;
-    for (int i = 2; !taken.insert(unique).second; ++i) unique = fmt::format("{}_{}", name, i);
-    names.push_back(std::move(unique));
-  }
-  return names;
 }
 
 std::size_t BytesOf(const AlertRow& row) {
@@ -212,6 +191,26 @@ StatusOr<QueryRows> RunAlertQuery(const Alert& alert, const RunQuery& run, Query
 }
 
 }  // namespace
+
+// Alertmanager takes [a-zA-Z_][a-zA-Z0-9_]*. The node sets the names that are taken from the start.
+std::vector<std::string> LabelNamesOf(const std::vector<std::string>& columns) {
+  constexpr std::size_t kMaxNameBytes = 64;
+  std::set<std::string> taken = {"alertname"};
+  std::vector<std::string> names;
+  for (const std::string& column : columns) {
+    std::string name = column.substr(0, kMaxNameBytes);
+    const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+    const auto is_unfit = [&](char c) {
+      return !is_digit(c) && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z');
+    };
+    std::ranges::replace_if(name, is_unfit, '_');
+    if (name.empty() || is_digit(name.front())) name.insert(0, 1, '_');
+    std::string unique = name;
+    for (int i = 2; !taken.insert(unique).second; ++i) unique = fmt::format("{}_{}", name, i);
+    names.push_back(std::move(unique));
+  }
+  return names;
+}
 
 AnomalyRequest AnomalyRequestOf(const Alert& alert, const AlertState& state, std::uint64_t now) {
   constexpr std::uint64_t kStep = 15;

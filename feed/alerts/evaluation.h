@@ -9,6 +9,11 @@
 // Makes the rows of one evaluation of an alert. Pure but for `run_query`.
 namespace carillon {
 
+inline constexpr std::size_t kMaxLabelBytes = 200;  // a longer label is cut
+
+// The names that the columns of a result have as labels and values.
+std::vector<std::string> LabelNamesOf(const std::vector<std::string>& columns);
+
 // Converts a query's result to the rows of an alert. Strings and booleans become labels, which
 // identify a row; numbers, times, intervals, and `sample` columns become values. Column names are
 // changed to valid Alertmanager names, and long strings are cut. If there are too many rows, or two

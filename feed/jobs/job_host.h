@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -17,6 +18,17 @@ struct ExportStatus {
   Group group;
   bool is_running = false;
   bool is_failing = false;
+};
+
+// Takes the values of deleted events out of a copy that must see them before they go. Each call may
+// be repeated. Threads: one caller at a time.
+class DerivedPurge {
+ public:
+  virtual ~DerivedPurge() = default;
+  // Call it before chunks of `seconds` are changed.
+  virtual Status Note(const std::vector<Second>& seconds) = 0;
+  // Call it when the events are deleted.
+  virtual Status Finish() = 0;
 };
 
 // The services that a job needs from its node. Calls block. Threads: any, at once.
@@ -68,6 +80,11 @@ class JobHost {
     return OkStatus();
   }
   virtual Status EraseFromViews(const DeletionRequest& /*request*/) { return OkStatus(); }
+
+  // Null: the host has no alerts.
+  virtual std::unique_ptr<DerivedPurge> PurgeAlerts(const DeletionRequest& /*request*/) {
+    return nullptr;
+  }
 
   // The exports of `bucket`. UNAVAILABLE: the status of one is unknown.
   virtual StatusOr<std::vector<ExportStatus>> ExportsOf(const std::string& /*bucket*/) {

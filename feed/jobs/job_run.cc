@@ -46,6 +46,7 @@ JobRun::JobRun(JobHost* host, Job job, bool is_new)
       settled_(job_.deleted),
       uncommitted_(std::in_place, host, job_.request),
       dictionaries_(std::in_place, host, job_.request, is_new),
+      alerts_(host->PurgeAlerts(job_.request)),
       exports_(host, job_.request) {}
 
 StatusOr<bool> JobRun::IsNewest() {
@@ -129,6 +130,7 @@ Status JobRun::PlanSlices() {
                            KeepMatchingSeconds(&page);
   if (job_.kind == Job::Kind::kDeleteEvents) {
     RETURN_IF_ERROR(dictionaries_->Note(page.seconds));
+    if (alerts_) RETURN_IF_ERROR(alerts_->Note(page.seconds));
     RETURN_IF_ERROR(host_->ForgetViewHours(job_.request, page.seconds));
   }
   page_end_ = page.next_from.value_or(job_.request.range.limit);
@@ -203,6 +205,8 @@ StatusOr<bool> JobRun::EndPass() {
 }
 
 StatusOr<bool> JobRun::FinishDeletion() {
+  if (alerts_) RETURN_IF_ERROR(alerts_->Finish());
+  alerts_.reset();
   if (uncommitted_) {
     ASSIGN_OR_RETURN(const bool is_swept, uncommitted_->Step());
     job_.waits_for = uncommitted_->waits_for();

@@ -69,6 +69,7 @@ class JobRun {
   bool is_last_pass_ = false;  // it began late enough, and has found nothing so far
   std::optional<UncommittedSweep> uncommitted_;  // nullopt: done
   std::optional<DictionaryPurge> dictionaries_;  // nullopt: done
+  std::unique_ptr<DerivedPurge> alerts_;         // null: done
   ExportWait exports_;
   bool has_begun_ = false;
 };

@@ -8,6 +8,7 @@
 
 #include "base/model/system_buckets.h"
 #include "base/process/log.h"
+#include "server/catalog/alert_purge.h"
 #include "server/catalog/copies.h"
 #include "server/catalog/definitions.h"
 #include "server/catalog/derived_data.h"
@@ -61,6 +62,11 @@ Status JobRunner::CheckViewsInReach(const DeletionRequest& request) {
 
 Status JobRunner::EraseFromViews(const DeletionRequest& request) {
   return carillon::EraseFromViews(store(), request);
+}
+
+std::unique_ptr<DerivedPurge> JobRunner::PurgeAlerts(const DeletionRequest& request) {
+  return std::make_unique<AlertPurge>(store(), request, search_,
+                                      [this](Duration time) { return tasks_.Pause(time); });
 }
 
 StatusOr<std::vector<ExportStatus>> JobRunner::ExportsOf(const std::string& bucket) {

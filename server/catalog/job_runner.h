@@ -60,6 +60,7 @@ class JobRunner final : private JobHost {
                          const std::vector<Second>& seconds) override;
   Status RemoveHookResults(const DeletionRequest& request, const EpochRange& range) override;
   Status EraseFromViews(const DeletionRequest& request) override;
+  std::unique_ptr<DerivedPurge> PurgeAlerts(const DeletionRequest& request) override;
   StatusOr<std::vector<ExportStatus>> ExportsOf(const std::string& bucket) override;
   StatusOr<std::set<std::string>> ReturnBatches(const std::string& group,
                                                 const std::vector<std::string>& ids) override {

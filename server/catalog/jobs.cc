@@ -10,6 +10,7 @@
 #include "base/model/loss_warning.h"
 #include "base/model/system_buckets.h"
 #include "feed/dictionaries.h"
+#include "feed/alerts/alert.h"
 #include "feed/groups/group.h"
 #include "feed/jobs/deletion_check.h"
 #include "feed/jobs/deletion_leftovers.h"
@@ -135,10 +136,9 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(CatalogHost* host,
   }
   ASSIGN_OR_RETURN(const Definitions alerts, ReadDefinitions(store, kAlertKind));
   for (const auto& [name, alert] : alerts.by_name) {
-    if (!alert.Reads(request.bucket)) continue;
-    warnings.push_back(
-        fmt::format("{} may have copied values of the events into its state and into bucket {}",
-                    alert.label, alert.target));
+    if (!alert.Reads(request.bucket) || DecodeAlert(alert.line).value_or(Alert()).url.empty()) continue;
+    warnings.push_back(alert.label +
+                       " may have sent values of the events: its receiver keeps its copies");
   }
   return warnings;
 }

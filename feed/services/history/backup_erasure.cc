@@ -4,6 +4,7 @@
 
 #include "base/checksum.h"
 #include "base/chunk/chunk_codec.h"
+#include "feed/alerts/erased_rows.h"
 #include "feed/services/backup/check.h"
 #include "feed/services/backup/prune.h"
 #include "feed/services/backup/restore_source.h"
@@ -75,7 +76,8 @@ class HourErasure {
       if (derived_.Has(key) && (line.removed_at != 0 || bucket_.removed_at != 0)) {
         eraser_->tally()->has_work = true;
         if (erases_) Drop(key, line);
-      } else if (bucket_.life.name == erasure_.bucket && !backup::IsViewPiece(key)) {
+      } else if (derived_.IsAlertRow(key) ||
+                 (bucket_.life.name == erasure_.bucket && !backup::IsViewPiece(key))) {
         lines.push_back(&line);
         chunks.push_back(catalog.InfoOf(line));
       }
@@ -102,13 +104,29 @@ class HourErasure {
     replaced_.Add(key, line, std::nullopt);
   }
 
+  // A saved chunk can only lose lines, so a row goes also if only its sample must.
+  StatusOr<std::vector<bool>> Match(const ChunkKey& key,
+                                    const std::vector<std::string_view>& events) {
+    if (!derived_.IsAlertRow(key)) return eraser_->Match(key, events);
+    if (!alert_rows_) {
+      alert_rows_.emplace(erasure_.where, erasure_.now, erasure_.range);
+      for (const Alert& alert : derived_.alerts) alert_rows_->AddAlert(alert);
+    }
+    std::vector<bool> is_match;
+    is_match.reserve(events.size());
+    for (const std::string_view event : events) {
+      is_match.push_back(alert_rows_->CleanHistoryEvent(key.subtype, event) != event);
+    }
+    return is_match;
+  }
+
   Status ExamineChunk(const ChunkKey& key, Line line, ByteSpan lines) {
     std::vector<std::string_view> events;
     ForEachEvent(lines, [&](std::string_view event) {
       events.push_back(event);
       return true;
     });
-    ASSIGN_OR_RETURN(const std::vector<bool> is_match, eraser_->Match(key, events));
+    ASSIGN_OR_RETURN(const std::vector<bool> is_match, Match(key, events));
     const auto matches =
         static_cast<std::uint64_t>(std::count(is_match.begin(), is_match.end(), true));
     if (matches == 0 && line.dictionary == 0) return OkStatus();
@@ -164,6 +182,7 @@ class HourErasure {
   backup::RestoreSource source_;
   backup::PackWriter packs_;
   backup::CatalogBuilder replaced_;
+  std::optional<ErasedRows> alert_rows_;
   bool keeps_dictionary_ = false;
 };
 

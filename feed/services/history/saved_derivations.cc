@@ -1,5 +1,6 @@
 #include "feed/services/history/saved_derivations.h"
 
+#include <algorithm>
 #include <functional>
 #include <vector>
 
@@ -33,8 +34,12 @@ Status ForEachSavedDefinition(backup::Repository* repository, const backup::Save
 
 }  // namespace
 
+bool Derivation::IsAlertRow(const ChunkKey& key) const {
+  return is_alert_history && key.type == kAlertHistoryType && !other_alerts.contains(key.cell);
+}
+
 bool Derivation::Has(const ChunkKey& key) const {
-  return (is_view && backup::IsViewPiece(key)) ||
+  return (is_view && backup::IsViewPiece(key)) || IsAlertRow(key) ||
          (key.cell == kAnswerCell && hooks.contains(key.subtype));
 }
 
@@ -54,14 +59,27 @@ StatusOr<std::map<std::string, Derivation>> FindSavedDerivations(backup::Reposit
       derived[hook->StoreBucket()].hooks.insert(hook->name);
     }
   };
+  Derivation history{.is_alert_history = true};
+  const auto add_alert = [&](std::string_view line) {
+    StatusOr<Alert> alert = DecodeAlert(line);
+    if (alert.ok() && std::ranges::contains(alert->buckets, bucket)) {
+      history.alerts.push_back(*std::move(alert));
+    } else if (alert.ok()) {
+      history.other_alerts.insert(alert->RecordCell());
+    }
+  };
   for (const backup::SavedBucket& one : state.buckets) {
     if (!one.has_events) continue;
+    if (one.life.name == kAlertRulesBucket) {
+      RETURN_IF_ERROR(ForEachSavedDefinition(repository, one, kAlertType, add_alert));
+    }
     if (one.life.name == kViewsBucket) {
       RETURN_IF_ERROR(ForEachSavedDefinition(repository, one, kViewType, add_view));
     } else if (one.life.name == kHooksBucket) {
       RETURN_IF_ERROR(ForEachSavedDefinition(repository, one, kHookType, add_hook));
     }
   }
+  if (bucket != kAlertHistoryBucket) derived.try_emplace(kAlertHistoryBucket, std::move(history));
   return derived;
 }
 

@@ -95,47 +95,14 @@ std::string ViewRows::FieldOf(std::size_t column) const {
   return is_field && expression.text ? *expression.text : "";
 }
 
-// Whether `expression` is true. False and null are alike, so NOT is decided only of IS TRUE.
-ViewRows::Match ViewRows::Judge(const sql::Expression& expression, const Known& known,
-                                sql::Scratch* scratch) {
-  bool is_known = true;
-  sql::ForEachSlot(expression,
-                   [&](std::uint32_t slot) { is_known = is_known && known.is_known[slot]; });
-  if (is_known) {
-    return sql::Evaluate(expression, known.values, scratch).is_true() ? Match::kYes : Match::kNo;
-  }
-  const auto parts = expression.arguments | std::views::transform([&](const sql::Expression& one) {
-                       return Judge(one, known, scratch);
-                     });
-  const sql::Op op = expression.op;
-  if (op == sql::Op::kAnd || op == sql::Op::kIsTrue) return std::ranges::min(parts);
-  if (op == sql::Op::kOr) return std::ranges::max(parts);
-  if (op != sql::Op::kNot || expression.arguments[0].op != sql::Op::kIsTrue) {
-    return Match::kUndecided;
-  }
-  const Match negated = parts[0];
-  if (negated == Match::kUndecided) return negated;
-  return negated == Match::kYes ? Match::kNo : Match::kYes;
-}
-
 ViewRows::Match ViewRows::Judge(const Known& known) const {
-  if (!may_select_) return Match::kUndecided;
-  sql::Scratch scratch;
-  // The plan keeps bounds of the time apart from the other conditions.
-  const bool has_times =
-      condition_->times.has_first() || condition_->times.limit != sql::TimeRange().limit;
-  Match match = has_times ? Match::kUndecided : Match::kYes;
-  for (const sql::Expression& one : condition_->conditions) {
-    match = std::min(match, Judge(one, known, &scratch));
-  }
-  return match;
+  return may_select_ ? JudgeConditions(*condition_, known) : Match::kUndecided;
 }
 
 ViewRows::Match ViewRows::JudgeExtreme(const Column& column, const sql::Value& value,
                                        Known known) const {
   if (!column.slot || value.is_null()) return Match::kUndecided;
-  known.values[*column.slot] = value;
-  known.is_known[*column.slot] = true;
+  known.Set(*column.slot, value);
   return Judge(known);
 }
 
@@ -154,13 +121,10 @@ sql::Value ViewRows::ExtremeOf(const Column& column, std::span<const sql::Value>
 StatusOr<sql::Warnings> ViewRows::ForEachGroup(ByteSpan groups, const VisitGroup& visit) const {
   sql::Partial all(select_.get(), AnyNumberOfRows());
   RETURN_IF_ERROR(all.Merge(groups));
-  const std::size_t fields = condition_ ? condition_->columns.size() : 0;
-  Known known{.values = std::vector<sql::Value>(fields), .is_known = std::vector<bool>(fields)};
+  Known known(condition_ ? condition_->columns.size() : 0);
   RETURN_IF_ERROR(all.ForEachState(0, all.groups(), [&](std::span<const sql::Value> group) {
     for (const Column& column : columns_) {
-      if (!column.slot || !IsKey(column)) continue;
-      known.values[*column.slot] = group[column.place];
-      known.is_known[*column.slot] = true;
+      if (column.slot && IsKey(column)) known.Set(*column.slot, group[column.place]);
     }
     return visit(group, Judge(known), known);
   }));

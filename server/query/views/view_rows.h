@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "feed/jobs/deletion.h"
+#include "query/events/known_fields.h"
 #include "query/functions/warnings.h"
 #include "query/plan/query.h"
 
@@ -52,21 +53,17 @@ class ViewRows {
   void ForEachOfCondition(const Visit& visit) const;
 
  private:
-  enum class Match : std::uint8_t { kNo, kUndecided, kYes };
+  using Match = sql::Match;
+  using Known = sql::KnownFields;  // of `condition_`
   struct Column {
     std::size_t place = 0;            // in a row of Partial::ForEachState
     std::optional<std::size_t> slot;  // of `condition_`, if the column is exactly that field
-  };
-  struct Known {  // the fields of `condition_`
-    std::vector<sql::Value> values;
-    std::vector<bool> is_known;
   };
   // Gets a row of Partial::ForEachState, what the condition says of its keys, and those keys.
   using VisitGroup = std::function<Status(std::span<const sql::Value>, Match, const Known&)>;
 
   void AddColumn(std::size_t place, const sql::Expression& expression, sql::Query* values);
   bool IsKey(const Column& column) const { return column.place < select_->keys.size(); }
-  static Match Judge(const sql::Expression& expression, const Known& known, sql::Scratch* scratch);
   Match Judge(const Known& known) const;
   // What the condition says of the group's keys together with the min or max `value`.
   Match JudgeExtreme(const Column& column, const sql::Value& value, Known known) const;

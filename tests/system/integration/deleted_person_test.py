@@ -183,6 +183,45 @@ class DeletedPersonTest(support.NodeTest):
         self.assertEqual(self.rows("SELECT sum(n) FROM mails"), [[len(others)]])
         self.assertEqual(self.rows("SELECT sum(n), max(email) FROM pages"), [[1000, None]])
 
+    def test_an_alert_forgets_her_and_keeps_the_others(self):
+        self.start_nodes(1)
+        now = int(time.time())
+        self.node.output("load", "-", stdin=lines_of([visit(0, now), visit(1, now)]))
+        self.node.output("alert", "create", "seen", "SELECT email, count(*) AS n, max(street) AS s "
+                         "FROM events WHERE time > '-5m' GROUP BY email", "--every", "2s")
+        self.wait_until(lambda: self.has_her("alert_history"), "the alert has fired")
+        self.node.output("delete", *ALL, "--where", f"email = '{ANN['email']}'", "--yes")
+        shown = self.node.output("alert", "show", "seen")
+        self.assertNotRegex(shown, HERS)
+        self.assertIn(b"m7919@example.org", shown)
+        self.assertFalse(self.has_her("alert_history") or self.has_her("alert-state"))
+
+    def test_a_dead_letter_neither_delays_her_deletion_nor_brings_her_back(self):
+        self.start_nodes(1)
+        tenants, spool = pathlib.Path(self.root, "tenants.toml"), f"{self.root}/spool"
+        tenants.write_text("[tenants.demo]\nbucket = 'later'\n")
+
+        def start_collector():
+            running = collector.Collector(spool, self.node.grpc, "--open", "demo", "--tenants",
+                                          tenants)
+            self.addCleanup(running.kill)
+            return running
+
+        running = start_collector()
+        self.assertEqual(running.post([visit(0, FIRST), visit(1, FIRST)]).status, 200)
+        running.await_metric("dead_letter_events_total", 2)
+        self.load(1800)
+        self.node.output("delete", *ALL, "--where", WHO, "--yes")
+        self.node.output("bucket", "create", "later")
+        self.assertEqual(running.stop(), 0, running.log())
+        self.node.output("delete", "--bucket", "later", *ALL, "--where", WHO, "--yes")
+        subprocess.run([collector.COLLECTOR, "dead", "retry", "--all", "--spool", spool],
+                       check=True, capture_output=True)
+        start_collector()
+        self.wait_until(lambda: self.rows("SELECT n FROM later WHERE epoch > 0") == [[1]],
+                        "the other event is stored")
+        self.assertEqual(self.places_with_her(), set())
+
     def test_a_logger_stores_the_other_events_of_its_uncommitted_chunk_again(self):
         self.start_nodes(1)
         key = f"{FIRST}:1:cell0:WEB::chunk"

@@ -90,7 +90,8 @@ Status AddErasureTargets(const Session& session, const std::string& text,
   Status lacking = NotFound("{} has no backup, and no exported files of bucket {}", place, bucket);
   for (const auto& [prefix, has_packs] : survey.backups) {
     StatusOr<ErasureTarget> target =
-        OpenBackupTarget(session, text, prefix, {bucket, condition.range, dictionaries});
+        OpenBackupTarget(session, text, prefix,
+                         {bucket, condition.range, dictionaries, condition.where, condition.now});
     if (target.ok()) {
       targets->push_back(*std::move(target));
     } else if (target.status().code() == StatusCode::kNotFound && !has_packs) {
