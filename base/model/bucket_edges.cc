@@ -89,6 +89,7 @@ BucketEdges EdgesOf(const TtlPast& past, std::uint64_t now_seconds) {
   edges.whole = std::max(edges.whole, past.removed_before);
   for (const BucketLoss& loss : past.losses) {
     edges.whole = std::max(edges.whole, loss.IsDated() ? loss.seconds.limit : Epoch(now_seconds));
+    if (loss.is_closed) edges.closed_before = std::max(edges.closed_before, loss.seconds.limit);
   }
   // A history that does not begin with the bucket's first ttl says nothing of the time before it.
   const std::uint64_t known_since =

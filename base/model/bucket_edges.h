@@ -50,6 +50,8 @@ struct BucketEdges {
   // Before this second, a node has removed events early to free disk space. 0: none has.
   Epoch removed_before = {};
   std::vector<BucketLoss> losses = {};  // as recorded: also closed ones, but not early removal
+  // The end of the last closed loss. Clients get only this of such losses. 0: there is none.
+  Epoch closed_before = {};
 
   // The first second that is still shown `seconds` later, unless the ttl changes.
   Epoch ShownFor(std::uint64_t seconds) const;
@@ -64,6 +66,11 @@ struct BucketEdges {
   bool WasRemovedEarly(const EpochRange& range) const;
   // Whether a lost chunk of this second is a known one, which a refill can put back.
   bool HasOpenLossAt(Epoch epoch) const;
+  // Whether a chunk of this second must pass the check of refills before it is stored again,
+  // because a loss, open or closed, may have taken the record of its deletion.
+  bool MayHaveForgottenAt(Epoch epoch) const {
+    return epoch < closed_before || HasOpenLossAt(epoch);
+  }
   // Whether a listed chunk of this second that no node has counts as expired: before `disputed`,
   // and in a closed loss.
   bool ExcusesMissingChunkAt(Epoch epoch) const;

@@ -258,7 +258,8 @@ NamedBucket FromMessage(const v1::Bucket& message) {
                     .stored = Epoch(message.edges().first_stored()),
                     .whole = Epoch(message.edges().first_whole()),
                     .ttl_seconds = from.ttl_seconds(),
-                    .removed_before = Epoch(message.removed_before())};
+                    .removed_before = Epoch(message.removed_before()),
+                    .closed_before = Epoch(message.edges().closed_before())};
   for (const v1::Loss& loss : message.losses()) {
     const bool is_known = loss.cause() > 0 && v1::LossCause_IsValid(loss.cause());
     edges.losses.push_back(

@@ -36,12 +36,9 @@ StatusOr<bool> HasReturned(BucketStore* store, const Job& job, const ChunkKey& v
   return floor.Covers(version);
 }
 
-bool MustStay(const BucketStore& store, const Job& job) {
+bool MustStay(const BucketStore& store, const Job& job, bool has_dead_letters) {
   if (job.finished_at + kFinishedJobSeconds >= store.SettledSeconds()) return true;
-  if (!BindsRefills(job)) return false;
-  return std::ranges::any_of(
-      store.Edges(job.request.bucket).LossesIn(job.request.range),
-      [](const BucketLoss& loss) { return loss.cause != LossCause::kEarlyRemoval; });
+  return BindsRefills(job) && (has_dead_letters || MeetsLoss(store, job));
 }
 
 // Removes the jobs that are named in `expired`, and the versions of removed jobs that have
@@ -226,7 +223,7 @@ StatusOr<std::vector<Job>> ReadJobs(BucketStore* store) {
   return ReadJobsIn(store, kSecondsOfJobs, std::nullopt);
 }
 
-StatusOr<std::vector<Job>> JobScan::Next() {
+StatusOr<std::vector<Job>> JobScan::Next(bool has_dead_letters) {
   constexpr auto kScanAllEvery = std::chrono::hours(1);
   constexpr std::uint64_t kClockSlackSeconds = 600;  // of the node that names a job
   std::vector<Job> ours;
@@ -258,7 +255,7 @@ StatusOr<std::vector<Job>> JobScan::Next() {
     const bool is_ours = is_owner(kJobsBucket, *JobKeyOf(job->name));
     if (!job->is_finished()) {
       if (is_ours) ours.push_back(*std::move(job));
-    } else if (is_ours && !MustStay(*store_, *job)) {
+    } else if (is_ours && !MustStay(*store_, *job, has_dead_letters)) {
       expired.insert(job->name);
     } else {
       finished_.insert(version.key);

@@ -80,10 +80,11 @@ class JobScan {
 
   // Returns the unfinished jobs that this node must run, because it is the first live replica of
   // their keys (JobKeyOf). Once an hour it also removes this node's jobs that finished over 7 days
-  // ago, unless their range has a loss that is still open. A JobFloor covers them first.
+  // ago, unless a refill may need them: their range has a loss, or a collector
+  // `has_dead_letters`. A JobFloor covers them first.
   // Cost: nothing without kJobsBucket; otherwise a list of the last minutes, and a read of each job
   // that is new or unfinished.
-  StatusOr<std::vector<Job>> Next();
+  StatusOr<std::vector<Job>> Next(bool has_dead_letters = false);
   // Whether the last call of Next() found a job that is unfinished or unreadable, no matter which
   // node runs that job.
   bool has_unfinished() const { return has_unfinished_; }

@@ -56,6 +56,7 @@ void ListBuckets(const AdminCall& call, const v1::ListBucketsRequest& request,
     bucket->mutable_edges()->set_first_shown(edges.shown.value());
     bucket->mutable_edges()->set_first_stored(edges.stored.value());
     bucket->mutable_edges()->set_first_whole(edges.whole.value());
+    bucket->mutable_edges()->set_closed_before(edges.closed_before.value());
     LossesToProto(*state, name, bucket);
   }
   bool is_skewed = false;

@@ -16,7 +16,9 @@ LostRepeats::~LostRepeats() {
 
 bool LostRepeats::Covers(const std::string& bucket, Epoch epoch) const {
   constexpr std::uint64_t kLiveSeconds = 60;
-  return std::ranges::any_of(store_.Edges(bucket).losses, [&](const BucketLoss& loss) {
+  const BucketEdges edges = store_.Edges(bucket);
+  if (epoch < edges.closed_before) return true;
+  return std::ranges::any_of(edges.losses, [&](const BucketLoss& loss) {
     return !loss.is_closed && loss.seconds.first <= epoch && epoch < loss.seconds.limit &&
            (loss.IsDated() || epoch.value() + kLiveSeconds <= store_.NowSeconds());
   });

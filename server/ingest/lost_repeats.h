@@ -22,7 +22,7 @@ class LostRepeats {
   LostRepeats(NodeLoop* node, const Clock* clock) : store_(node, clock) {}
   ~LostRepeats();  // waits for the checks
 
-  // Whether a chunk of this second needs a Check, because it lies in an open loss. Live seconds do
+  // Whether a chunk of this second needs a Check, because it may lie in a loss. Live seconds do
   // not while the loss has no end yet, so that their writes never depend on the list of jobs.
   bool Covers(const std::string& bucket, Epoch epoch) const;
 

@@ -51,13 +51,8 @@ StatusOr<std::optional<OldChunk>> RefillTarget::ToRefill(const ChunkInfo& chunk,
   const auto removed = removed_dictionaries_.find(
       DictionaryKeyOf(chunk.key, bucket(), DictionaryIdOf(value.view())));
   const bool lacks_dictionary = removed != removed_dictionaries_.end();
-  // A closed loss keeps only its end for sure.
-  const auto may_cover = [&](const BucketLoss& loss) {
-    const Epoch epoch = chunk.key.epoch;
-    return epoch < loss.seconds.limit && (loss.is_closed || loss.seconds.first <= epoch);
-  };
   const bool may_be_lost =
-      std::ranges::any_of(edges()->losses, may_cover) || !FindRefused(chunk.key).empty();
+      edges()->MayHaveForgottenAt(chunk.key.epoch) || !FindRefused(chunk.key).empty();
   const std::optional<std::uint64_t> written_at =
       written_at_ ? written_at_(chunk.key) : std::optional<std::uint64_t>(0);
   if (!written_at || !(may_be_lost || lacks_dictionary)) return std::optional<OldChunk>();

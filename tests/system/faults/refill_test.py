@@ -166,7 +166,7 @@ class RefillTest(RefillCase):
         self.assertEqual(self.numbers(self.home, "saved"), NOT_ERASED)
         self.assertIn("restored 0 events", self.do(self.home, "saved", "restore", self.backup))
         self.save("--bucket", "saved", code=3)
-        self.do(self.home, "saved", "restore", self.backup, "--into", "again")
+        self.do(self.home, "saved", "restore", self.backup, "--into", "again", code=3)
         self.assertEqual(self.numbers(self.home, "again"), NOT_ERASED)
 
         self.erase("copied")
@@ -228,6 +228,16 @@ class RefillTest(RefillCase):
         self.copy(self.far, self.home, "one")
         self.assertEqual(self.numbers(self.home, "one"), list(range(40)))
 
+    def test_a_restore_after_a_closed_loss_returns_no_deleted_event(self):
+        self.begin("one")
+        self.do(self.home, "one", "load", "--dictionaries", "off", self.file)
+        self.save()
+        self.erase("one")
+        self.lose_disk()
+        self.do(self.home, "one", "bucket", "close-loss", "one", "--yes")
+        self.do(self.home, "one", "restore", self.backup, "--yes")
+        self.assertEqual(self.numbers(self.home, "one"), NOT_ERASED)
+
     def test_chunks_that_cannot_get_their_bytes_again_return_once(self):
         buckets = ("kept", "loaded", "saved", "copied", "closed-loaded", "closed-saved")
         self.begin(*buckets)
@@ -271,11 +281,11 @@ class RefillTest(RefillCase):
         expected = sorted({*ALL, *self.numbers(self.home, "shop")})
 
         def saved(name):
-            self.do(self.far, "shop", "restore", self.backup, "--into", name)
+            self.do(self.far, "shop", "restore", self.backup, "--into", name, code=3)
             return self.numbers(self.far, name)
 
         self.assertIn("bucket close-loss shop", self.save("--max-lag", "1h", code=3))
-        status = self.do(self.home, "shop", "backup", "status", self.backup)
+        status = self.do(self.home, "shop", "backup", "status", self.backup, code=3)
         self.assertRegex(status, r"service: ok(?s:.*)this backup has passed a loss: events of shop")
         self.assertEqual(saved("first"), expected)
 
