@@ -278,10 +278,10 @@ class Collector {
       return OkStatus();
     }
     ASSIGN_OR_RETURN(ClientOptions ring, RingOptions(config_));
-    ASSIGN_OR_RETURN(auto client, Client::Connect(std::move(ring)));
+    ASSIGN_OR_RETURN(auto client, Client::Connect(ring));
     ring_ = client.get();
     if (config_.dictionaries) dictionaries_ = DictionariesIn(ring_, !config_.archive.empty());
-    store_ = std::make_unique<RingStore>(std::move(client));
+    store_ = std::make_unique<RingStore>(std::move(client), std::move(ring));
     return OkStatus();
   }
 

@@ -77,13 +77,13 @@ Status DrainCopy(const CollectorConfig& config) {
   }
   ASSIGN_OR_RETURN(ClientOptions ring, RingOptions(config));
   ASSIGN_OR_RETURN(auto client, Client::Connect(ring));
+  RingStore store(std::move(client), ring);
   ring.timeout = ring.attempt_timeout = 2 * kLook;
   ASSIGN_OR_RETURN(auto admin, ClusterAdmin::Connect(ring));
   ChunkLimits limits(std::move(admin));
   limits.Fetch();
   PipelineOptions options;
   options.max_chunk_bytes_of = [&limits](std::string_view bucket) { return limits.Of(bucket); };
-  RingStore store(std::move(client));
   options.store = &store;
   options.directory = spool;
   options.dc = config.dc;

@@ -62,6 +62,9 @@ std::string SpoolJson(const PipelineStats& stats, std::uint64_t limit_bytes) {
     AddCount(object, "chunks_waiting", stats.chunks_waiting + unclaimed);
     AddNumber(object, "oldest_seconds", Seconds(stats.oldest));
     AddCount(object, "dead_letter_bytes", stats.dead_letter_bytes);
+    if (stats.dead_letter_bytes > 0 && !stats.dead_letters_need_dictionary) {
+      AddCount(object, "refillable_bytes", stats.dead_letter_bytes);
+    }
     AddCount(object, "lately_unchecked", stats.deduplicated.lately_unchecked);
     object->AddText("id", fmt::format("{:08x}", stats.spool_id));
     if (stats.chunks_waiting > 0 && !stats.refusal.ok()) {

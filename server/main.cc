@@ -285,7 +285,9 @@ CatalogService::Parts CatalogPartsOf(const ServerConfig& config, ServerCore* cor
           .allowed_hosts = hosts,
           .post_alert = std::bind_front(PostAlert, hosts),
           .list_writers = std::bind_front(&WriterMonitor::List, writers),
-          .absent_collectors = [=] { return members->collectors()->Absent(core->clock().Now()); }};
+          .absent_collectors = [=] { return members->collectors()->Absent(core->clock().Now()); },
+          .has_dead_letters =
+              [=] { return members->collectors()->HasDeadLetters(core->clock().Now()); }};
 }
 
 Acceptor::Options PortOptions(const ServerConfig& config, const TlsDoor& door) {

@@ -64,6 +64,16 @@ StatusOr<std::shared_ptr<const Dictionary>> ChunkEncoder::DictionaryOf(const Out
   return found;
 }
 
+std::optional<Bytes> ChunkEncoder::WithoutDictionary(const OutboxChunk& chunk, ByteSpan value,
+                                                     bool may_wait) {
+  const auto used = in_use_.find(DictionaryIdOf(value));
+  if (!may_wait && (used == in_use_.end() || used->second.expired())) return std::nullopt;
+  const auto dictionary = DictionaryOf(chunk, value).value_or(nullptr);
+  if (dictionary == nullptr) return std::nullopt;
+  const StatusOr<Bytes> lines = DecodeChunkValue(value, dictionary.get());
+  return lines.ok() ? std::optional(EncodeChunkValue(*lines)) : std::nullopt;
+}
+
 StatusOr<std::vector<NewChunk>> ChunkEncoder::Halve(const OutboxChunk& chunk, ByteSpan value) {
   ASSIGN_OR_RETURN(const auto dictionary, DictionaryOf(chunk, value));
   const StatusOr<Bytes> lines = DecodeChunkValue(value, dictionary.get());

@@ -54,6 +54,10 @@ class ChunkEncoder {
   // INVALID_ARGUMENT: the chunk cannot be cut. Other errors: of the search for its dictionary.
   StatusOr<std::vector<NewChunk>> Halve(const OutboxChunk& chunk, ByteSpan value);
 
+  // The value of a chunk, compressed without its dictionary. `may_wait`: as Halve does. nullopt: it
+  // needs no dictionary, or that cannot be found.
+  std::optional<Bytes> WithoutDictionary(const OutboxChunk& chunk, ByteSpan value, bool may_wait);
+
   // Logs a line if reading or storing a dictionary has failed since the last call. DictionaryMaker
   // pauses after each failure but ALREADY_EXISTS, by default for 30 s, which limits the rate of
   // these lines.

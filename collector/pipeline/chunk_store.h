@@ -25,6 +25,14 @@ class ChunkStore {
   // OK: the chunk is on disk. ALREADY_EXISTS: the key holds other bytes.
   virtual void PutChunk(const std::string& bucket, const ChunkKey& key, SharedBytes value,
                         std::function<void(Status)> done) = 0;
+  // Stores and commits what the bucket's deletions since the second `made_at` leave of a chunk
+  // (feed/jobs/refill.h). UNIMPLEMENTED: this store knows no deletions, so put and commit the
+  // chunk.
+  virtual void RefillChunk(const std::string& /*bucket*/, const ChunkInfo& /*chunk*/,
+                           const SharedBytes& /*value*/, std::uint64_t /*made_at*/,
+                           const std::function<void(Status)>& done) {
+    done(Unimplemented("this store takes no refills"));
+  }
   // Makes stored chunks visible, all together. FAILED_PRECONDITION: a chunk is not stored.
   virtual void CommitSecond(const Commit& commit, std::function<void(Status)> done) = 0;
   // Claims the event ids of `order` in the cluster for `order.owner`, to detect duplicates. Reports

@@ -119,6 +119,7 @@ StatusOr<DeadLetterCounts> Count(const std::function<Status(const SpoolLog::Visi
 
 // As it was, but made now, and of no event of the intake: that is gone, or knows it already.
 Rope FreshRecord(DeadChunk dead, std::uint64_t now_seconds) {
+  if (dead.chunk.first_created == 0) dead.chunk.first_created = dead.chunk.created;
   dead.chunk.created = now_seconds;
   dead.chunk.replaces = 0;
   Rope record(EncodeOutboxHead(dead.chunk, {}));

@@ -52,7 +52,8 @@ class DeadLetterBox {
   static StatusOr<DeadLetterBox> Open(FileSystem* files, const Clock* clock, std::string spool);
 
   // Puts them into the outbox again, once each, as if they were made now: the next collector sends
-  // them under the same keys, and gives them up again if the store refuses them still.
+  // them without the events that were deleted since (ChunkStore::RefillChunk), and gives them up
+  // again if the store refuses them still.
   StatusOr<DeadLetterCounts> Retry(const DeadLetterChoice& choice);
   // Forgets them for good.
   StatusOr<DeadLetterCounts> Drop(const DeadLetterChoice& choice);

@@ -26,11 +26,14 @@ class DeadLetters {
 
   // Moves a chunk from the outbox to the dead letters. A chunk that is damaged in the outbox is
   // lost. RESOURCE_EXHAUSTED: no more place. Others: as SpoolLog. After an error the chunk still
-  // waits in the outbox.
-  Status Bury(const ChunkToBury& burial, OutboxLog* outbox);
+  // waits in the outbox. If `recode` returns bytes, they replace the chunk's value.
+  using Recode = std::function<std::optional<Bytes>(const OutboxChunk&, ByteSpan value)>;
+  Status Bury(const ChunkToBury& burial, OutboxLog* outbox, const Recode& recode = {});
 
   std::uint64_t bytes() const { return log_->bytes(); }
   std::uint64_t damaged() const { return log_->damaged(); }
+  // Whether a letter cannot be read without its dictionary, which a deletion may want to remove.
+  bool needs_dictionary() const { return needs_dictionary_; }
   // Since Open.
   std::uint64_t letters() const { return letters_; }
   std::uint64_t events() const { return events_; }
@@ -42,6 +45,7 @@ class DeadLetters {
 
   const std::uint64_t max_bytes_;
   std::unique_ptr<SpoolLog> log_;
+  std::atomic<bool> needs_dictionary_{false};
   std::atomic<std::uint64_t> letters_{0};
   std::atomic<std::uint64_t> events_{0};
   std::atomic<std::uint64_t> lost_{0};

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/process/log.h"
+#include "base/time/backoff.h"
 
 namespace carillon {
 namespace {
@@ -350,7 +351,11 @@ void Packer::HandleSender(const SenderRequests& requests) {
   Archive();
   for (const OutboxId id : requests.postponed) parts_.outbox->Postpone(id);
   for (const ChunkToBury& burial : requests.burials) {
-    const Status buried = parts_.dead_letters->Bury(burial, parts_.outbox);
+    // A deletion may remove the dictionary, and does not wait for this chunk.
+    const auto recode = [&](const OutboxChunk& chunk, ByteSpan value) {
+      return encoder_.WithoutDictionary(chunk, value, /*may_wait=*/!IsAway(burial.reason));
+    };
+    const Status buried = parts_.dead_letters->Bury(burial, parts_.outbox, recode);
     if (buried.ok()) parts_.watch->HandleBuried(burial.id);
     parts_.sender->HandleBuried(burial.id, buried);
   }

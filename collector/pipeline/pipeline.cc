@@ -533,6 +533,7 @@ PipelineStats SpoolPipeline::stats() const {
   stats.intake_bytes = intake_->bytes();
   stats.outbox_bytes = outbox_->bytes();
   stats.dead_letter_bytes = dead_letters_->bytes();
+  stats.dead_letters_need_dictionary = dead_letters_->needs_dictionary();
   if (options_.archive != nullptr) stats.archive_bytes = options_.archive->bytes();
   stats.unpacked_events = intake_->uncovered();
   const SenderStats sent = sender_->stats();

@@ -105,6 +105,7 @@ struct PipelineStats {
   std::uint64_t intake_bytes = 0;  // on the disk
   std::uint64_t outbox_bytes = 0;
   std::uint64_t dead_letter_bytes = 0;
+  bool dead_letters_need_dictionary = false;
   std::uint64_t archive_bytes = 0;
   std::uint64_t waiting_bytes = 0;    // in memory: taken, and in no batch yet
   std::uint64_t unpacked_events = 0;  // taken, and in no chunk yet, also of an earlier process

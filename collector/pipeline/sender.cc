@@ -183,17 +183,45 @@ void Sender::Put(const ChunkToPut& put) {
     }
     value = *std::move(read);
   }
+  if (held.chunk->first_created != 0) return Refill(id, value);
+  PutValue(id, std::move(value));
+}
+
+void Sender::PutValue(OutboxId id, SharedBytes value) {
+  const OutboxChunk& chunk = *held_.at(id).chunk;
   options_.store->PutChunk(
-      held.chunk->bucket, held.chunk->info.key, std::move(value),
+      chunk.bucket, chunk.info.key, std::move(value),
       [id, mailbox = thread_.mailbox()](const Status& status) {
         mailbox->Post([id, status](Sender* self, const SendTime& time, SendEffects* effects) {
-          const bool is_refused = status.code() == StatusCode::kInvalidArgument;
-          if (is_refused && self->NeedsHalving(*self->held_.at(id).chunk)) {
-            return self->HalveUnlessStored(id);
-          }
-          self->HandlePut(id, status, time, effects);
+          self->HandlePutAnswer(id, status, time, effects);
         });
       });
+}
+
+// No deletion waits for a dead letter, so the cluster must apply those that it has missed.
+void Sender::Refill(OutboxId id, const SharedBytes& value) {
+  const OutboxChunk& chunk = *held_.at(id).chunk;
+  const auto done = [id, value, mailbox = thread_.mailbox()](const Status& status) {
+    mailbox->Post([id, value, status](Sender* self, const SendTime& time, SendEffects* effects) {
+      if (status.code() == StatusCode::kUnimplemented) return self->PutValue(id, value);
+      if (!status.ok()) return self->HandlePutAnswer(id, status, time, effects);
+      self->NoteAnswer(status);
+      self->schedule_.HandleReplaced(id);
+      effects->committed.push_back(id);
+    });
+  };
+  options_.store->RefillChunk(chunk.bucket, chunk.info, value, chunk.first_created, done);
+}
+
+void Sender::HandlePutAnswer(OutboxId id, const Status& status, const SendTime& time,
+                             SendEffects* effects) {
+  const bool is_refused = status.code() == StatusCode::kInvalidArgument;
+  const OutboxChunk& chunk = *held_.at(id).chunk;
+  if (is_refused && IsTooLarge(chunk)) {
+    if (chunk.info.events > 1) return HalveUnlessStored(id);
+    schedule_.NoteHopeless(id);
+  }
+  HandlePut(id, status, time, effects);
 }
 
 void Sender::HandlePut(OutboxId id, const Status& status, const SendTime& time,
@@ -203,8 +231,8 @@ void Sender::HandlePut(OutboxId id, const Status& status, const SendTime& time,
   schedule_.HandlePut(id, status, time, effects);
 }
 
-bool Sender::NeedsHalving(const OutboxChunk& chunk) const {
-  return chunk.info.events > 1 && options_.max_chunk_bytes_of &&
+bool Sender::IsTooLarge(const OutboxChunk& chunk) const {
+  return options_.max_chunk_bytes_of &&
          chunk.info.value_bytes > options_.max_chunk_bytes_of(chunk.bucket);
 }
 

@@ -102,8 +102,12 @@ class Sender {
   void Loop();
   void Perform(SendEffects effects);
   void Put(const ChunkToPut& put);
+  void PutValue(OutboxId id, SharedBytes value);
+  void Refill(OutboxId id, const SharedBytes& value);
+  void HandlePutAnswer(OutboxId id, const Status& status, const SendTime& time,
+                       SendEffects* effects);
   void HandlePut(OutboxId id, const Status& status, const SendTime& time, SendEffects* effects);
-  bool NeedsHalving(const OutboxChunk& chunk) const;
+  bool IsTooLarge(const OutboxChunk& chunk) const;
   void HalveUnlessStored(OutboxId id);
   void SendCommit(const CommitToSend& commit);
   void NoteAnswer(const Status& status);

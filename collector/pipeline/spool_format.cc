@@ -238,7 +238,9 @@ Bytes EncodeOutboxHead(const OutboxChunk& chunk, ByteSpan covered) {
   const ChunkInfo& info = chunk.info;
   Bytes out;
   out.reserve(kRequestOverheadBytes * 2 + covered.size());
-  out.push_back(static_cast<char>(kSpoolFormatVersion));
+  const bool is_retried = chunk.first_created != 0;
+  out.push_back(static_cast<char>(is_retried ? kRetriedChunkVersion : kSpoolFormatVersion));
+  if (is_retried) PutVarint(&out, chunk.first_created);
   PutVarint(&out, chunk.created);
   PutVarint(&out, chunk.replaces);
   PutString(&out, chunk.tenant);
@@ -254,9 +256,14 @@ Bytes EncodeOutboxHead(const OutboxChunk& chunk, ByteSpan covered) {
 
 StatusOr<OutboxRecord> DecodeOutboxRecord(ByteSpan bytes) {
   Decoder decoder(bytes);
-  RETURN_IF_ERROR(CheckVersion(&decoder, "chunk"));
   OutboxRecord record;
   OutboxChunk& chunk = record.chunk;
+  if (bytes.starts_with(static_cast<char>(kRetriedChunkVersion))) {
+    decoder.Take(1);
+    chunk.first_created = decoder.Varint();
+  } else {
+    RETURN_IF_ERROR(CheckVersion(&decoder, "chunk"));
+  }
   chunk.created = decoder.Varint();
   chunk.replaces = decoder.Varint();
   chunk.tenant = decoder.String();

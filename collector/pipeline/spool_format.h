@@ -17,6 +17,7 @@ namespace carillon {
 
 inline constexpr std::uint8_t kSpoolFormatVersion = 1;
 inline constexpr std::uint8_t kClaimingRequestVersion = 2;  // of requests whose ids are claimed
+inline constexpr std::uint8_t kRetriedChunkVersion = 2;     // of chunks that were dead letters
 
 enum class SpoolKind : char {
   kRequest = 'r',     // of the intake: EncodeRequest
@@ -74,6 +75,8 @@ struct OutboxChunk {
   ChunkInfo info;
   std::uint64_t created = 0;   // when it was made: seconds since 1970
   std::uint64_t replaces = 0;  // the number of the record that this one takes the place of; 0: none
+  // Of a dead letter that is sent again: when it was first made. 0: it has never been one.
+  std::uint64_t first_created = 0;
   friend bool operator==(const OutboxChunk&, const OutboxChunk&) = default;
 };
 struct OutboxRecord {

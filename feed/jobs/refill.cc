@@ -90,6 +90,10 @@ class ChunkRefill {
 
   const ChunkKey& key() const { return chunk_.info.key; }
   bool is_repeat() const { return request_.source == RefillRequest::Source::kRepeat; }
+  // A deletion removes an uncommitted chunk whole, and its other events are still to be stored.
+  bool WasSweptUnsent() const {
+    return request_.source == RefillRequest::Source::kUnsent && !removed_crc_;
+  }
   bool HasCrc(std::uint32_t crc) const;
   bool IsOlderThan(const Job& job) const;
   JobList FindApplying(const std::vector<Job>& deletions) const;
@@ -204,7 +208,13 @@ Status ChunkRefill::List() {
   others_.clear();
   predecessors_.clear();
   if (page.seconds.empty()) return OkStatus();
-  for (const ChunkInfo& listed : page.seconds.front().chunks) {
+  std::vector<ChunkInfo>& chunks = page.seconds.front().chunks;
+  // A closed loss hides a lost remainder. The chunk's removal alone would pass for a deletion of
+  // all its events.
+  for (ChunkInfo& lost : page.lost) {
+    if (!is_repeat() && IsRemainderOf(lost.key, key())) chunks.push_back(std::move(lost));
+  }
+  for (const ChunkInfo& listed : chunks) {
     const bool is_related = listed.raw_bytes == chunk_.info.raw_bytes;
     if (listed.key == key() || (is_related && IsRemainderOf(listed.key, key()))) {
       entry_ = listed;
@@ -377,7 +387,7 @@ Status ChunkRefill::Attempt(JobList jobs) {
       return listed;
     }
     RETURN_IF_ERROR(CatchUpWithEntry(&jobs, &plan));
-  } else if (Contains(removed_, key())) {
+  } else if (Contains(removed_, key()) && !WasSweptUnsent()) {
     ASSIGN_OR_RETURN(const Bytes left, is_repeat() ? Apply(jobs, events_) : Bytes());
     is_stored_ = left.empty();
     return OkStatus();

@@ -31,6 +31,7 @@ struct RefillRequest {
     kFollowed,  // the cluster that writes and deletes in the chunks' dc
     kFile,      // a load, which may bring back what no listed job has deleted
     kRepeat,    // a writer's request, which the writer stores itself unless a deletion changes it
+    kUnsent,    // a collector's dead letter, which may never have been committed
   };
   std::string bucket = {};
   Source source = Source::kCopy;

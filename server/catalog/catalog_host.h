@@ -55,6 +55,8 @@ class CatalogHost {
     return std::set<ChunkKey>();
   }
   virtual std::vector<std::string> AbsentCollectors() { return {}; }
+  // Whether a collector has reported any.
+  virtual bool HasDeadLetters() { return false; }
   virtual StatusOr<std::set<std::string>> ReturnBatches(const std::string& /*group*/,
                                                         const std::vector<std::string>& /*ids*/) {
     return std::set<std::string>();

@@ -92,6 +92,7 @@ class CatalogService::Host final : public CatalogHost {
     RETURN_IF_ERROR(answer.status);
     return std::get<StoredAnswer>(std::move(answer.value)).keys;
   }
+  bool HasDeadLetters() override { return parts_.has_dead_letters && parts_.has_dead_letters(); }
   std::vector<std::string> AbsentCollectors() override {
     return parts_.absent_collectors ? parts_.absent_collectors() : std::vector<std::string>();
   }

@@ -57,6 +57,7 @@ class CatalogService {
     std::function<StatusOr<WriterList>(const std::string& bucket)> list_writers = {};
     // CollectorReports::Absent.
     std::function<std::vector<std::string>()> absent_collectors = {};
+    std::function<bool()> has_dead_letters = {};
   };
   explicit CatalogService(Parts parts);
   ~CatalogService();  // Stop

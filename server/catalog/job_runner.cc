@@ -149,7 +149,7 @@ StatusOr<Duration> JobRunner::Step(JobRun* run) {
 }
 
 Status JobRunner::Scan() {
-  ASSIGN_OR_RETURN(const std::vector<Job> ours, scan_.Next());
+  ASSIGN_OR_RETURN(const std::vector<Job> ours, scan_.Next(host_->HasDeadLetters()));
   // An unfinished job can get another owner without a change of the bucket.
   if (scan_.has_unfinished()) watch_.Invalidate();
   for (const Job& job : ours) {

@@ -22,6 +22,7 @@ StatusOr<OldChunk> OldChunkOf(const v1::OldChunk& message) {
 RefillRequest::Source SourceOfRefill(v1::RefillSource source) {
   if (source == v1::REFILL_SOURCE_FOLLOWED) return RefillRequest::Source::kFollowed;
   if (source == v1::REFILL_SOURCE_FILE) return RefillRequest::Source::kFile;
+  if (source == v1::REFILL_SOURCE_UNSENT) return RefillRequest::Source::kUnsent;
   return RefillRequest::Source::kCopy;
 }
 

@@ -132,6 +132,9 @@ StatusOr<CollectorReports::Report> CollectorReports::Parse(std::string_view repo
                 .is_relayed = ValueAt<bool>(json, "/relayed"),
                 .holds_events = ValueAt<double>(json, "/spool/chunks_waiting") > 0 ||
                                 ValueAt<double>(json, "/spool/dead_letter_bytes") > 0,
+                .has_waiting_chunks = ValueAt<double>(json, "/spool/chunks_waiting") > 0,
+                .needs_deletions_to_wait = ValueAt<double>(json, "/spool/dead_letter_bytes") >
+                                           ValueAt<double>(json, "/spool/refillable_bytes"),
                 .has_dead_letters = ValueAt<double>(json, "/spool/dead_letter_bytes") > 0,
                 .heard = {},
                 .process_id = StringAt(json, "/process_id"),
@@ -382,12 +385,17 @@ std::vector<std::string> CollectorReports::Absent(Instant now) const {
   const std::lock_guard lock(mutex_);
   std::vector<std::string> names;
   for (const Report* report : Shown(now)) {
-    const bool is_absent = IsSilent(*report) || report->has_dead_letters ||
-                           (report->has_stopped && report->holds_events);
+    const bool is_absent = IsSilent(*report) || report->needs_deletions_to_wait ||
+                           (report->has_stopped && report->has_waiting_chunks);
     // An agent that sends through a collector uses no dictionary, and puts no chunk itself.
     if (is_absent && !report->is_relayed) names.push_back(report->name);
   }
   return names;
+}
+
+bool CollectorReports::HasDeadLetters(Instant now) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::any_of(Shown(now), &Report::has_dead_letters);
 }
 
 std::map<std::string, double> CollectorReports::SilentSeconds(Instant now) const {

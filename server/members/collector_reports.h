@@ -69,8 +69,10 @@ class CollectorReports {
   // has the number of that one.
   std::map<std::uint64_t, std::string> NamesOfWriters() const;
   // The names of the collectors that may have unsent chunks, and do not send them now: those that
-  // are silent, have dead letters, or have stopped with events in their spools.
+  // are silent, have stopped with chunks in their spools, or have dead letters that a refill cannot
+  // take after a deletion.
   std::vector<std::string> Absent(Instant now) const;
+  bool HasDeadLetters(Instant now) const;
   // For the metrics, by name: for how many seconds each silent collector has been silent, and how
   // many errors of its sources each running agent lists.
   std::map<std::string, double> SilentSeconds(Instant now) const;
@@ -89,6 +91,9 @@ class CollectorReports {
     bool is_forgotten = false;
     bool is_relayed = false;    // of an agent that reports through a collector
     bool holds_events = false;  // waiting chunks or dead letters
+    bool has_waiting_chunks = false;
+    // Some of its dead letters need a dictionary, or it sends them again without a refill.
+    bool needs_deletions_to_wait = false;
     bool has_dead_letters = false;
     Instant heard;
     std::string process_id = {};

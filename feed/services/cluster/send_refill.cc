@@ -75,6 +75,7 @@ v1::RefillChunksRequest NextRefillCall(const RefillRequest& request,
   auto call = RequestFor<v1::RefillChunksRequest>(request.bucket);
   if (request.as_of) call.set_as_of(*request.as_of);
   if (request.source == RefillRequest::Source::kFile) call.set_source(v1::REFILL_SOURCE_FILE);
+  if (request.source == RefillRequest::Source::kUnsent) call.set_source(v1::REFILL_SOURCE_UNSENT);
   if (request.source == RefillRequest::Source::kFollowed) {
     call.set_source(v1::REFILL_SOURCE_FOLLOWED);
   }

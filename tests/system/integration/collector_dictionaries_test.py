@@ -196,7 +196,7 @@ class CollectorDictionariesTest(support.NodeTest):
         self.assertEqual(self.running.metric("dead_letter_events_total"), 0)
         self.assertEqual(len(self.dictionaries()), 1)
 
-    def test_a_dead_letter_that_needs_one_is_shown_and_can_be_sent_again(self):
+    def test_a_dead_letter_needs_none_to_be_shown_and_sent_again(self):
         running = self.start_collector("one", bucket="gone")
         self.assert_done(self.node.cli("bucket", "create", "gone"))
         self.post(running, SECONDS // 2, bucket="gone")
@@ -219,12 +219,9 @@ class CollectorDictionariesTest(support.NodeTest):
 
         key = next(line for line in dead("list").stdout.decode().splitlines()
                    if line.startswith(str(self.first + SECONDS)))
-        shown = dead("show", key, "--endpoint", self.node.grpc)
+        shown = dead("show", key, "--endpoint", "127.0.0.1:1")
         self.assertEqual(shown.returncode, 0, shown)
         self.assertEqual({name: json.loads(shown.stdout)[name] for name in late}, late)
-        alone = dead("show", key, "--endpoint", "127.0.0.1:1")
-        self.assertEqual(alone.returncode, 1, alone)
-        self.assertIn("0:1:cell0:WEB:gone:chunk", alone.stderr.decode())
         self.assertEqual(running.stop(), 0, running.log())
         self.assert_done(self.node.cli("bucket", "set", "gone", "--max-chunk-bytes", "512000"))
         self.assertEqual(dead("retry", key).returncode, 0)

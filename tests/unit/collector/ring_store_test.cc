@@ -15,7 +15,8 @@ namespace {
 class RingStoreTest : public ::testing::Test {
  protected:
   MapServer server_;
-  RingStore store_{*Client::Connect({.endpoints = {server_.endpoint()}})};
+  RingStore store_{*Client::Connect({.endpoints = {server_.endpoint()}}),
+                   {.endpoints = {server_.endpoint()}}};
 };
 
 TEST_F(RingStoreTest, PutsAndCommitsAChunk) {
