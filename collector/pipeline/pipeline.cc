@@ -346,7 +346,7 @@ Status SpoolPipeline::CheckSpace(std::string_view tenant, std::uint64_t bytes) {
 Status SpoolPipeline::Admit(const IntakeRequest& request) {
   if (draining_) return Unavailable("the collector is stopping");
   RETURN_IF_ERROR(packer_->failure());
-  RETURN_IF_ERROR(CheckRequest(request, options_.max_chunk_bytes));
+  RETURN_IF_ERROR(CheckRequest(request, options_.MaxValueBytes()));
   return CheckSpace(request.tenant, 0);
 }
 
@@ -464,9 +464,9 @@ Status SpoolPipeline::AdmitChunk(const PackedChunk& chunk) {
         "the chunk's key has dc '{}': this collector accepts only chunks of dc '{}'",
         chunk.info.key.dc, options_.dc);
   }
-  if (chunk.value.size() > options_.max_chunk_bytes) {
+  if (chunk.value.size() > options_.MaxValueBytes()) {
     return InvalidArgument("cannot accept a chunk of {} bytes, at most {} are allowed",
-                           chunk.value.size(), options_.max_chunk_bytes);
+                           chunk.value.size(), options_.MaxValueBytes());
   }
   RETURN_IF_ERROR(CheckSpace(chunk.tenant, chunk.value.size()));
   RETURN_IF_ERROR(counts_.Reserve(chunk.tenant, chunk.value.size(), MaxWaitingBytes()));

@@ -46,9 +46,13 @@ struct PipelineOptions {
   Duration lateness = std::chrono::seconds(1);
   std::uint32_t stale_percent = 20;  // 1..99: of the bytes sent while live chunks flow
   std::size_t max_chunk_bytes = 512'000;
-  // A bucket's own limit, which applies if it is lower. A chunk that the store refuses is halved
-  // while it is above this limit. Called on any thread; may be empty.
+  // A bucket's own limit. If it is lower, chunks are cut to it, and a chunk that the store refuses
+  // is halved while it is above. Called on any thread; may be empty.
   std::function<std::size_t(std::string_view bucket)> max_chunk_bytes_of;
+  // Of a single event, or of an agent's chunk. If buckets have their own limits, the store decides.
+  std::size_t MaxValueBytes() const {
+    return max_chunk_bytes_of ? kMaxChunkBytesLimit : max_chunk_bytes;
+  }
   std::size_t max_in_flight = 64;  // puts at once; commits come on top
   // The upper half of chunk numbers, 31 bits. 0: the one in the spool, chosen at random when it was
   // made. Given: whoever gives it says that no other process uses it.

@@ -42,7 +42,7 @@ std::size_t MaxChunkBytesOf(const KnownBuckets* buckets, std::string_view bucket
   const auto found = buckets->find(bucket);
   // A bucket that is being removed has the limit 0, and the next one of its name may have any.
   if (found == buckets->end() || found->second.max_chunk_bytes == 0) return kMaxChunkBytes;
-  return std::min<std::size_t>(found->second.max_chunk_bytes, kMaxChunkBytes);
+  return found->second.max_chunk_bytes;
 }
 
 std::int64_t MaxAgeSeconds(const Tenant& tenant, std::optional<std::uint64_t> ttl_seconds) {

@@ -29,7 +29,7 @@ inline constexpr std::size_t kMaxChunkBytes = 512'000;
 // The buckets as the cluster has reported them last.
 using KnownBuckets = std::map<std::string, BucketProperties, std::less<>>;
 
-// The size of the largest chunk that a collector makes for `bucket`. `buckets` may be null.
+// The size of the largest chunk that `bucket` takes, as far as it is known. `buckets` may be null.
 std::size_t MaxChunkBytesOf(const KnownBuckets* buckets, std::string_view bucket);
 
 // The age up to which an event is accepted: the tenant's limit, but no more than the bucket
