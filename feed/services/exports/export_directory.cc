@@ -49,7 +49,7 @@ StatusOr<ExportDirectory> ReadExportDirectory(const std::string& path) {
 }
 
 StatusOr<bool> IsBlankDirectory(Destination* destination) {
-  if (!destination->place().starts_with('/')) return false;
+  if (!IsDirectory(*destination)) return false;
   const StatusOr<FilePage> top = destination->ListAll({.is_shallow = true});
   // A writer need not be allowed to list.
   if (top.status().code() == StatusCode::kFailedPrecondition) return false;

@@ -20,6 +20,10 @@ struct ExportDirectory {
 // cannot be read.
 StatusOr<ExportDirectory> ReadExportDirectory(const std::string& path);
 
+inline bool IsDirectory(const Destination& destination) {
+  return destination.place().starts_with('/');
+}
+
 // Whether the destination is a directory without a trace of an export or an archive, as when its
 // disk is not mounted. A trace is the directory of a year, even an empty one, or a file whose name
 // begins with '_'. False for S3, where a lifecycle rule may empty the right destination.

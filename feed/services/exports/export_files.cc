@@ -7,6 +7,7 @@
 #include "base/text/json_writer.h"
 #include "base/text/units.h"
 #include "feed/json_fields.h"
+#include "feed/services/exports/export_directory.h"
 #include "feed/services/exports/parquet_writer.h"
 
 namespace carillon {
@@ -54,6 +55,8 @@ StatusOr<ExportFiles::Ownership> ExportFiles::ReadOwner() {
   RETURN_IF_ERROR(text.status());
   const std::string& place = destination_->place();
   if (!text->has_value()) {
+    // On S3, a lifecycle rule may remove the file from the right destination.
+    if (was_owner_ && IsDirectory(*destination_)) return DestinationIsGone();
     if (was_owner_.exchange(false)) {
       options_.warn(
           fmt::format("the files of this export have gone from {}. {}", place, HowToWriteAgain()));
@@ -92,10 +95,22 @@ StatusOr<bool> ExportFiles::CheckOwner() {
   return ownership == Ownership::kOurs;
 }
 
+Status ExportFiles::DestinationIsGone() const {
+  return FailedPrecondition(
+      "the files of this export have gone from {}: mount its disk, or put the file {} back. To "
+      "begin anew there, run carillon group remove {}; deletions then miss the earlier files",
+      destination_->place(), options_.owner_file, options_.owner.group);
+}
+
+// A write below the mount point of a missing disk would pass for a rewritten file.
+Status ExportFiles::ConfirmWrite() {
+  return was_owner_ && IsDirectory(*destination_) ? ReadOwner().status() : OkStatus();
+}
+
 // Only before a write: an export that is refused must not take the destination from its owner.
 Status ExportFiles::Claim() {
   const std::lock_guard lock(claiming_);
-  if (was_owner_ || has_claimed_blindly_) return OkStatus();
+  if (was_owner_ || has_claimed_blindly_) return ConfirmWrite();
   ASSIGN_OR_RETURN(const Ownership before, ReadOwner());
   if (before == Ownership::kOurs) return OkStatus();
   const std::string& path = options_.owner_file;

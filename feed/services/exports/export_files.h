@@ -56,12 +56,16 @@ class ExportFiles {
       : destination_(destination), options_(std::move(options)) {}
 
   // Reads the owner file, and returns whether it names this export. Writes nothing. False: the file
-  // is missing, cannot be read, or names a removed export that this one may replace. Warns if this
-  // export's owner file has disappeared. Writes do not read the file again while the last check has
-  // returned true.
+  // is missing, cannot be read, or names a removed export that this one may replace. If this
+  // export's owner file has disappeared, it returns DestinationIsGone for a directory, and warns
+  // for S3. Writes to S3 do not read the file again while the last check has returned true.
   StatusOr<bool> CheckOwner();
   // Makes this export the owner. The writes below call it.
   Status Claim();
+  // Call it after a write. DestinationIsGone: the file may be on another disk.
+  Status ConfirmWrite();
+  // FAILED_PRECONDITION, with the remedy.
+  Status DestinationIsGone() const;
 
   struct Version {
     std::uint32_t number = 0;    // of the file in its window

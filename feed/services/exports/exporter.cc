@@ -8,6 +8,7 @@
 #include "base/ingest/with_second.h"
 #include "base/model/epoch_set.h"
 #include "base/text/units.h"
+#include "base/time/backoff.h"
 #include "feed/groups/window.h"
 #include "feed/services/copy/time_text.h"
 #include "feed/services/exports/export_directory.h"
@@ -58,14 +59,11 @@ Exporter::Exporter(ExportSettings settings, ExportMember* source, Destination* d
 
 Status Exporter::CheckStart() {
   ASSIGN_OR_RETURN(const bool is_blank, IsBlankDirectory(destination_));
-  // A user who may not read the group's records gets the warning too.
-  if (is_blank && !settings_.is_new && source_->HasWritten().value_or(true)) {
-    warn_(fmt::format(
-        "warning: the earlier files of this export have gone from {}. If its disk is not mounted, "
-        "they miss this run's deletions and late events: mount it, run carillon group remove {}, "
-        "and repeat the export with --overwrite",
-        destination_->place(), settings_.group.name));
-  }
+  const StatusOr<bool> has_written = is_blank ? source_->HasWritten() : StatusOr<bool>(false);
+  if (IsAway(has_written.status())) return has_written.status();
+  if (!settings_.is_new && has_written.value_or(true)) return files_.DestinationIsGone();
+  // A user who may not read the group's records can tell only by the owner file.
+  if (!has_written.ok()) return files_.Claim();
   return CheckOwner();
 }
 
@@ -255,6 +253,7 @@ StatusOr<std::string> Exporter::MakeFile(const TakenBatch& batch, const Clock& c
   if (settings_.is_table) RETURN_IF_ERROR(table_.RestoreFiles());
   RETURN_IF_ERROR(files_.PutFile(names, {.number = id.number, .revision = id.revision},
                                  finished.content.get(), is_wanted));
+  RETURN_IF_ERROR(files_.ConfirmWrite());
   if (id.revision > 0 && destination_->KeepsVersions() && !told_of_versions_.exchange(true)) {
     warn_(fmt::format("warning: {}", kKeptVersionsWarning));
   }
@@ -311,6 +310,7 @@ StatusOr<std::string> Exporter::MakeManifest(const TakenBatch& batch,
   ASSIGN_OR_RETURN(const std::vector<std::string> missing,
                    files_.PutManifest(names, std::move(files),
                                       [&] { return !source_->batches().IsLost(batch); }));
+  RETURN_IF_ERROR(files_.ConfirmWrite());
   NoteMissing(missing);
   return batch.digest;
 }

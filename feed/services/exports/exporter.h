@@ -67,13 +67,13 @@ class Exporter {
   // `source` and `destination` outlive it. `warn` prints a line for the user.
   Exporter(ExportSettings settings, ExportMember* source, Destination* destination, Warn warn);
 
-  // Call it first. Warns if the export has written files before, but the directory shows none.
+  // Call it first. FAILED_PRECONDITION: the export has written files, and the directory has none.
   Status CheckStart();
   // Call it after CheckStart if ExportSettings::is_table is set. Creates the table or changes its
   // columns, and prints the changes for the user.
   Status OpenTable(std::uint64_t now);
-  // Checks the destination's owner file, and warns if it has disappeared. Writes nothing.
-  // FAILED_PRECONDITION: the destination belongs to another export.
+  // Checks the destination's owner file. Writes nothing.
+  // FAILED_PRECONDITION: the destination belongs to another export, or the file has disappeared.
   Status CheckOwner();
   // Waits up to 500 ms for a batch from the export's consumer group, and writes the file of events
   // or the manifest file that the batch asks for. False: no batch came. `requested`: the range

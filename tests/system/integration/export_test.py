@@ -238,6 +238,8 @@ class ExportTest(support.NodeTest):
         self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
         shutil.rmtree(folder)
         wanted |= self.load(5)
+        said = self.assert_done(self.export(folder), 1).stderr.decode()
+        self.node.output("group", "remove", re.search(r"group remove ([\w-]+)", said)[1])
         self.assert_done(self.export(folder))
         self.assertEqual(self.read_folder(folder)[0], sorted(wanted))
 

@@ -1,4 +1,4 @@
-"""In an emptied destination, a backup writes nothing. Exports and archives warn, and go on."""
+"""In an emptied destination, a backup or an export writes nothing. An archive warns and goes on."""
 
 import pathlib
 import re
@@ -49,55 +49,60 @@ class LostDestinationTest(backups.BackupTest):
         self.run_on(node, destination, "backup forget")
         self.assertEqual(self.back_up(node, destination, "--max-lag", "1h")["events"], 12)
 
-    def test_an_export_of_the_next_range_warns_and_goes_on(self):
+    def test_an_export_of_the_next_range_needs_only_its_owner_file(self):
         node = self.start()
         self.load(node, visits(past_hour(4), 3, step=HOUR))
 
-        def export(hours_ago):
+        def export(hours_ago, code=0):
             return self.run_on(node, self.destination, "export", "--from", past_hour(hours_ago),
-                               "--to", past_hour(hours_ago - 1))
+                               "--to", past_hour(hours_ago - 1), code=code)
 
         self.assertIn("0 events", export(5))  # the group exists, and has no files yet
-        self.assertNotIn("have gone", export(4))
+        export(4)
+        for year in pathlib.Path(self.destination.text).glob("2*"):
+            shutil.rmtree(year)
+        export(3)
+        self.assertEqual(len(self.events()), 4)
         shutil.rmtree(self.destination.text)
-        self.assertIn("have gone", export(3))
-        self.assertNotIn("have gone", export(2))
-        self.assertEqual(len(self.events()), 8)
+        said = export(2, code=1)
+        node.output("group", "remove", re.search(r"group remove ([\w-]+)", said)[1])
+        export(2)
+        self.assertEqual(len(self.events()), 4)
 
-    def test_a_repeated_range_warns_that_the_disk_misses_a_deletion(self):
+    def test_a_repeated_range_fails_until_its_disk_is_back_and_then_follows_a_deletion(self):
         node, first = self.start(), past_hour(2)
         self.load(node, [f'{{"timestamp":{first},"type":"WEB","n":{n}}}' for n in range(2)])
         options = ("--from", first, "--to", first + 600)
         self.run_on(node, self.destination, "export", *options)
         node.output("delete", *options, "--where", "n = 0", "--yes")
         self.unmount()
-        said = self.assert_done(node.cli("export", self.destination.text, *options)).stderr.decode()
-        self.assertIn("not mounted", said)
-        shutil.rmtree(self.destination.text)
+        self.assertIn("mount its disk",
+                      self.run_on(node, self.destination, "export", *options, code=1))
         self.mount()
-        node.output("group", "remove", re.search(r"group remove ([\w-]+)", said)[1])
-        self.run_on(node, self.destination, "export", *options, "--overwrite")
+        self.run_on(node, self.destination, "export", *options)
         self.assertEqual([event["n"] for event in self.events()], [1])
 
-    def test_the_service_of_a_table_goes_on_and_writes_its_columns_again(self):
+    def test_a_deletion_waits_while_the_disk_of_a_running_export_is_away(self):
         node, first = self.start(), int(time.time()) // 10 * 10 - 40
-        self.load(node, visits(first, 1))
-        options = ("--table", "--every", "10s", "--from", first)
+        self.load(node, [f'{{"timestamp":{first},"type":"WEB","n":{n}}}' for n in range(2)])
+        options = ("--every", "10s", "--from", first)
         service = self.spawn(support.CLI, "--endpoint", node.grpc, "export", self.destination.text,
                              *options, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-        def has_manifest(second):
-            """Of one window: the service repeats a manifest whose write the unmount interrupts."""
-            window = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(second))
-            return any(window in name and name.endswith(".manifest.json")
-                       for name in self.destination.names())
-
-        self.wait_until(lambda: has_manifest(first), "the first window is written", seconds=100)
-        columns = self.destination.read("_events/columns-1.json")
+        self.wait_until(
+            lambda: any(name.endswith(".manifest.json") for name in self.destination.names()),
+            "the window is written", seconds=100)
         self.unmount()
-        self.load(node, visits(first + 10, 1))
-        self.wait_until(lambda: has_manifest(first + 10), "the next window is written", seconds=100)
-        self.assertEqual(self.destination.read("_events/columns-1.json"), columns)
+        with node.client() as client:
+            client.request("POST", "/v1/buckets/events/delete",
+                           f'{{"from":{first},"to":{first + 1},"where":"n = 0"}}')
+
+            def job():
+                return client.get("/v1/jobs").json()["jobs"][0]
+
+            self.wait_until(lambda: "cannot rewrite" in job().get("error", ""), job, seconds=100)
+            self.mount()
+            self.wait_until(lambda: job()["state"] == "done", job, seconds=100)
+        self.assertEqual([event["n"] for event in self.events()], [1])
         self.assertEqual(process.end(service, signal.SIGTERM), 0)
 
     def test_an_export_of_a_user_with_one_bucket_notices_too(self):
@@ -113,7 +118,7 @@ class LostDestinationTest(backups.BackupTest):
         options = ("export", "--from", first, "--to", first + 600)
         self.assertNotIn("have gone", self.run_on(node, self.destination, *options))
         self.unmount()
-        self.assertIn("have gone", self.run_on(node, self.destination, *options))
+        self.assertIn("have gone", self.run_on(node, self.destination, *options, code=1))
 
     def test_an_archive_warns_and_goes_on(self):
         config = pathlib.Path(self.root, "collector.toml")

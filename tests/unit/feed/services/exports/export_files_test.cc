@@ -157,8 +157,7 @@ TEST_F(ExportFilesTest, NoticesMissingFilesAndListsThemApart) {
                 ElementsAre(window_.FileName(2), window_.FileName(1)));
     stored_.clear();
     EXPECT_THAT(files.FindMissing(window_).value(), ElementsAre(window_.ManifestName()));
-    EXPECT_FALSE(files.CheckOwner().value());
-    EXPECT_THAT(std::exchange(warnings_, {}), ElementsAre(HasSubstr("carillon group remove g")));
+    EXPECT_THAT(ToString(files.CheckOwner().status()), HasSubstr("carillon group remove g"));
   }
 }
 
