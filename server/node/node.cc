@@ -367,6 +367,7 @@ void AddSorted(const std::vector<T>& more, std::vector<T>* sorted) {
 void Node::LookForLosses(ScanDone* done) {
   done->gaps = foreign_.GapsAt(scene_.time.now);
   if (foreign_.WasBlind(done->operation)) done->gaps.hints_unknown = true;
+  done->gaps.is_catching_up = schedule_.IsCatchingUp(*scene_.reachability);
   done->gaps.lost = losses_.StillLost(done->lost, *state_, options_.self);
   AddSorted(old_directory_.PartitionsLacking(done->lost.bucket, *state_, options_.self),
             &done->gaps.lost);

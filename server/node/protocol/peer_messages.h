@@ -169,6 +169,9 @@ struct ScanGaps {
   std::vector<GivenAway> given_away;
   // The node has lost lines of these, in the range of the scan, and not got them back.
   std::vector<PartitionId> lost;
+  // The node has not compared its data with the other homes since its start. It cannot tell a
+  // restart from a revert to a snapshot, so it may lack lines without knowing it.
+  bool is_catching_up = false;
   friend bool operator==(const ScanGaps&, const ScanGaps&) = default;
 };
 struct ScanReply {

@@ -84,6 +84,7 @@ Bytes EncodeGaps(const ScanGaps& gaps) {
   }
   PutVarint(&out, gaps.lost.size());
   for (const PartitionId partition : gaps.lost) PutPartition(&out, partition);
+  if (gaps.is_catching_up) PutFlag(&out, true);
   return out;
 }
 
@@ -94,6 +95,7 @@ void TakeGaps(FieldReader* field, ScanGaps* gaps) {
                                .ago = std::chrono::milliseconds(field->Number32())};
   });
   gaps->lost = field->List(kMaxPeerLines, [field] { return field->Partition(); });
+  gaps->is_catching_up = !field->AtEnd() && field->Flag();
 }
 
 Bytes EncodeWriterNews(const WriterNews& news) {

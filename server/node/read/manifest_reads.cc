@@ -64,7 +64,7 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
   const Scene& scene = out->scene();
   started_ = scene.time.now;
   version_ = scene.state->version;
-  asks_all_ = range.first < RemovalEdgeOf(*scene.state, bucket);
+  if (range.first < RemovalEdgeOf(*scene.state, bucket)) AskAllHomes(out);
   BucketRules rules = scene.RulesOf(bucket);
   if (scene.mutations.reads_by_new_rule) rules.before.reset();
   for (std::size_t p = 0; p < scene.state->partitions(); ++p) {
@@ -89,13 +89,15 @@ void ManifestReads::Start(const std::string& bucket, EpochRange range, const std
   if (!scene.mutations.reads_by_new_rule) AddFormer(scene, rules, &asks);
   AddStandIns(scene, &asks);
   if (former_until_) out->WakeAt(*former_until_);
-  if (asks_all_) {
-    all_until_ = scene.time.now + kPatienceBeforeEdge;
-    out->WakeAt(*all_until_);
-  }
   Send(std::move(asks), out);
   AskMore(out);
   Conclude();
+}
+
+void ManifestReads::AskAllHomes(Outbox* out) {
+  if (std::exchange(asks_all_, true)) return;
+  all_until_ = out->scene().time.now + kPatienceWithAllHomes;
+  out->WakeAt(*all_until_);
 }
 
 void ManifestReads::UpdatePresence() {
@@ -383,6 +385,7 @@ void ManifestReads::Handle(ScanDone done, Outbox* out) {
           scene.state->members[asked.member].name);
     }
     HandleGaps(asked, done.gaps, scene);
+    if (done.gaps.is_catching_up) AskAllHomes(out);
     anybody_answered_ = true;
     if (asked.member != scene.self) {
       scene.watermarks->HearNews(bucket_, scene.NodeOf(asked.member), done.writers);

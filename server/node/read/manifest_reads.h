@@ -34,8 +34,9 @@ namespace carillon {
 // new home may have been too late for a write and have it only after its second pull. They are
 // waited for as long as for a hedge, and missed by nobody.
 //
-// Before the edge of early removal, a single home may have the last copy of a line. All homes that
-// are up are asked then, and waited for until kPatienceBeforeEdge.
+// Before the edge of early removal, a single home may have the last copy of a line. A home that is
+// catching up after its start may have been reverted to a snapshot, and lack what it acknowledged.
+// In both cases all homes that are up are asked, and waited for until kPatienceWithAllHomes.
 //
 //   Start --> asking --whole, or nobody is left to wait for--> done (page, or error)
 //
@@ -46,8 +47,8 @@ class ManifestReads {
  public:
   // A member that is taken for dead is waited for so long, if it is needed.
   static constexpr Duration kPatienceWithDead = std::chrono::seconds(1);
-  // Longer than a busy disk needs. A home that hangs delays each page before the edge by so much.
-  static constexpr Duration kPatienceBeforeEdge = std::chrono::seconds(2);
+  // Longer than a busy disk needs. A home that hangs delays each such page by so much.
+  static constexpr Duration kPatienceWithAllHomes = std::chrono::seconds(2);
 
   // Requires: the bucket exists. Call once, first.
   void Start(const std::string& bucket, EpochRange range, const std::string& dc,
@@ -97,6 +98,7 @@ class ManifestReads {
   using Asks = std::map<MemberIndex, std::vector<PartitionId>>;
   using SecondKey = std::pair<Epoch, std::string>;
 
+  void AskAllHomes(Outbox* out);
   void UpdatePresence();
   bool IsExpected(const OfPartition& partition, MemberIndex home) const;
   Coverage CoverageOf(const OfPartition& partition) const;
@@ -127,8 +129,8 @@ class ManifestReads {
   ListCoverage heard_;     // by the members that have told what they hold for others
   ListCoverage expected_;  // as if all but the doubtful had told it
   std::map<OperationId, Asked> asked_;
-  bool asks_all_ = false;   // the range begins before the edge of early removal
-  bool asks_dead_ = false;  // the others are not enough
+  bool asks_all_ = false;                              // not only a quorum
+  bool asks_dead_ = false;                             // the others are not enough
   std::map<SecondKey, std::vector<ChunkInfo>> found_;  // the lines of each answer that had some
   std::optional<Epoch> next_from_;
   std::size_t confirmations_ = 1;  // so many answers have a line that every home has

@@ -201,6 +201,11 @@ std::size_t SyncSchedule::PartitionsToCatchUp(const Reachability& reachability) 
   return partitions.size();
 }
 
+bool SyncSchedule::IsCatchingUp(const Reachability& reachability) const {
+  return std::ranges::any_of(catch_ups_,
+                             [&](const auto& one) { return reachability.IsUp(one.first.source); });
+}
+
 void SyncSchedule::WantAntiEntropyNow(const Scene& scene) {
   WantAntiEntropy(scene, /*thorough=*/true);
   wake_at_ = scene.time.now;

@@ -95,6 +95,8 @@ class SyncSchedule {
   // The number of partitions that this node has yet to pull since its start, from homes that are
   // up.
   std::size_t PartitionsToCatchUp(const Reachability& reachability) const;
+  // Whether there is any such partition. Cheap enough for each scan.
+  bool IsCatchingUp(const Reachability& reachability) const;
 
   // The pulls that keep failing because their source cannot read its data, and without which a
   // move, the settling of a rule, or a handoff cannot end. Each comes with its last error.

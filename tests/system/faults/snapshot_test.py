@@ -152,6 +152,24 @@ class SnapshotTest(cluster.ClusterTest):
         self.await_return(third)
         self.check_single_replicas(first)
 
+    def test_no_read_is_short_after_a_revert_that_looks_like_a_restart(self):
+        first, _, third = self.make_cluster(3)
+        self.assert_done(first.cli("bucket", "create", "two", "--n-val", "2"))
+        self.await_well()
+        self.snapshot(third)
+        shutil.copy(os.path.join(third.directory, "boots"), third.directory + ".snapshot")
+        self.load(0, "two")
+        self.revert(third)
+        third.start()
+        for _ in range(10):
+            for member in reversed(self.members):
+                with member.client() as client:
+                    answer = client.get("/v1/events", bucket="two", from_=self.first_second)
+                if answer.status == 200:
+                    self.assertEqual(set(answer.body.decode().split()), self.events(0))
+        self.await_well()
+        self.assertEqual(self.read(third, "two"), (self.events(0), ""))
+
     def test_one_of_two_nodes_returns_by_force(self):
         first = self.make_member("node1").start()
         for bucket in ("events", "rollups"):

@@ -102,7 +102,7 @@ class LastCopyTest : public HedgeTest {
         Reply(one, ScanReply{});
       }
     }
-    Pass(ManifestReads::kPatienceBeforeEdge - milliseconds(1));
+    Pass(ManifestReads::kPatienceWithAllHomes - milliseconds(1));
   }
 
   std::optional<AskPeer> late_;
