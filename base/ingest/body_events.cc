@@ -72,24 +72,26 @@ Status VisitItems(JsonValue list, bool has_bracket, std::size_t line, const Body
   return OkStatus();
 }
 
-Status VisitBody(std::string_view body, bool is_log, const BodyVisitor& visit) {
+Status VisitBody(std::string_view body, bool is_log, const BodyVisitor& visit, ParsingRoom room) {
   body = WithoutByteOrderMark(body);
   const std::string_view whole = body;
   std::size_t line = 1 + SkipJsonSpace(&body);
-  JsonDocument document;
+  JsonDocument document(std::move(room));
   if (body.starts_with('[')) {
     const Status parsed = document.Parse(body);
     if (parsed.ok()) return VisitItems(document.root(), /*has_bracket=*/true, line, visit);
-    if (!is_log && BeginsArrayOfObjects(body)) return parsed;
+    if (absl::IsResourceExhausted(parsed) || (!is_log && BeginsArrayOfObjects(body))) return parsed;
   }
   const std::size_t first_line = line;
   bool may_span_lines = true;  // tried once, so that the cost stays linear
   for (; !body.empty(); line += SkipJsonSpace(&body)) {
     const std::string_view text = body.substr(0, body.find('\n'));
     const Status parsed = document.ParseSequence(text);
+    if (absl::IsResourceExhausted(parsed)) return parsed;
     if (!parsed.ok() && std::exchange(may_span_lines, false)) {
       const Status rest = document.ParseSequence(body);
       if (rest.ok()) return VisitItems(document.root(), /*has_bracket=*/false, line, visit);
+      if (absl::IsResourceExhausted(rest)) return rest;
       // The lines of such an object are no events, even if they are not indented.
       if (!is_log && line == first_line && text.find_last_not_of(kJsonSpace) == 0 &&
           text[0] == '{') {
@@ -120,12 +122,12 @@ std::string_view WithoutByteOrderMark(std::string_view body) {
   return body.substr(body.starts_with(kMark) ? kMark.size() : 0);
 }
 
-Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit) {
-  return VisitBody(body, /*is_log=*/false, visit);
+Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit, ParsingRoom room) {
+  return VisitBody(body, /*is_log=*/false, visit, std::move(room));
 }
 
-Status ForEachLogValue(std::string_view body, const BodyVisitor& visit) {
-  return VisitBody(body, /*is_log=*/true, visit);
+Status ForEachLogValue(std::string_view body, const BodyVisitor& visit, ParsingRoom room) {
+  return VisitBody(body, /*is_log=*/true, visit, std::move(room));
 }
 
 }  // namespace carillon

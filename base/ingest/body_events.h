@@ -22,11 +22,13 @@ using BodyVisitor = std::function<Status(std::size_t line, const StatusOr<JsonVa
 // values.
 //
 // INVALID_ARGUMENT: the body is an array or pretty-printed, and malformed. OUT_OF_RANGE: such a
-// body has more than kMaxDocumentNodes. Other errors: those of `visit`.
+// body has more than kMaxDocumentNodes. RESOURCE_EXHAUSTED: from `room`. Other errors: those of
+// `visit`.
 // Pure. Memory: 16 bytes for each value and name of a line, or of a body that is not NDJSON.
-Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit);
+Status ForEachBodyValue(std::string_view body, const BodyVisitor& visit,
+                        ParsingRoom room = nullptr);
 // The same for a piece of a log, which may begin anywhere: any malformed body is read line by line.
-Status ForEachLogValue(std::string_view body, const BodyVisitor& visit);
+Status ForEachLogValue(std::string_view body, const BodyVisitor& visit, ParsingRoom room = nullptr);
 
 std::string_view WithoutByteOrderMark(std::string_view body);
 

@@ -18,6 +18,18 @@ constexpr std::size_t kBytesPerNode = 8;
 // A document keeps no more memory than this for texts that need less: 4 MiB.
 constexpr std::size_t kKeptNodes = std::size_t{256} << 10;
 
+// A shorter text takes at most 512 KiB.
+constexpr std::size_t kLargeTextBytes = std::size_t{64} << 10;
+
+// Each value or name but the first follows one of these bytes. Only a sequence of scalars on one
+// line has more.
+std::size_t MostNodesOf(std::string_view text) {
+  const auto may_precede_node = [](char byte) {
+    return byte == ',' || byte == ':' || byte == '[' || byte == '{' || byte == '\n';
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(text, may_precede_node)) + 2;
+}
+
 constexpr std::string_view kReplacementEscape = "\\ufffd";  // as long as what it takes the place of
 
 // What a client forgot to say of a text that is no UTF-8.
@@ -42,7 +54,12 @@ Status CheckText(std::string_view text) {
 
 // The nodes of the last text stay as room for the scanner. No new node leads to one that is left.
 Status JsonDocument::Begin(std::string_view text) {
-  const std::size_t guess = std::min(text.size() / kBytesPerNode + 16, kMaxDocumentNodes);
+  const bool asks = room_ && text.size() >= kLargeTextBytes;
+  const std::size_t guess =
+      std::min((asks ? MostNodesOf(text) : text.size() / kBytesPerNode) + 16, kMaxDocumentNodes);
+  if (asks) {
+    if (const Status granted = room_(guess * sizeof(Node)); !granted.ok()) return End(granted);
+  }
   if (nodes_.capacity() > kKeptNodes && guess < kKeptNodes) nodes_ = std::vector<Node>();
   halves_.clear();
   mended_ = std::vector<char>();

@@ -4,10 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -87,8 +89,15 @@ struct JsonMember {
   JsonValue value;
 };
 
+// Is asked for the bytes that the parsing of a large text can take, before it begins.
+using ParsingRoom = std::function<Status(std::size_t bytes)>;
+
 class JsonDocument {
  public:
+  JsonDocument() = default;
+  // Parsing then also fails with the errors of `room`.
+  explicit JsonDocument(ParsingRoom room) : room_(std::move(room)) {}
+
   // Takes one value with white space around it. `text` is kept as a view.
   // INVALID_ARGUMENT: no JSON, at which byte; not UTF-8; nested deeper than kMaxDocumentDepth.
   // OUT_OF_RANGE: more than kMaxDocumentNodes, or 4 GiB. The document is then empty.
@@ -123,6 +132,7 @@ class JsonDocument {
     std::uint16_t height = 0;
   };
 
+  ParsingRoom room_;
   std::string_view text_;
   std::vector<Node> nodes_;  // in the order of the text; a member's name stands before its value
   std::vector<std::uint32_t> halves_;  // where escapes of lone surrogates begin

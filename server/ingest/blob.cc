@@ -6,7 +6,6 @@
 
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/body_events.h"
-#include "base/ingest/json_document.h"
 #include "base/text/split.h"
 
 namespace carillon {
@@ -48,12 +47,12 @@ std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limi
 }
 
 StatusOr<ChunkToWrite> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
-                                   std::uint32_t max_chunk_bytes) {
+                                   std::uint32_t max_chunk_bytes, ParsingRoom room) {
   const ByteSpan body = ndjson;
   ChunkInfo info{.key = key};
   bool is_unchanged = body.ends_with('\n');
   Bytes lines;  // only once they differ from the body
-  JsonDocument document;
+  JsonDocument document(std::move(room));
   for (std::size_t number = 1; !ndjson.empty(); ++number) {
     const std::string_view line = EventOfBlobLine(TakeLine(&ndjson));
     if (line.empty()) continue;

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/ingest/body_unpacker.h"
+#include "base/ingest/json_document.h"
 #include "server/ingest/event_cutter.h"
 
 // A *blob* is a logger's NDJSON of one second, which one request stores and commits under the
@@ -27,8 +28,8 @@ std::optional<Bytes> DecodeStorableFrame(ByteSpan body, const UnpackLimits& limi
 // chunk has only its key.
 //
 // INVALID_ARGUMENT names the first line that is no JSON object. OUT_OF_RANGE: the chunk is too
-// large.
+// large. Other errors: those of `room`.
 StatusOr<ChunkToWrite> ChunkOfBlob(const ChunkKey& key, ByteSpan ndjson, SharedBytes frame,
-                                   std::uint32_t max_chunk_bytes);
+                                   std::uint32_t max_chunk_bytes, ParsingRoom room = nullptr);
 
 }  // namespace carillon

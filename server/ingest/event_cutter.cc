@@ -48,6 +48,13 @@ class EventCutter {
     return OkStatus();
   }
 
+  // The parser keeps its largest room until the body ends.
+  Status ChargeParsing(std::size_t bytes) {
+    if (bytes > parsing_bytes_) held_bytes_ += bytes - parsing_bytes_;
+    parsing_bytes_ = std::max(parsing_bytes_, bytes);
+    return memory_->Cover(held_bytes_);
+  }
+
   CutBody Finish() && {
     for (auto& [key, group] : groups_) Encode(key, &group);
     std::ranges::sort(cut_.chunks, [](const ChunkToWrite& a, const ChunkToWrite& b) {
@@ -190,7 +197,8 @@ class EventCutter {
   const bool seeks_ids_;
   const std::string bucket_;  // with its generation
   std::size_t held_bytes_;
-  ChunkKey key_;  // of the current event, without a number
+  std::size_t parsing_bytes_ = 0;  // of `held_bytes_`
+  ChunkKey key_;                   // of the current event, without a number
   std::string line_;
   bool is_at_arrival_ = false;
   std::string scratch_;
@@ -220,7 +228,8 @@ StatusOr<CutBody> CutIntoChunks(std::string_view body, const CutRules& rules, Le
     return InvalidArgument("no events: the body is empty");
   }
   EventCutter cutter(&rules, body, memory);
-  RETURN_IF_ERROR(ForEachBodyValue(body, std::bind_front(&EventCutter::Add, &cutter)));
+  RETURN_IF_ERROR(ForEachBodyValue(body, std::bind_front(&EventCutter::Add, &cutter),
+                                   std::bind_front(&EventCutter::ChargeParsing, &cutter)));
   return std::move(cutter).Finish();
 }
 

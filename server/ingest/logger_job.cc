@@ -51,9 +51,18 @@ class LoggerJob final : public IngestJob {
     return SharedBytes();
   }
 
+  // The body and its chunks take twice the body's size.
+  Status CoverBodyAnd(std::size_t bytes) {
+    return memory().Cover((2 * request().body.size()) + bytes);
+  }
+  ParsingRoom RoomToParse() {
+    return [this](std::size_t bytes) { return CoverBodyAnd(bytes); };
+  }
+
   Status CutBlob(SharedBytes frame, ChunkWrites::Order* order) {
-    ASSIGN_OR_RETURN(ChunkToWrite chunk, ChunkOfBlob(*request().blob, request().body,
-                                                     std::move(frame), bucket().max_chunk_bytes));
+    ASSIGN_OR_RETURN(ChunkToWrite chunk,
+                     ChunkOfBlob(*request().blob, request().body, std::move(frame),
+                                 bucket().max_chunk_bytes, RoomToParse()));
     counts_.accepted = chunk.info.events;
     order->keys = ChunkWrites::Keys::kFixed;
     if (counts_.accepted > 0) {
@@ -68,12 +77,12 @@ class LoggerJob final : public IngestJob {
   }
 
   Status CutSecond(const SharedBytes& frame, ChunkWrites::Order* order) {
-    ASSIGN_OR_RETURN(WriterChunks cut,
-                     CutWriterSecond(request().body, frame,
-                                     {.second = *request().second,
-                                      .target = request().target,
-                                      .generation = generation(),
-                                      .max_chunk_bytes = bucket().max_chunk_bytes}));
+    ASSIGN_OR_RETURN(WriterChunks cut, CutWriterSecond(request().body, frame,
+                                                       {.second = *request().second,
+                                                        .target = request().target,
+                                                        .generation = generation(),
+                                                        .max_chunk_bytes = bucket().max_chunk_bytes,
+                                                        .room = RoomToParse()}));
     counts_ = std::move(cut.counts);
     order->chunks = std::move(cut.chunks);
     order->recut = std::move(cut.recut);
@@ -91,7 +100,7 @@ class LoggerJob final : public IngestJob {
       frame = {};
     }
     RETURN_IF_ERROR(CheckEpoch());
-    RETURN_IF_ERROR(memory().Cover(2 * request().body.size()));
+    RETURN_IF_ERROR(CoverBodyAnd(0));
     RETURN_IF_ERROR(request().blob ? CutBlob(std::move(frame), &order) : CutSecond(frame, &order));
     return Write(std::move(order), PutTurns::kIfTieLasts);
   }

@@ -157,7 +157,7 @@ Status Validate(const WriterSecond& second, const PostTarget& target) {
 
 StatusOr<WriterChunks> CutWriterSecond(ByteSpan body, SharedBytes frame, const WriterRules& rules) {
   WriterLines lines(body, &rules);
-  RETURN_IF_ERROR(ForEachLogValue(body, std::bind_front(&WriterLines::Add, &lines)));
+  RETURN_IF_ERROR(ForEachLogValue(body, std::bind_front(&WriterLines::Add, &lines), rules.room));
   const WriterSecond& second = rules.second;
   const WriterKeys keys{.request = Hash64(fmt::format("{}:{}:{}:{}", second.writer, second.part,
                                                       rules.generation.value(), lines.hash())),

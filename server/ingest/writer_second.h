@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/ingest/json_document.h"
 #include "server/ingest/event_cutter.h"
 
 // The events of one second that a named writer sends (PUT /v1/writers). The node cuts them into
@@ -31,6 +32,7 @@ struct WriterRules {
   PostTarget target;
   StateVersion generation;  // of the bucket
   std::uint32_t max_chunk_bytes = 0;
+  ParsingRoom room = nullptr;
 };
 
 struct WriterChunks {
@@ -47,8 +49,8 @@ struct WriterChunks {
 // The key of the first chunk of a type depends only on the events, the writer, the part, and
 // `generation`. A later key also depends on where its chunk begins.
 //
-// OUT_OF_RANGE: the body needs more chunks than a commit
-// takes. Memory: twice the body.
+// OUT_OF_RANGE: the body needs more chunks than a commit takes. Other errors: those of
+// `rules.room`. Memory: twice the body, and what that room grants.
 StatusOr<WriterChunks> CutWriterSecond(ByteSpan body, SharedBytes frame, const WriterRules& rules);
 
 }  // namespace carillon
