@@ -220,8 +220,10 @@ std::size_t DamageLedger::quarantined() const {
 
 bool DamageLedger::IsQuarantined(const RecordLocation& location) const {
   const CheckedLock lock(&mutex_);
-  // The last range that begins at or before the location may cover it.
-  const auto after = quarantine_.upper_bound({location.segment, location.offset});
+  // The last range that begins before the location ends may overlap it.
+  const std::uint64_t last =
+      location.offset + std::max<std::uint64_t>(location.record_bytes, 1) - 1;
+  const auto after = quarantine_.upper_bound({location.segment, last});
   if (after == quarantine_.begin()) return false;
   const QuarantineEntry& range = std::prev(after)->second;
   return range.segment == location.segment && location.offset < range.limit;

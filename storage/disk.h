@@ -240,6 +240,7 @@ class Disk {
     kDamaged,  // quarantined, or its segment is missing
     kGone,     // its expired segment was removed before its entries
   };
+  bool NoteCutEnd(const SegmentReader& reader, const RecordLocation& location) const;
   Health HealthOf(const ChunkEntry& entry) const;
   Health HealthOf(const ManifestEntry& entry) const;
   Health HealthIn(SegmentId segment) const;

@@ -66,14 +66,33 @@ StatusOr<StoredChunk> Disk::ReadChunk(const ChunkRef& ref, IfExpired if_expired)
   if (!now) return NotFound("no chunk {} in bucket {}", name, ref.bucket);
   if (now->location != entry->location) return ReadChunk(ref, if_expired);  // written anew
   const std::string reason(Message(record.status()));
-  damage_.Note({.segment = entry->location.segment,
-                .offset = entry->location.offset,
-                .limit = entry->location.offset + entry->location.record_bytes,
-                .sequence = entry->sequence,
-                .ring_position = position,
-                .record_key = record_key,
-                .reason = reason});
+  if (!NoteCutEnd(*reader, entry->location)) {
+    damage_.Note({.segment = entry->location.segment,
+                  .offset = entry->location.offset,
+                  .limit = entry->location.offset + entry->location.record_bytes,
+                  .sequence = entry->sequence,
+                  .ring_position = position,
+                  .record_key = record_key,
+                  .reason = reason});
+  }
   return DataLoss("chunk {} is damaged: {}", name, reason);
+}
+
+// If a sealed segment ends before `location` does, quarantines all that it lacks, and returns true.
+// Otherwise each of those records would be found by a read of its own, and a repair would fetch
+// only the ones that were found so far.
+bool Disk::NoteCutEnd(const SegmentReader& reader, const RecordLocation& location) const {
+  const std::optional<SegmentEntry> segment = segments_.Find(location.segment);
+  const StatusOr<std::uint64_t> size = reader.file().Size();
+  const std::uint64_t end = location.offset + location.record_bytes;
+  if (!segment || !segment->sealed || !size.ok() || *size >= end) return false;
+  if (damage_.IsQuarantined(location)) return true;
+  damage_.Note({.segment = location.segment,
+                .offset = *size,
+                .limit = segment->bytes,
+                .record_key = {},
+                .reason = fmt::format("the file lacks its last {} bytes", segment->bytes - *size)});
+  return true;
 }
 
 std::optional<StoredChunk> Disk::ReadChunkAtOnce(const ChunkRef& ref) const {

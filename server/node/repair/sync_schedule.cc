@@ -145,6 +145,8 @@ void SyncSchedule::WantAntiEntropy(const Scene& scene, bool thorough) {
       const PullKey key{.partition = PartitionId(static_cast<std::uint16_t>(p)),
                         .source = scene.NodeOf(home)};
       Want(key, SyncReason::kAntiEntropy, scene.time.now);
+      // A running pull may have listed the damage before the reason for this request arose.
+      if (thorough) wanted_.try_emplace(key, Wanted{.not_before = scene.time.now});
       const auto wanted = wanted_.find(key);
       if (wanted == wanted_.end()) continue;
       if (thorough || (rounds_ + p) % kThoroughEvery == 0) wanted->second.thorough = true;

@@ -100,6 +100,26 @@ class SegmentTest(cluster.ClusterTest):
         self.read_all(victim)
         self.check_mended(victim, [lost], ends=True)
 
+    def test_one_repair_mends_a_segment_that_was_cut_in_half(self):
+        self.config = cluster.CONFIG + "anti_entropy_seconds = 3600\n"
+        self.loaded()
+        victim = self.members[1]
+        folder = os.path.join(victim.directory, "segments")
+        path = os.path.join(folder, min(os.listdir(folder)))
+        os.truncate(path, os.path.getsize(path) // 2)
+
+        def is_found():
+            with victim.client() as client:
+                return any(client.get_chunk(key, cluster.BUCKET) and "damaged" in victim.node.log()
+                           for key in sorted(self.history.stored))
+
+        self.wait_until(is_found, "a read finds the first damaged record")
+        self.assert_done(self.members[0].cli("ring", "repair", "--node", victim.name))
+        self.wait_until(lambda: victim.metric("carillon_records_quarantined") == 0, victim.node.log)
+        self.await_well()
+        self.check_homes_agree(damaged=[victim])
+        self.check_each_alone()
+
     def read_all(self, member):
         """Through the damaged one: never other bytes, never 'not found'."""
         with member.client() as client:
