@@ -153,6 +153,8 @@ class Table(Copy):
 
 class BackupService(Copy):
     reported_name = None
+    warnings = ""  # of the last query
+    gap_notice = re.compile(r"may lack")
 
     def label(self):
         if self.reported_name is None:
@@ -163,8 +165,9 @@ class BackupService(Copy):
 
     def read(self):
         try:
-            output, _ = self.world.try_command("sql", "--backup", self.world.path(self.name),
-                                               "--as", "csv", f"SELECT k FROM {self.bucket.name}")
+            output, self.warnings = self.world.try_command(
+                "sql", "--backup", self.world.path(self.name), "--as", "csv", "--partial",
+                f"SELECT k FROM {self.bucket.name}", tolerated_partial=self.gap_notice)
         except Refusal as refusal:
             if not self.had and re.search("no bucket|no backup", str(refusal)):
                 return []
@@ -182,7 +185,7 @@ class BackupService(Copy):
         def attempt():
             try:
                 world.try_command("restore", world.path(self.name), "--bucket", "events", *flags,
-                                  "--yes")
+                                  "--yes", tolerated_partial=self.gap_notice)
                 return set()
             except Refusal as refusal:
                 missed = [event.second for event in [*events, *erased]
@@ -200,14 +203,27 @@ class Backup(BackupService):
     """That of `events` also saves all other buckets."""
 
     is_service = False
+    ran_at = None
 
     def read(self):
         # Without --max-lag, the cluster does not know the backup, and no deletion can name it.
         world, is_alone = self.world, self.bucket is not self.world.events
         world.try_command("backup", world.path(self.name), "--once", "--max-lag", "1h",
                           *(["--bucket", self.bucket.name] if is_alone else []),
-                          codes=codes_beside_losses(world.buckets.values()))
-        return super().read()
+                          codes=codes_beside_losses(world.buckets.values()),
+                          tolerated_partial=self.gap_notice)
+        ks = super().read()
+        self._check_gap(set(ks))
+        self.ran_at = world.now()
+        return ks
+
+    def _check_gap(self, ks):
+        """Events that came and expired between two runs leave a gap."""
+        missed = [k for k, event in self.bucket.events.items()
+                  if self.ran_at and self.ran_at + SLACK < event.second and k not in ks
+                  and event.gone_by < self.world.now() - 60 and not event.deletions]
+        if missed and not self.gap_notice.search(self.warnings):
+            raise AssertionError(f"{self.name} lacks k={missed[:9]}, and its query names no gap")
 
 
 class Replica(Copy):

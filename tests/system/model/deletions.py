@@ -1,9 +1,11 @@
 """The steps that delete events."""
 
+import os
 import re
+import shutil
 import time
 
-from model import reads, writes
+from model import files, reads, writes
 from model.bucket import FOREVER, USERS, Bucket, Deletion
 from model.world import accepted, ttl_text
 
@@ -69,8 +71,9 @@ def delete(world, bucket, deletion):
     request = {"from": deletion.first, "to": deletion.limit, **deletion.filters}
     send, remedies = delete_by_http if world.chance.random() < 0.7 else delete_by_command, set()
     while True:
-        deletion.warnings += send(world, bucket, request) + "\n"
-        jobs = [job for name, job in await_jobs(world).items() if name not in world.deletions]
+        with reads.meanwhile(world, bucket):
+            deletion.warnings += send(world, bucket, request) + "\n"
+            jobs = [job for name, job in await_jobs(world).items() if name not in world.deletions]
         world.deletions.update((job["name"], deletion) for job in jobs)
         if not (errors := [job["error"] for job in jobs if job["state"] != "done"]):
             break
@@ -88,7 +91,38 @@ def of_user(world, first=0, bucket=None):
 
 
 def delete_user(world):
-    delete(world, world.events, of_user(world))
+    deletion = of_user(world)
+    delete(world, world.events, deletion)
+    if "alert" in world.plan["followers"] and not world.plan["upgrades"]:
+        user = deletion.filters["where"].split("'")[1]
+        history = ("read", "--bucket", "alert_history", "--from", 0, "--to", "now+1m")
+        for words in (("alert", "show", "users"), history):
+            shown = world.insist(lambda words=words: world.try_command(
+                *words, tolerated=re.compile("NOT_FOUND|no bucket|not found")))
+            if user in shown[0]:
+                raise AssertionError(f"{user} is deleted, and still in `{' '.join(words[:3])}`")
+        world.counts["alerts searched"] += 1
+
+
+def delete_beside_lost_export(world):
+    """The disk of a running export goes away, and leaves its empty mount point."""
+    table = world.copies.get("table")
+    if table is None or not table.read():
+        return delete_user(world)
+    path = world.path(table.name)
+    os.rename(path, f"{path}.away")
+    os.mkdir(path)
+    service = world.services.pop(table.name)  # it may exit
+    delete_user(world)
+    service.kill()
+    if files.contents(path, "*.parquet"):
+        raise AssertionError("the export has written below the mount point")
+    shutil.rmtree(path)
+    os.rename(f"{path}.away", path)
+    service.restart()
+    world.services[table.name] = service
+    table.check()
+    world.counts["exports without their disk"] += 1
 
 
 def delete_where(world, bucket="events"):
@@ -161,4 +195,5 @@ def recreate_bucket(world, ttl):
     world.await_ttl("side", ttl or FOREVER)
 
 
-STEPS = [delete_user, delete_where, delete_range, undo_deletion, erase, prune, recreate_bucket]
+STEPS = [delete_user, delete_where, delete_range, undo_deletion, erase, prune, recreate_bucket,
+         delete_beside_lost_export]

@@ -6,6 +6,7 @@ import pathlib
 import re
 
 ZSTD = ctypes.CDLL("libzstd.so.1")
+ZSTD.ZSTD_compress.restype = ctypes.c_size_t
 ZSTD.ZSTD_decompress.restype = ZSTD.ZSTD_findFrameCompressedSize.restype = ctypes.c_size_t
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 BUFFER = ctypes.create_string_buffer(16 << 20)
@@ -24,6 +25,13 @@ def contents(directory, pattern):
             with contextlib.suppress(FileNotFoundError):
                 found.append(path.read_bytes())
     return found
+
+
+def zstd_frame(data, level):
+    frame = ctypes.create_string_buffer(len(data) + 1024)
+    size = ZSTD.ZSTD_compress(frame, ctypes.c_size_t(len(frame)), data, ctypes.c_size_t(len(data)),
+                              level)
+    return frame.raw[:size]
 
 
 def zstd_frames(data):

@@ -21,14 +21,15 @@ WEIGHTS = {
     "set_ttl": 9, "pass_time": 7, "set_columns": 1, "prune": 1, "restore": 2, "set_replicas": 5,
     "kill": 3, "pause": 1, "heal": 4, "kill_all": 1, "kill_service": 2,
     "change_ring": 1.5, "replace_disk": 0.7, "jump_clocks": 2, "check": 3,
+    "repeat_across_split": 3, "delete_beside_lost_export": 2,
 }
 MOVES_THE_EDGE = {"set_ttl", "pass_time", "jump_clocks"}
-NEEDS_A_RING = {"kill", "pause", "change_ring", "replace_disk"}
+NEEDS_A_RING = {"kill", "pause", "change_ring", "replace_disk", "repeat_across_split"}
 SAFE_IN_A_MIXED_RING = {"post", "load", "collect", "kill", "heal", "kill_service", "pass_time",
                         "delete_where", "delete_range"}
 SHAPES = ["now", "hour", "hour", "dense", "edge", "known", "spread"]
 FOLLOWERS = ["view", "hook", "keyed_group", "printing_group", "tail", "table", "backup_service",
-             "replica", "collector"]
+             "replica", "collector", "alert"]
 DRILL_FOLLOWERS = ["view", "hook", "group", "keyed_group", "printing_group", "tail", "export",
                    "table", "backup_service"]
 DRILL_FAULTS = ["readmit_node", "replace_dead_node", "lose_majority", "unmount_disk", "empty_disk",
@@ -147,7 +148,7 @@ class Planner:
                 result["bucket"] = "side"
             if chance.random() < 0.12:
                 result["kill_after_ms"] = chance.randrange(100)
-        if name == "set_replicas" and chance.random() < 0.5:
+        if name in ("set_replicas", "repeat_across_split") and chance.random() < 0.5:
             result["bucket"] = "side"
         if name in ("post", "load"):
             result["shape"] = chance.choice(SHAPES)

@@ -1,7 +1,11 @@
 """Reads a bucket in many ways, and compares each result with the model."""
 
+import collections
+import concurrent.futures
+import contextlib
 import re
 import subprocess
+import threading
 import urllib.parse
 
 from harness import load
@@ -56,6 +60,44 @@ def whole_or_rest(read):
         return read(False), ""
     except LossRefusal as refusal:
         return read(True), str(refusal)
+
+
+@contextlib.contextmanager
+def meanwhile(world, bucket):
+    """Reads the bucket again and again during the block. No read that succeeds may double an
+    event, or lack one that the reads before and after it have."""
+    def by_http():
+        return get_events(node, bucket=bucket.name, to="now+1m", **{"from": bucket.origin})
+
+    def by_sql():
+        answer = node.request("POST", "/v1/query", {
+            "sql": f"SELECT k FROM {bucket.name} WHERE epoch >= {bucket.origin}"})
+        return [k for k, in answer.json()["rows"]] if answer.status == 200 else None
+
+    def read_on():
+        while not has_ended.is_set():
+            for way in (by_http, by_sql):
+                with contextlib.suppress(Refusal):
+                    results.append(way())
+            has_ended.wait(0.02 * len(results))
+
+    node, has_ended, results = world.any_node(), threading.Event(), []
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        reading = pool.submit(read_on)
+        try:
+            yield
+        finally:
+            has_ended.set()
+    reading.result()
+    counts = [collections.Counter(ks) for ks in results if ks is not None]
+    for number, count in enumerate(counts):
+        doubled = [k for k in count if count[k] > 1 and not bucket.events[k].is_rewritten]
+        lacking = 0 < number < len(counts) - 1 and [
+            k for k in counts[number - 1].keys() & counts[number + 1].keys()
+            if k not in count and not bucket.has_damage]
+        if doubled or lacking:
+            raise AssertionError(f"a read beside a deletion doubles k={doubled}, lacks k={lacking}")
+    world.counts["reads beside a deletion"] += len(counts)
 
 
 def some_range(world, bucket):

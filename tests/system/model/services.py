@@ -43,6 +43,11 @@ def view(world, bucket):
     bucket.has_view = True
 
 
+def alert(world, bucket):
+    world.command("alert", "create", "users", f"SELECT u, count(*) AS n FROM {bucket.name} "
+                  "WHERE time > '-1h' GROUP BY u", "--every", "5s")
+
+
 def hook(world, bucket):
     copy = copies.Hook(world, bucket, "hook")
     receiver = hook_program.Program(copy.receive)
@@ -124,7 +129,7 @@ def collector(world, _):
 
 ALWAYS = [export, backup, group]
 OPTIONAL = [view, hook, keyed_group, printing_group, tail, table, backup_service, replica,
-            collector]
+            collector, alert]
 BY_NAME = {one.__name__: one for one in ALWAYS + OPTIONAL}
 
 

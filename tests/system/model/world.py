@@ -119,16 +119,18 @@ class World:
         if (took := time.monotonic() - began) > SLOW_SECONDS:
             self.log(f"  {took:.0f} s for {what}")
 
-    def try_command(self, *words, codes=(0,), endpoint=None, tolerated=None):
+    def try_command(self, *words, codes=(0,), endpoint=None, tolerated=None,
+                    tolerated_partial=None):
         """Runs `carillon` once, and returns its standard output and its standard error.
 
-        `tolerated`: a pattern of the errors with which it may also exit with 1."""
+        `tolerated`: a pattern of the errors with which it may also exit with 1.
+        `tolerated_partial`: the same for 3."""
         with self._logs_if_slow(" ".join(map(str, words[:4]))):
             done = programs.run_cli(*words, endpoint=endpoint or self.cluster.endpoints(),
                                     cwd=self.root, seconds=PATIENCE_SECONDS,
                                     program=os.path.join(self.programs, "carillon"))
-        is_tolerated = done.returncode == 1 and tolerated and tolerated.search(done.stderr.decode())
-        if done.returncode in codes or is_tolerated:
+        pattern = {1: tolerated, 3: tolerated_partial}.get(done.returncode)
+        if done.returncode in codes or (pattern and pattern.search(done.stderr.decode())):
             return done.stdout.decode(), done.stderr.decode()
         error = Refusal if done.returncode in (1, 3) else AssertionError
         raise error(f"carillon {' '.join(done.args[1:])} exits with {done.returncode}: "

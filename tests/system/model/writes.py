@@ -1,5 +1,7 @@
 """The steps that write events."""
 
+import concurrent.futures
+import gzip
 import itertools
 import os
 import pathlib
@@ -101,22 +103,59 @@ def post(world, shape, bucket="events"):
         world.posts.append((bucket, events, world.now()))
 
 
+def send_blob(node, bucket, blob, pack):
+    key = f"{blob[0].second}:1:logger:{blob[0].type}::chunk{2**32 + blob[0].k}"
+    body = pack("".join(one.line() for one in blob).encode())
+    return node.request("PUT", f"/v1/chunks/{key}", body, bucket=bucket.name, commit=1)
+
+
 def put_blob(world, bucket, event):
-    key = f"{event.second}:1:logger:{event.type}::chunk{2**32 + event.k}"
-    world.insist(lambda: accepted(world.any_node().request(
-        "PUT", f"/v1/chunks/{key}", "".join(one.line() for one in bucket.blobs[event]),
-        bucket=bucket.name, commit=1)))
+    world.insist(lambda: accepted(send_blob(world.any_node(), bucket, bucket.blobs[event], bytes)))
+
+
+def blobs_of(events):
+    """Each blob has the events of one second and type."""
+    events = sorted(events, key=lambda one: (one.second, one.type))
+    groups = itertools.groupby(events, lambda one: (one.second, one.type))
+    return [list(group) for _, group in groups]
 
 
 def put_blobs(world, bucket):
-    """Each blob has the events of one second and type."""
     events = new_events(world, bucket, "hour", margin=300)
-    events.sort(key=lambda one: (one.second, one.type))
-    for _, group in itertools.groupby(events, lambda one: (one.second, one.type)):
-        blob = list(group)
+    for blob in blobs_of(events):
         bucket.blobs[blob[0]] = blob
         put_blob(world, bucket, blob[0])
     record(world, bucket, events, is_complete=True)
+
+
+def repeat_across_split(world, bucket="events"):
+    """A logger sends its blobs to one half of the nodes, and repeats them to the other half in
+    another compression. The halves are paused in turn, so neither hears of the other's bytes."""
+    bucket = world.buckets[bucket]
+    if bucket.ttl <= 600:
+        return
+    drain_collector(world)
+    world.settle()
+    world.completeness = None  # the nodes may give the collector up
+    events = new_events(world, bucket, "spread", margin=300)
+    members = world.chance.sample(world.cluster.members, len(world.cluster.members))
+    first, second = members[:len(members) // 2], members[len(members) // 2:]
+    for node in second:
+        node.pause()
+    with concurrent.futures.ThreadPoolExecutor(len(events) + 1) as pool:
+        for blob in blobs_of(events):
+            pool.submit(send_blob, first[0], bucket, blob, lambda body: files.zstd_frame(body, 1))
+    for node in first:
+        node.pause()
+    for node in second:
+        node.resume()
+    for blob in blobs_of(events):
+        pack = world.chance.choice([bytes, gzip.compress, lambda body: files.zstd_frame(body, 19)])
+        world.insist(lambda blob=blob, pack=pack: accepted(
+            send_blob(world.any_node(), bucket, blob, pack)))
+    record(world, bucket, events, is_complete=True)
+    world.settle()
+    world.counts["repeats across a split"] += 1
 
 
 def earlier_write(world, writes):
@@ -236,11 +275,11 @@ def restore(world):
         return restore_in_place(world, world.origin, saved=backup.had)
     name = f"copy{next(world.numbers)}"
     world.command("restore", world.path("backup"), "--bucket", "events", "--into", name,
-                  "--ttl", "forever", "--yes")
+                  "--ttl", "forever", "--yes", tolerated_partial=backup.gap_notice)
     output, _ = world.command("read", "--bucket", name, "--from", 0, "--to", "now+1m")
     if difference := set(files.ks_in(output.encode())) ^ backup.had:
         raise AssertionError(f"a restore differs from sql --backup in k={sorted(difference)[:9]}")
     world.command("bucket", "remove", name, "--yes")
 
 
-STEPS = [post, post_again, load, load_again, collect, restore]
+STEPS = [post, post_again, load, load_again, collect, restore, repeat_across_split]
