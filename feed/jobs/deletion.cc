@@ -33,7 +33,7 @@ std::string RemainingConditionOf(const DeletionRequest& request) {
 // The names that a list must ask for, to get all that MatchesFilter takes. nullopt: any name.
 std::optional<std::string> NamesToList(const DeletionRequest& request,
                                        const std::optional<std::string>& names) {
-  const bool may_be_former = request.is_old && names && names->contains('_');
+  const bool may_be_former = request.is_old() && names && names->contains('_');
   return may_be_former ? std::nullopt : names;
 }
 
@@ -42,7 +42,7 @@ std::optional<std::string> NamesToList(const DeletionRequest& request,
 bool MatchesFilter(const DeletionRequest& request, const ChunkKey& chunk) {
   const auto has = [&](const std::optional<std::string>& names, const std::string& name) {
     return !names || IsInNameList(name, *names) ||
-           (request.is_old && IsEncodedName(name) && IsInNameList(FormerName(name), *names));
+           (request.is_old() && IsEncodedName(name) && IsInNameList(FormerName(name), *names));
   };
   const DeletionFilter& filter = request.filter;
   return (!filter.dc || *filter.dc == chunk.dc) && (!filter.cell || *filter.cell == chunk.cell) &&
@@ -50,7 +50,7 @@ bool MatchesFilter(const DeletionRequest& request, const ChunkKey& chunk) {
 }
 
 Status CheckKeepsMeaning(const DeletionRequest& request, std::string_view job) {
-  if (!request.is_old || !request.where) return OkStatus();
+  if (!request.is_old() || !request.where) return OkStatus();
   // With its mark, only sql::kVersion4Comment says that the condition had the old rules.
   const std::string_view feature =
       sql::ChangedFeatureOf(sql::SqlToStore(RemainingConditionOf(request)));
@@ -69,7 +69,10 @@ std::string RepeatCommentOf(std::string_view job) {
 StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request) {
   ASSIGN_OR_RETURN(std::unique_ptr<EventFilter> remaining,
                    EventFilter::Make(RemainingConditionOf(request), request.now));
-  if (request.is_old) remaining->ReadQuotedNumbersAsStrings();
+  if (request.version < kDeletionVersion) {
+    using enum sql::QuotedNumbers;
+    remaining->ReadQuotedNumbersBy(request.is_old() ? kNone : kAnySpelling);
+  }
   return remaining;
 }
 

@@ -26,15 +26,20 @@ struct DeletionFilter {
   friend bool operator==(const DeletionFilter&, const DeletionFilter&) = default;
 };
 
+inline constexpr std::uint64_t kDeletionVersion = 2;
+
 struct DeletionRequest {
   std::string bucket = {};
   EpochRange range = {};
   DeletionFilter filter = {};
   std::optional<std::string> where = {};  // a condition in SQL; absent: all events of the chunks
   WallTime now = {};                      // what `now()` means in `where`
-  // A release before 0.10.0 has stored the deletion, and it must keep its meaning: see
-  // MatchesFilter, CheckKeepsMeaning, and RemainingEventsOf.
-  bool is_old = false;
+  // The rules by which it was stored, and keeps its meaning (RemainingEventsOf). 1: those of
+  // 0.10.0.
+  std::uint64_t version = kDeletionVersion;
+
+  // A release before 0.10.0 has stored it: see MatchesFilter and CheckKeepsMeaning.
+  bool is_old() const { return version == 0; }
 };
 
 // Whether the filter of `request` selects `chunk`. In an old deletion, a type or subtype also
@@ -47,12 +52,12 @@ Status CheckKeepsMeaning(const DeletionRequest& request, std::string_view job);
 // The comment by which the condition of a later deletion takes the place of that of `job`.
 std::string RepeatCommentOf(std::string_view job);
 
-// Chooses the events of a chunk that stay. In an old deletion, a number in quotes is only a string.
+// Chooses the events of a chunk that stay. Numbers in quotes follow the rule of its version.
 // INVALID_ARGUMENT: `where` is no condition.
 StatusOr<std::unique_ptr<EventFilter>> RemainingEventsOf(const DeletionRequest& request);
 
 // A condition in SQL that holds for exactly the events that RemainingEventsOf does not choose.
-// Requires: the deletion is not old.
+// Requires: the deletion has kDeletionVersion, or quoted numbers need not be exact.
 std::string DeletedConditionOf(const DeletionRequest& request);
 
 // The dictionaries that may contain values of the events that `request` deletes.

@@ -127,7 +127,7 @@ std::string EncodeJob(const Job& job) {
   if (request.filter.type) json.Field("type", *request.filter.type);
   if (request.filter.subtype) json.Field("subtype", *request.filter.subtype);
   if (request.where) json.Field("where", sql::SqlToStore(*request.where));
-  if (!request.is_old) json.Field("version", kJobVersion);
+  if (!request.is_old()) json.Field("version", request.version);
   json.Field("state_version", job.state_version).Field("state", ToString(job.state));
   json.Field("position", job.position.value()).Field("seconds", job.deleted.seconds);
   json.Field("chunks", job.deleted.chunks).Field("events", job.deleted.events);
@@ -164,11 +164,11 @@ StatusOr<Job> DecodeJob(std::string_view line) {
                             optional_text("subtype")},
                  .where = optional_text("where"),
                  .now = WallTime(std::chrono::seconds(number("now", kMaxJobNow)))};
-  job.request.is_old = object["version"].error() != simdjson::SUCCESS;
+  job.request.version = object["version"].error() == simdjson::SUCCESS ? number("version") : 0;
   if (std::optional<std::string>& where = job.request.where) {
     const std::string plain(sql::WithoutVersionMark(*where));
     // The comment keeps the fact when the job is stored again, and when it is listed.
-    const bool had_old_rules = job.request.is_old && !plain.ends_with(sql::kVersion4Comment) &&
+    const bool had_old_rules = job.request.is_old() && !plain.ends_with(sql::kVersion4Comment) &&
                                !sql::ChangedFeatureOf(*where).empty();
     where = had_old_rules ? plain + std::string(sql::kVersion4Comment) : plain;
   }

@@ -15,8 +15,6 @@ namespace carillon {
 
 inline constexpr std::uint64_t kFinishedJobSeconds = std::uint64_t{7} * 86'400;  // the retention
 inline constexpr std::uint64_t kMaxJobNow = 9'000'000'000;  // seconds that fit in a WallTime
-// Of the jobs that are not DeletionRequest::is_old.
-inline constexpr std::uint64_t kJobVersion = 1;
 
 struct Job {
   enum class Kind : std::uint8_t { kDeleteEvents, kRemoveBucket };

@@ -126,8 +126,8 @@ Status JobRun::BeginDeletion() {
 Status JobRun::PlanSlices() {
   ASSIGN_OR_RETURN(SecondsAnswer page, ListForDeletion(store_, job_.request, job_.position));
   // A search runs by today's rules of SQL, and so could miss the events of an old deletion.
-  const bool is_searched = job_.request.where && !job_.request.is_old && !page.seconds.empty() &&
-                           KeepMatchingSeconds(&page);
+  const bool is_searched = job_.request.where && job_.request.version == kDeletionVersion &&
+                           !page.seconds.empty() && KeepMatchingSeconds(&page);
   if (job_.kind == Job::Kind::kDeleteEvents) {
     RETURN_IF_ERROR(dictionaries_->Note(page.seconds));
     if (alerts_) RETURN_IF_ERROR(alerts_->Note(page.seconds));

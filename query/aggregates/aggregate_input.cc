@@ -7,10 +7,10 @@
 namespace carillon::sql {
 namespace {
 
-// "09" is no number, but must come before "10", which is one.
-Value PaddedAsNumber(const Value& value) {
+// "09" and "9.50" equal no number, but must come before "10", which does.
+Value SpelledAsNumber(const Value& value) {
   const bool is_padded = value.kind == Kind::kText && HasLeadingZero(value.text);
-  return is_padded ? NumberOf(value.text).value_or(value) : value;
+  return (is_padded ? NumberOf(value.text) : NumberInString(value)).value_or(value);
 }
 
 // "" and "-", which logs write for a missing value, lose against other strings too.
@@ -23,7 +23,7 @@ int TierForMax(const Value& value) {
 }  // namespace
 
 bool WantsNumbers(AggregateKind kind, const Expression& argument) {
-  if (!argument.reads_quoted_numbers) return false;
+  if (argument.quoted_numbers == QuotedNumbers::kNone) return false;
   switch (kind) {
     case AggregateKind::kSum:
     case AggregateKind::kAverage:
@@ -59,10 +59,21 @@ bool WantsNumbers(AggregateKind kind, const Expression& argument) {
   return false;
 }
 
+bool ConvertsStrings(AggregateKind kind, const Expression& argument) {
+  // Not the estimate of that count: views have stored its hashes of strings.
+  const bool counts_values = kind == AggregateKind::kDistinct && argument.kind == Kind::kNull &&
+                             argument.quoted_numbers == QuotedNumbers::kOwnText;
+  return counts_values || WantsNumbers(kind, argument);
+}
+
 Value InputOfString(AggregateKind kind, const Expression& argument, const Value& value) {
-  if (!WantsNumbers(kind, argument)) return value;
+  if (!ConvertsStrings(kind, argument)) return value;
+  if (kind == AggregateKind::kMin || kind == AggregateKind::kMax ||
+      kind == AggregateKind::kDistinct) {
+    return OwnNumberOf(value).value_or(value);
+  }
   if (const std::optional<Value> number = NumberInString(value)) return *number;
-  return kind == AggregateKind::kDiscreteQuantile ? PaddedAsNumber(value) : value;
+  return kind == AggregateKind::kDiscreteQuantile ? SpelledAsNumber(value) : value;
 }
 
 bool IsNonNumericString(const Value& value) {
@@ -70,13 +81,13 @@ bool IsNonNumericString(const Value& value) {
 }
 
 bool IsNumeric(const Value& value) {
-  return PaddedAsNumber(value).is_number();
+  return SpelledAsNumber(value).is_number();
 }
 
 int OrderOfExtremes(const Value& a, const Value& b, bool is_max) {
   if (a.kind != Kind::kText && b.kind != Kind::kText) return Order(a, b);
   if (const int tiers = is_max ? TierForMax(a) - TierForMax(b) : 0; tiers != 0) return tiers;
-  const int order = Order(PaddedAsNumber(a), PaddedAsNumber(b));
+  const int order = Order(SpelledAsNumber(a), SpelledAsNumber(b));
   return order != 0 ? order : Order(a, b);
 }
 

@@ -14,16 +14,20 @@ namespace carillon::sql {
 // strings, such as max, do so only if the events decide the argument's type.
 bool WantsNumbers(AggregateKind kind, const Expression& argument);
 
-// The input of an aggregate for the string `value` of its `argument`: the number in quotes if the
-// aggregate WantsNumbers, or else `value`. Each caller of an aggregate's Add converts strings so.
+// Whether InputOfString changes any string.
+bool ConvertsStrings(AggregateKind kind, const Expression& argument);
+// The input of an aggregate for the string `value` of its `argument`. A sum takes the number in
+// quotes. min, max, and count(DISTINCT) take only a number that equals the string (OwnNumberOf), so
+// that they return no value that no event has. Each caller of an aggregate's Add converts strings
+// so.
 Value InputOfString(AggregateKind kind, const Expression& argument, const Value& value);
 
-// Whether the input `value` is a string such as "n/a". Digits with a leading zero are none.
+// Whether the input `value` is a string such as "n/a". A string that spells a number is none.
 bool IsNonNumericString(const Value& value);
-// Whether the input `value` is a number, or digits with a leading zero.
+// Whether the input `value` is a number, or a string that spells one.
 bool IsNumeric(const Value& value);
 
-// As Order, for a min or max that WantsNumbers. Digits with a leading zero sort as their number.
+// As Order, for a min or max that WantsNumbers. A string that spells a number sorts as that.
 // Any other string loses against every number.
 int OrderOfExtremes(const Value& a, const Value& b, bool is_max);
 

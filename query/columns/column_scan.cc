@@ -54,7 +54,7 @@ bool TakesWeights(const Aggregate& aggregate) {
 
 // Turns the values of the aggregate's argument into its inputs.
 void ConvertStrings(const Aggregate& aggregate, ValueVector* argument) {
-  if (!WantsNumbers(aggregate.kind, *aggregate.argument)) return;
+  if (!ConvertsStrings(aggregate.kind, *aggregate.argument)) return;
   for (Value& value : argument->values) {
     if (value.kind == Kind::kText)
       value = InputOfString(aggregate.kind, *aggregate.argument, value);

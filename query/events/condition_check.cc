@@ -13,6 +13,7 @@
 #include "query/events/event_filter.h"
 #include "query/functions/pattern.h"
 #include "query/parser/sql.h"
+#include "query/parser/sql_tokens.h"
 
 namespace carillon {
 namespace sql {
@@ -226,6 +227,14 @@ class ConditionProbe {
 
 Status CheckDeletionCondition(const std::string& condition, WallTime now) {
   RETURN_IF_ERROR(EventFilter::Make(condition, now).status());
+  for (const sql::SqlToken& token : sql::TokensOf(condition)) {
+    const std::string text = condition.substr(token.begin, token.end - token.begin);
+    if (sql::HasLeadingZero(text)) {
+      return InvalidArgument(
+          "the number {0} has a leading zero: write '{0}' for that string, or leave the zero out",
+          text);
+    }
+  }
   const auto now_us = std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch()).count();
   // Under IS TRUE the planner leaves the condition in one piece.
   ASSIGN_OR_RETURN(

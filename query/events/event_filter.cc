@@ -102,11 +102,12 @@ StatusOr<std::unique_ptr<EventFilter>> EventFilter::Make(const std::string& cond
   return filter;
 }
 
-void EventFilter::ReadQuotedNumbersAsStrings() {
+void EventFilter::ReadQuotedNumbersBy(sql::QuotedNumbers rule) {
   const auto query = std::make_shared<sql::Query>(*query_);
   for (sql::Expression& condition : query->conditions) {
-    sql::ReplaceParts(&condition, [](sql::Expression* part) {
-      part->reads_quoted_numbers = false;
+    sql::ReplaceParts(&condition, [rule](sql::Expression* part) {
+      part->quoted_numbers = rule;
+      part->set = nullptr;  // it has today's rule
       return false;
     });
   }

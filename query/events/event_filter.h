@@ -31,9 +31,9 @@ class EventFilter {
   // unless the range of times begins at now(): `time > now()` means "from the start on". `clock`
   // outlives the filter, here and below.
   void FollowClock(const Clock* clock) { present_ = begins_now_ ? nullptr : clock; }
-  // Selects the rule of releases before 0.10.0, by which a stored deletion keeps its meaning: a
-  // number in quotes is only a string. Requires: FollowClock is not used.
-  void ReadQuotedNumbersAsStrings();
+  // Selects the rule of an earlier release, by which a stored deletion keeps its meaning.
+  // Requires: FollowClock is not used.
+  void ReadQuotedNumbersBy(sql::QuotedNumbers rule);
   // For a thread that has other clients to serve: Choose fails when it has taken `limit`.
   void LimitTime(const Clock* clock, Duration limit) {
     timer_ = clock;

@@ -1,5 +1,7 @@
 #include "query/functions/comparison.h"
 
+#include <algorithm>
+
 #include "base/text/ascii.h"
 #include "query/functions/functions.h"
 #include "query/values/compound.h"
@@ -25,10 +27,9 @@ std::optional<int> CompareWithLiteral(const Value& value, std::string_view liter
 }
 
 // Of a number and a string, in either order.
-std::optional<int> CompareWithQuoted(const Operand& a, const Operand& b) {
-  if (!a.of.reads_quoted_numbers || !b.of.reads_quoted_numbers) return std::nullopt;
-  return Compare(NumberInString(a.value).value_or(a.value),
-                 NumberInString(b.value).value_or(b.value));
+std::optional<int> CompareWithQuoted(const Operand& a, const Operand& b, bool needs_own_text) {
+  const auto number_of = needs_own_text ? OwnNumberOf : NumberInString;
+  return Compare(number_of(a.value).value_or(a.value), number_of(b.value).value_or(b.value));
 }
 
 // Of values that do not compare. They certainly differ, unless a cast would make them equal.
@@ -152,10 +153,17 @@ std::optional<int> CompareOperands(const Operand& a, const Operand& b, bool for_
   if (are_texts && !for_equality) CheckNumberOrder(a, b, warnings);
   std::optional<int> order = Compare(a.value, b.value);
   if (order || a.value.is_null() || b.value.is_null()) return order;
-  if ((a.value.is_number() || b.value.is_number()) && (order = CompareWithQuoted(a, b)))
+  const QuotedNumbers rule = std::max(a.of.quoted_numbers, b.of.quoted_numbers);
+  const bool has_number = a.value.is_number() || b.value.is_number();
+  const bool needs_own_text = has_number && for_equality && rule == QuotedNumbers::kOwnText;
+  if (has_number && rule != QuotedNumbers::kNone &&
+      (order = CompareWithQuoted(a, b, needs_own_text))) {
     return order;
-  if (b.is_literal()) order = CompareWithLiteral(a.value, b.value.text);
-  if (a.is_literal() && (order = CompareWithLiteral(b.value, a.value.text))) order = -*order;
+  }
+  if (!needs_own_text) {
+    if (b.is_literal()) order = CompareWithLiteral(a.value, b.value.text);
+    if (a.is_literal() && (order = CompareWithLiteral(b.value, a.value.text))) order = -*order;
+  }
   const bool names_time = a.of.as_time || b.of.as_time;
   if (!order && (!for_equality || names_time || MayBeMeantEqual(a.value, b.value))) {
     CountIncomparable(a, b, for_equality, warnings);

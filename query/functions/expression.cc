@@ -40,7 +40,7 @@ Value EvaluateIn(const Expression& expression, std::span<const Value> row, Scrat
   const Value wanted = EvaluatePart(expression.arguments[0], row, scratch);
   if (wanted.is_null()) return Value::Null();
   if (expression.set != nullptr) {
-    const std::optional<bool> has = expression.set->Has(expression.arguments[0], wanted);
+    const std::optional<bool> has = expression.set->Has(wanted);
     if (has) return Value::Bool(*has);
   }
   bool has_null = false;
@@ -224,7 +224,7 @@ Value EvaluateCall(const Expression& expression, std::span<const Value> row, Scr
     if (takes == 'a' && function.kind == Kind::kBool) {
       CheckJsonInString(function, argument, scratch->warnings());
     }
-    if (value.kind == Kind::kText && expression.reads_quoted_numbers) {
+    if (value.kind == Kind::kText && expression.quoted_numbers != QuotedNumbers::kNone) {
       compares_string = compares_string || takes == 'o';
       if (takes == 'n' || takes == 'm') value = NumberInString(value).value_or(value);
     }
@@ -406,19 +406,21 @@ ValueSet::ValueSet(const std::vector<Expression>& constants) {
       AppendText(value, &text);
       lookalikes_.insert(EncodedValue(Value::Text(text)));
     } else if (const auto number = NumberOf(value.text)) {
-      (HasLeadingZero(value.text) ? lookalikes_ : values_).insert(EncodedValue(*number));
+      (OwnNumberOf(value) ? values_ : lookalikes_).insert(EncodedValue(*number));
     }
   }
 }
 
-std::optional<bool> ValueSet::Has(const Expression& of, const Value& value) const {
+std::optional<bool> ValueSet::Has(const Value& value) const {
   thread_local Bytes bytes;
   bytes.clear();
   Encode(value, &bytes);
   if (values_.contains(bytes)) return true;
-  if (value.kind == Kind::kText && !numbers_.empty() && of.reads_quoted_numbers) {
+  if (value.kind == Kind::kText && !numbers_.empty()) {
     const std::optional<Value> number = NumberInString(value);
-    if (number && numbers_.contains(EncodedValue(*number))) return true;
+    if (number && numbers_.contains(EncodedValue(*number))) {
+      return OwnNumberOf(value) ? std::optional(true) : std::nullopt;
+    }
   }
   const bool is_plain = value.is_number() || (value.kind == Kind::kTime && !has_spelled_times_) ||
                         (value.kind == Kind::kText && !has_times_);

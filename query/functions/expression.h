@@ -66,6 +66,13 @@ constexpr Ordering OrderingOf(int order) {
 // kept as if it were UTC. kClock is a time of day, whose value is the interval since midnight.
 enum class TimeType : std::uint8_t { kInstant, kLocal, kDate, kClock };
 
+// Which strings equal a number. Only the condition of a stored deletion has an earlier rule.
+enum class QuotedNumbers : std::uint8_t {
+  kOwnText,      // OwnNumberOf
+  kAnySpelling,  // NumberInString, as in 0.10.0
+  kNone,         // before 0.10.0, when no operation took a string for a number
+};
+
 struct Expression;
 
 // A hash set of the constants of a long IN list.
@@ -74,8 +81,7 @@ class ValueSet {
   explicit ValueSet(const std::vector<Expression>& constants);
   // Whether `value` is in the list. nullopt: hashing cannot decide, because a constant of another
   // type may need a conversion or a warning; the caller must compare the value with each constant.
-  // `of` is the expression that `value` comes from.
-  std::optional<bool> Has(const Expression& of, const Value& value) const;
+  std::optional<bool> Has(const Value& value) const;
 
  private:
   absl::flat_hash_set<std::string> values_;      // encoded
@@ -92,8 +98,8 @@ struct Expression {
   TimeType time_type = TimeType::kInstant;  // if `kind` or `element` is kTime
   bool may_compute_time = false;            // for Kind::kNull: may yield a Kind::kTime value
   bool is_truncated = false;                // it is a quotient of integers
-  // False only in the condition of an old deletion (EventFilter::ReadQuotedNumbersAsStrings).
-  bool reads_quoted_numbers = true;
+  bool is_extreme = false;  // it is the min or max of a field, and may be a number in quotes
+  QuotedNumbers quoted_numbers = QuotedNumbers::kOwnText;
   // The element type of an SQL array, which is indexed from 1, unlike a JSON array.
   std::optional<Kind> element;
   std::uint32_t slot = 0;  // kSlot, kAggregate
@@ -124,6 +130,7 @@ struct Expression {
     time_type = other.time_type;
     may_compute_time = other.may_compute_time;
     is_truncated = other.is_truncated;
+    is_extreme = other.is_extreme;
     element = other.element;
   }
   bool is_constant() const { return op == Op::kConstant; }

@@ -1,6 +1,8 @@
 #include "query/functions/functions.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <chrono>
 #include <cmath>
 #include <functional>
@@ -398,6 +400,21 @@ std::optional<Value> NumberInString(const Value& value) {
   // Most other strings that end with a digit are times or names.
   const bool is_date = text.size() > 4 && text[4] == '-' && IsDigit(text[3]);
   return is_date || text[0] > '9' ? std::nullopt : NumberOf(text);
+}
+
+std::optional<Value> OwnNumberOf(const Value& value) {
+  const std::optional<Value> number = NumberInString(value);
+  if (!number || value.text == "-0") return std::nullopt;
+  if (number->kind == Kind::kInteger || !number->text.empty()) return number;
+  std::array<char, 64> text;
+  const auto [end, error] =
+      std::to_chars(text.begin(), text.end(), number->number, std::chars_format::fixed);
+  const bool is_own = error == std::errc() && std::string_view(text.begin(), end) == value.text;
+  return is_own ? number : std::nullopt;
+}
+
+void EncodeAsKey(const Value& value, Bytes* out) {
+  Encode(OwnNumberOf(value).value_or(value), out);
 }
 
 bool StandsForNoNumber(const Value& value) {

@@ -56,6 +56,7 @@ std::span<const Function> StageFunctions();     // query/functions/stage_functio
 // The names of the functions in StageFunctions, which docs/FORMATS.md describes.
 inline constexpr std::string_view kBucketFunction = "the bucket of keys";
 inline constexpr std::string_view kBetweenFunction = "a value between bounds";
+inline constexpr std::string_view kQuotedAsNumberFunction = "a number in quotes as that number";
 // A double holds all integers and times below it.
 inline constexpr double kMaxExactBound = 0x1p53;
 
@@ -68,6 +69,12 @@ std::optional<Value> ParseBool(std::string_view text);
 // The number in quotes, such as 12 for "12", which counts as that number where a number is wanted.
 // nullopt: `value` is no such string, or has a leading zero. The result may point into `value`.
 std::optional<Value> NumberInString(const Value& value);
+// The number that the string `value` equals, because it is that number's shortest text without an
+// exponent. "7" and "1.5" are such strings. "007", "1.10", and "1e3" are not: they may be an id or
+// a version. Whatever compares values for equality asks this function.
+std::optional<Value> OwnNumberOf(const Value& value);
+// Appends bytes that are the same exactly for equal values, such as 7 and "7".
+void EncodeAsKey(const Value& value, Bytes* out);
 // Whether `value` is "" or "-", which logs such as nginx's write for a missing number.
 bool StandsForNoNumber(const Value& value);
 // Whether `a` and `b` are strings that spell numbers, and sort differently as strings and as

@@ -44,7 +44,12 @@ Value ValueBetweenBounds(std::span<const Value> a, Scratch* /*scratch*/) {
   return Value::Double(std::nextafter(nearest, below == 0 ? -kHighest : kHighest));
 }
 
+Value QuotedAsNumber(std::span<const Value> a, Scratch* /*scratch*/) {
+  return NumberInString(a[0]).value_or(a[0]);
+}
+
 constexpr Function kStageFunctions[] = {
+    {kQuotedAsNumberFunction, 1, 1, "a", Kind::kNull, QuotedAsNumber},
     {kBucketFunction, 2, 1 + kMaxBucketKeys, "a", Kind::kInteger, BucketFrom, Function::kNoSubject,
      Function::Nulls::kTaken},
     {kBetweenFunction, 3, 3, "a", Kind::kNull, ValueBetweenBounds},

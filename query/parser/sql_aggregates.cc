@@ -179,6 +179,9 @@ StatusOr<Expression> ExpressionReader::Register(const AggregateCall& call, Aggre
   }
   // With the type of a string, the argument keeps its numbers in quotes (WantsNumbers).
   if (KeepsSpelling(call.name, aggregate)) aggregate.argument->kind = Kind::kText;
+  value.is_extreme =
+      (aggregate.kind == AggregateKind::kMin || aggregate.kind == AggregateKind::kMax) &&
+      aggregate.argument->kind == Kind::kNull;
   if (call.node.Has("over")) {
     Window window;
     window.aggregate = std::move(aggregate);

@@ -135,7 +135,7 @@ Status ExpressionReader::CoerceToArray(Expression* text, Kind element) {
   ASSIGN_OR_RETURN(auto elements, ElementsOf(*text));
   for (Expression& one : elements) {
     const std::string_view said = one.constant.text;
-    const bool is_number = element == Kind::kNull && NumberOf(said) && !HasLeadingZero(said);
+    const bool is_number = element == Kind::kNull && OwnNumberOf(Value::Text(said));
     RETURN_IF_ERROR(Coerce(&one, is_number ? Kind::kDouble : element));
   }
   ASSIGN_OR_RETURN(*text, MakeArray(std::move(elements), text->location));

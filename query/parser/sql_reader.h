@@ -371,4 +371,8 @@ void SetCommonType(std::span<const Expression* const> values, Expression* choice
 // generate_series yields for `arguments`.
 Expression TypeOfSeries(const std::vector<Expression>& arguments);
 
+// The value by which ORDER BY sorts `key`. A min or a max such as "0.250" sorts as its number, as
+// it did among the values of its group.
+Expression SortedValueOf(Expression key);
+
 }  // namespace carillon::sql

@@ -287,6 +287,8 @@ Status SelectReader::ReadOrder(const Node& select) {
     // In the last key, the fraction of a quotient only breaks ties.
     if (&sort != &sorts.back() || value.function != FindFunction("/"))
       reader_.WarnOfDivision(value);
+    // DISTINCT sorts only by its own keys.
+    if (!select.Has("distinctClause")) value = SortedValueOf(std::move(value));
     ASSIGN_OR_RETURN(query_.order.emplace_back(), reader_.SortKeyOf(sort, std::move(value)));
   }
   return OkStatus();

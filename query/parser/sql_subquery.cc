@@ -44,14 +44,10 @@ bool SpellsTimeAsString(const Value& value) {
   return value.kind == Kind::kText && TimeOfText(value.text);
 }
 
-bool IsQuotedNumber(const Value& value) {
-  return NumberInString(value).has_value();
-}
-
-// Whether several of `rows` have the same `keys` first values, of which one `is_spelled`.
-bool HasSplitKeys(const Spool& rows, std::size_t keys, bool (*is_spelled)(const Value&)) {
+// Whether several of `rows` have the same `keys` first values, of which one spells a time.
+bool HasSplitKeys(const Spool& rows, std::size_t keys) {
   const auto has_spelling = [&](std::span<const Value> row) {
-    return std::ranges::any_of(row.first(keys), is_spelled);
+    return std::ranges::any_of(row.first(keys), SpellsTimeAsString);
   };
   absl::flat_hash_set<std::uint64_t> hashes;
   bool has_split = false;
@@ -367,15 +363,10 @@ StatusOr<Expression> SelectReader::LookUpLinked(const Node& node, const SelectRe
   const bool exists = node.Text("subLinkType") == "EXISTS_SUBLINK";
   const bool has_unique_keys =
       exists || inner.value_of_range_ || inner.value_of_nothing_ || inner.takes_first_row_;
-  if (has_unique_keys && !(exists && bounds.empty())) {
-    const bool of_times = HasSplitKeys(*rows, keys.size(), SpellsTimeAsString);
-    if (of_times || HasSplitKeys(*rows, keys.size(), IsQuotedNumber)) {
-      context_.ranges->has_split_keys = true;
-      context_.stages->Warn(
-          of_times
-              ? "strings that spell the same time are different groups; write ::timestamptz"
-              : "a number and the same number in quotes are different groups; write ::numeric");
-    }
+  if (has_unique_keys && !(exists && bounds.empty()) && HasSplitKeys(*rows, keys.size())) {
+    context_.ranges->has_split_keys = true;
+    context_.stages->Warn(
+        "strings that spell the same time are different groups; write ::timestamptz");
   }
   ASSIGN_OR_RETURN(FoundRow found, FindRow(node, *relation, rows, keys, has_unique_keys));
   if (exists && bounds.empty()) return found.is_found;

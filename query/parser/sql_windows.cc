@@ -1,6 +1,7 @@
 // Window functions of SQL, and their OVER clauses.
 #include <algorithm>
 
+#include "query/functions/functions.h"
 #include "query/parser/sql_reader.h"
 
 namespace carillon::sql {
@@ -42,6 +43,17 @@ bool IsWindowFunction(std::string_view name) {
          std::end(kWindowFunctions);
 }
 
+Expression SortedValueOf(Expression key) {
+  if (!key.is_extreme || key.kind != Kind::kNull) return key;
+  Expression call = Expression::Of(Op::kCall, Kind::kNull, {key});
+  call.TakeTypeOf(key);
+  call.is_extreme = false;
+  call.function = FindFunction(kQuotedAsNumberFunction);
+  call.text = key.text;
+  call.location = key.location;
+  return call;
+}
+
 StatusOr<SortKey> ExpressionReader::SortKeyOf(const Node& sort, Expression value) {
   if (sort.Has("useOp")) {
     return Refuse(sort.FirstLocation(), "ORDER BY USING is not supported: use ASC or DESC");
@@ -60,7 +72,7 @@ StatusOr<std::vector<SortKey>> ExpressionReader::ReadSortKeys(const std::vector<
   for (const Node& sort : sorts) {
     ASSIGN_OR_RETURN(Expression value, Read(sort.Get("node")));
     WarnOfDivision(value);
-    ASSIGN_OR_RETURN(keys.emplace_back(), SortKeyOf(sort, std::move(value)));
+    ASSIGN_OR_RETURN(keys.emplace_back(), SortKeyOf(sort, SortedValueOf(std::move(value))));
   }
   return keys;
 }

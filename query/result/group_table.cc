@@ -119,14 +119,15 @@ Status GroupTable::Add(const RowBatch& batch, const Skip& skip, const Checkpoint
   return OkStatus();
 }
 
-Status GroupTable::Merge(const GroupTable& other, const Checkpoint& checkpoint) {
+Status GroupTable::Merge(const GroupTable& other, const Checkpoint& checkpoint,
+                         std::span<const std::string_view> new_keys) {
   std::array<std::string_view, kKeysAtOnce> keys;
   std::array<std::uint32_t, kKeysAtOnce> groups;
   for (std::size_t first = 0; first < other.size();) {
     const std::size_t most = std::min(kKeysAtOnce, other.size() - first);
     std::size_t count = 0;
     for (std::size_t bytes = 0; count < most && bytes < kKeyBytesAtOnce; ++count) {
-      keys[count] = other.key(first + count);
+      keys[count] = new_keys.empty() ? other.key(first + count) : new_keys[first + count];
       bytes += keys[count].size();
     }
     FindGroups({keys.data(), count}, groups.data());

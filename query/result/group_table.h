@@ -41,7 +41,9 @@ class GroupTable {
   Status Add(const RowBatch& batch, const Skip& skip, const Checkpoint& checkpoint);
   // Merges the groups of `other` into this table. Calls `checkpoint` as memory grows, and stops
   // with its error if it returns one. Requires: `other` has the same aggregates.
-  Status Merge(const GroupTable& other, const Checkpoint& checkpoint);
+  // `new_keys`, unless it is empty, has the key that each group of `other` gets here.
+  Status Merge(const GroupTable& other, const Checkpoint& checkpoint,
+               std::span<const std::string_view> new_keys = {});
 
   std::size_t size() const { return keys_.size(); }
   std::string_view key(std::size_t group) const { return keys_.key(group); }

@@ -150,6 +150,7 @@ class Partial {
   Status MergeRows(Decoder* decoder);
 
   // These are in partial_finish.cc.
+  Status UniteEqualGroups() const;
   StatusOr<Result> FinishGroups(const std::vector<bool>& wanted, const VisitRow& visit) const;
   StatusOr<Result> FinishRows(const VisitRow& visit) const;
   std::vector<bool> EstimatedSlots() const;
@@ -164,11 +165,11 @@ class Partial {
   mutable std::size_t work_ = 0;  // since the last poll
   std::vector<bool> estimated_;   // of the query's columns
 
-  std::unique_ptr<GroupTable> groups_;
-  Bytes key_;                                 // of the row at hand
-  std::vector<bool> is_of_chunk_;             // for each group key: constant within a chunk
-  std::vector<Bytes> chunk_keys_;             // the constant keys, encoded; empty: not known yet
-  std::optional<std::uint32_t> chunk_group_;  // if all events of the chunk are of one group
+  mutable std::unique_ptr<GroupTable> groups_;  // UniteEqualGroups replaces it
+  Bytes key_;                                   // of the row at hand
+  std::vector<bool> is_of_chunk_;               // for each group key: constant within a chunk
+  std::vector<Bytes> chunk_keys_;               // the constant keys, encoded; empty: not known yet
+  std::optional<std::uint32_t> chunk_group_;    // if all events of the chunk are of one group
 
   TopRows rows_;               // the sort keys, then the outputs
   RowList list_;               // instead, with Query::lists_rows

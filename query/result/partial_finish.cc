@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "query/events/scan.h"
+#include "query/functions/functions.h"
 #include "query/result/group_reader.h"
 #include "query/result/group_table.h"
 #include "query/result/key_check.h"
@@ -55,6 +56,27 @@ void CheckGroupKeys(const Query& query, const GroupTable& groups, Warnings* warn
   }
 }
 
+// Whether some key is a number in one group, and a number in quotes in another.
+bool HasNumbersInTwoForms(const Query& query, const GroupTable& groups) {
+  if (std::ranges::none_of(query.keys, NeedsKeyCheck)) return false;
+  const auto any_group_has = [&](std::size_t key, const auto& is_wanted) {
+    for (std::size_t group = 0; group < groups.size(); ++group) {
+      Decoder decoder(groups.key(group));
+      for (std::size_t earlier = 0; earlier < key; ++earlier) Decode(&decoder);
+      if (is_wanted(Decode(&decoder))) return true;
+    }
+    return false;
+  };
+  for (std::size_t key = 0; key < query.keys.size(); ++key) {
+    if (NeedsKeyCheck(query.keys[key]) &&
+        any_group_has(key, [](const Value& value) { return value.is_number(); }) &&
+        any_group_has(key, [](const Value& value) { return OwnNumberOf(value).has_value(); })) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // The groups of the result, in its order. Groups that sort alike come in the order of their keys.
 StatusOr<std::vector<std::uint32_t>> ChooseGroups(const Query& query, const Partial& partial,
                                                   const Limits& limits, GroupReader* reader,
@@ -92,7 +114,40 @@ std::vector<std::string> WarningsOf(const Result& result) {
   return texts;
 }
 
+// Rows are grouped by the bytes of their keys, which is fast, and is what views have stored. Groups
+// with equal keys, such as 7 and "7", become one only here. It shows the least of those keys.
+Status Partial::UniteEqualGroups() const {
+  if (!query_->groups || !HasNumbersInTwoForms(*query_, *groups_)) return OkStatus();
+  KeyTable classes;
+  std::vector<std::uint32_t> class_of_group;
+  std::vector<std::string_view> least_keys;
+  Lease lease(limits_.budget);
+  RETURN_IF_ERROR(CoverMemory(2 * groups_->memory(), &lease));
+  Bytes key;
+  for (std::size_t group = 0; group < groups_->size(); ++group) {
+    const std::string_view own = groups_->key(group);
+    RETURN_IF_ERROR(CountWork(own.size()));
+    key.clear();
+    for (Decoder decoder(own); decoder.remaining() > 0 && !decoder.failed();) {
+      EncodeAsKey(Decode(&decoder), &key);
+    }
+    const std::uint32_t number = class_of_group.emplace_back(classes.Add(key));
+    if (number == least_keys.size()) least_keys.push_back(own);
+    least_keys[number] = std::min(least_keys[number], own);
+  }
+  if (classes.size() == groups_->size()) return OkStatus();
+  std::vector<std::string_view> new_keys;
+  new_keys.reserve(class_of_group.size());
+  for (const std::uint32_t number : class_of_group) new_keys.push_back(least_keys[number]);
+  auto united = std::make_unique<GroupTable>(query_->aggregates);
+  RETURN_IF_ERROR(united->Merge(
+      *groups_, [this] { return Poll(); }, new_keys));
+  groups_ = std::move(united);
+  return OkStatus();
+}
+
 StatusOr<Result> Partial::Finish(const std::vector<bool>& wanted, const VisitRow& visit) const {
+  RETURN_IF_ERROR(UniteEqualGroups());
   ASSIGN_OR_RETURN(Result result, query_->groups ? FinishGroups(wanted, visit) : FinishRows(visit));
   AddMarks(wanted, &result);
   return result;
@@ -105,6 +160,7 @@ Status Partial::AddResultOf(const Partial& inner, const std::vector<bool>& wante
     ASSIGN_OR_RETURN(const Result result, inner.Finish(wanted));
     return AddRows(*query_, result, this, part);
   }
+  RETURN_IF_ERROR(inner.UniteEqualGroups());
   GroupReader reader(inner.query_, inner.groups_.get(), wanted);
   std::vector<Value> row(query_->columns.size());
   Place place = {.epoch = part};

@@ -6,6 +6,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "query/functions/decimal_sum.h"
+#include "query/functions/functions.h"
 #include "query/result/result_memory.h"
 #include "query/result/too_large.h"
 #include "query/stages/keyed_parts.h"
@@ -26,7 +27,7 @@ class RowCounts {
   StatusOr<Counts*> Of(std::span<const Value> row) {
     constexpr std::size_t kEntryBytes = 100;
     Bytes key;
-    for (const Value& value : row) Encode(value, &key);
+    for (const Value& value : row) EncodeAsKey(value, &key);
     const auto [place, is_new] = counts_.try_emplace(std::move(key));
     if (is_new) bytes_ += place->first.size() + kEntryBytes;
     RETURN_IF_ERROR(CoverMemory(bytes_, &lease_));

@@ -108,7 +108,7 @@ Status AlertPurge::Note(const std::vector<Second>& seconds) {
   // Such a deletion only frees the disks, as expiry does, and reads no event.
   const bool is_bulk = !request_.where && request_.filter == DeletionFilter() &&
                        request_.range.limit.value() - request_.range.first.value() > kDaySeconds;
-  if (seconds.empty() || is_bulk || request_.is_old || deleted_.size() >= kMaxDeletedMarks ||
+  if (seconds.empty() || is_bulk || request_.is_old() || deleted_.size() >= kMaxDeletedMarks ||
       !store_->FindBucket(kAlertStateBucket)) {
     return OkStatus();
   }
@@ -226,7 +226,7 @@ Status AlertPurge::RemoveOldStates(const std::string& alert, const ErasedRows& r
 
 // The history goes last, because a repeat learns from it which alerts have old states to remove.
 Status AlertPurge::Finish() {
-  if (request_.is_old || !store_->FindBucket(kAlertStateBucket)) return OkStatus();
+  if (request_.is_old() || !store_->FindBucket(kAlertStateBucket)) return OkStatus();
   RETURN_IF_ERROR(ReadAlerts());
   // The condition says nothing about the rows of other types.
   const bool decides = request_.where && !request_.filter.type && !request_.filter.subtype;

@@ -9,8 +9,8 @@
 #include "base/model/event_name.h"
 #include "base/model/loss_warning.h"
 #include "base/model/system_buckets.h"
-#include "feed/dictionaries.h"
 #include "feed/alerts/alert.h"
+#include "feed/dictionaries.h"
 #include "feed/groups/group.h"
 #include "feed/jobs/deletion_check.h"
 #include "feed/jobs/deletion_leftovers.h"
@@ -58,7 +58,7 @@ void FillJob(const Job& job, v1::Job* message) {
   message->set_error_code(static_cast<std::uint32_t>(job.error.code()));
   message->set_is_stored(!job.versions.empty());
   message->set_met_loss(job.met_loss);
-  message->set_version(request.is_old ? 0 : kJobVersion);
+  message->set_version(request.version);
   if (request.where) message->set_now(WallSeconds(request.now));
 }
 
@@ -136,7 +136,8 @@ StatusOr<std::vector<std::string>> WarningsOfDeletion(CatalogHost* host,
   }
   ASSIGN_OR_RETURN(const Definitions alerts, ReadDefinitions(store, kAlertKind));
   for (const auto& [name, alert] : alerts.by_name) {
-    if (!alert.Reads(request.bucket) || DecodeAlert(alert.line).value_or(Alert()).url.empty()) continue;
+    if (!alert.Reads(request.bucket) || DecodeAlert(alert.line).value_or(Alert()).url.empty())
+      continue;
     warnings.push_back(alert.label +
                        " may have sent values of the events: its receiver keeps its copies");
   }

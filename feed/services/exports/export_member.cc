@@ -35,7 +35,7 @@ ListedDeletion ListedDeletionOf(const v1::Job& job) {
                                  .subtype = given(job.has_subtype(), job.subtype())},
                       .where = given(job.has_where(), job.where()),
                       .now = WallTime(std::chrono::seconds(job.now())),
-                      .is_old = job.version() == 0},
+                      .version = job.version()},
           .finished_at = job.finished_at()};
 }
 

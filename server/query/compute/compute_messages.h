@@ -36,7 +36,7 @@ struct ComputeRequest {
 
 // A request's `sql` begins with a zero byte and kSqlVersion. A node refuses any other version, so
 // that no answer mixes the rules of two releases; the coordinator then reads the chunks itself.
-inline constexpr std::uint8_t kSqlVersion = 10;
+inline constexpr std::uint8_t kSqlVersion = 11;
 std::string WithVersionBytes(std::string_view text);
 // Removes those bytes from `text`, and returns the version; 0 without them.
 std::uint8_t TakeVersionBytes(std::string_view* text);

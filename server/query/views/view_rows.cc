@@ -47,7 +47,7 @@ void ForEachString(const sql::Expression& expression,
 
 ViewRows::ViewRows(const std::string& sql, const DeletionRequest& request) {
   const auto select = sql::ParseSql(sql, {.was_accepted = true, .estimates = true});
-  if (!select.ok() || request.is_old) return;
+  if (!select.ok() || request.is_old()) return;
   select_ = *select;
   if (request.where) {
     const auto now = std::chrono::floor<std::chrono::microseconds>(request.now.time_since_epoch());

@@ -67,10 +67,15 @@ const spellsArray = { exact: /^\[/, wildcard: /^\[|"/, regex: /\\\[|"/ };
 export function inField(path, patterns) {
   if (patterns.some((one) => one.kind === 'wildcard' && one.text === '*'))
     return sql`${field(path)} IS NOT NULL`;
-  // A fraction has several spellings. Beside a number, the node reads a string as a number.
+  // As a number, a fraction has several spellings. As a string, 1.10 is not 1.1.
   const fractions = patterns.filter((one) => one.kind === 'exact' && fraction.test(one.text));
   const inElement = anyElement(path, (place) =>
-    anyOf([matchesAny(place.text, patterns), ...fractions.map((one) => sql`${place.value} = ${one.text}`)]),
+    anyOf([
+      matchesAny(place.text, patterns),
+      ...fractions.map(
+        (one) => sql`(jsonb_typeof(${place.value}) = 'number' AND ${place.value} = ${one.text}::numeric)`,
+      ),
+    ]),
   );
   const whole = patterns.filter((one) => spellsArray[one.kind].test(one.text));
   return whole.length ? anyOf([inElement, matchesAny(text(path), whole)]) : inElement;

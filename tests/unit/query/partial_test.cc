@@ -247,8 +247,8 @@ TEST(PartialTest, GroupsByWhatDiffersInAChunkAndWhatDoesNot) {
   ASSERT_TRUE(result.ok());
   std::string counts;
   for (const auto& row : result->rows) counts += fmt::format("{} ", row[3].integer);
-  // Of each: the number 1, then the texts "", "1", "21", then none.
-  EXPECT_EQ(counts, "2 2 6 2 2 1 1 1 1 3 3 1 1 1 1 ");
+  // Of each: 1 together with "1", then the texts "" and "21", then none.
+  EXPECT_EQ(counts, "8 2 2 2 4 4 1 1 1 1 1 1 ");
 }
 
 // Whatever the order of the parts, and however many there are: also where sketches take over.

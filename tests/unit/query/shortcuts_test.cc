@@ -181,15 +181,13 @@ TEST(ShortcutsTest, NoneChangesARow) {
 TEST(ShortcutsTest, QuotedNumbersGiveTheRowsOfPlainOnes) {
   Random random(4);
   const TestBlocks blocks(&random);
-  for (const char* form :
-       {"SELECT sum({0}), avg({0}), min({0}), max({0}), stddev({0}), median({0}) FROM events",
-        "SELECT few, sum({0} * 2), sum(DISTINCT {0}), max({0}) FROM events GROUP BY 1 ORDER BY 1",
-        "SELECT serial FROM events WHERE {0} = 77 ORDER BY 1",
-        "SELECT serial FROM events WHERE {0} IN (5, 77) ORDER BY 1",
-        "SELECT serial FROM events WHERE {0} IN (1, 2, 3, 4, 5, 6, 7, 8, 399) ORDER BY 1",
-        "SELECT serial FROM events WHERE any_element({0}, {0} = 77) ORDER BY 1",
-        "SELECT count(*) FROM events WHERE {0} NOT BETWEEN 9 AND 100 AND {0} <> 200",
-        "SELECT count(*) FROM events WHERE {0} > noise"}) {
+  for (const char* form : {"SELECT sum({0}), avg({0}), min({0})::float, max({0})::float, "
+                           "stddev({0}), median({0}) FROM events",
+                           "SELECT few, sum({0} * 2), sum(DISTINCT {0}), max({0})::float FROM "
+                           "events GROUP BY 1 ORDER BY 1",
+                           "SELECT serial FROM events WHERE {0}::numeric = 77 ORDER BY 1",
+                           "SELECT count(*) FROM events WHERE {0} NOT BETWEEN 9 AND 100",
+                           "SELECT count(*) FROM events WHERE {0} > noise"}) {
     const std::string wanted = blocks.FromEvents(fmt::format(fmt::runtime(form), "plain")).rows;
     const std::string sql = fmt::format(fmt::runtime(form), "quoted");
     for (const TestBlocks::Scanned& scanned :
@@ -197,6 +195,23 @@ TEST(ShortcutsTest, QuotedNumbersGiveTheRowsOfPlainOnes) {
       EXPECT_EQ(scanned.rows, wanted) << sql;
       EXPECT_EQ(scanned.warnings, std::vector<std::string>()) << sql;
     }
+  }
+}
+
+// Only the first two blocks have numbers in their own text.
+TEST(ShortcutsTest, OtherSpellingsEqualNoNumber) {
+  Random random(4);
+  const TestBlocks blocks(&random);
+  for (const char* form : {"{0} = 77", "{0} IN (5, 77)", "{0} IN (1, 2, 3, 4, 5, 6, 7, 8, 399)",
+                           "any_element({0}, {0} = 77)"}) {
+    const auto select = [form](const char* field, std::size_t rows) {
+      return fmt::format("SELECT serial FROM events WHERE {} AND serial < {} ORDER BY 1",
+                         fmt::format(fmt::runtime(form), field), rows);
+    };
+    const std::string wanted = blocks.FromEvents(select("plain", 2 * TestBlocks::kRows)).rows;
+    const std::string sql = select("quoted", 4 * TestBlocks::kRows);
+    EXPECT_EQ(blocks.FromEvents(sql).rows, wanted) << sql;
+    EXPECT_EQ(blocks.FromColumns(sql, {}).rows, wanted) << sql;
   }
 }
 

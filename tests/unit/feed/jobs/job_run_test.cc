@@ -174,7 +174,7 @@ TEST_F(JobRunTest, AScanFindsOldJobsThatBecomeOursAndRemovesFinishedOnes) {
   EXPECT_TRUE(ReadJobs(&store_)->empty());
 }
 
-TEST_F(JobRunTest, ADeletionStaysUntilTheLossInItsRangeIsClosed) {
+TEST_F(JobRunTest, ADeletionStaysWhileItsRangeHasALossOrACollectorHasDeadLetters) {
   EXPECT_FALSE(Finish(Store(Job::Kind::kDeleteEvents, "v = 1")).met_loss);
   store_.losses = {{.seconds = EpochsFrom(0, 200)}};
   Finish(Store(Job::Kind::kDeleteEvents, "v = 2"));
@@ -184,6 +184,10 @@ TEST_F(JobRunTest, ADeletionStaysUntilTheLossInItsRangeIsClosed) {
   ASSERT_EQ(jobs.size(), 2u);
   EXPECT_EQ(std::ranges::count(jobs, true, &Job::met_loss), 1);
   store_.losses.front().is_closed = true;
+  EXPECT_TRUE(JobScan(&store_).Next()->empty());
+  store_.losses.clear();
+  EXPECT_TRUE(JobScan(&store_).Next(/*has_dead_letters=*/true)->empty());
+  EXPECT_EQ(ReadJobs(&store_)->size(), 2u);
   EXPECT_TRUE(JobScan(&store_).Next()->empty());
   EXPECT_TRUE(ReadJobs(&store_)->empty());
 }
@@ -228,7 +232,7 @@ TEST_F(JobRunTest, OnlyAnOldDeletionTakesTheTypesWithTheSameFormerName) {
   for (const bool is_old : {false, true}) {
     Job job = Store(Job::Kind::kDeleteEvents);
     job.request.filter.type = "caf__";
-    job.request.is_old = is_old;
+    job.request.version = is_old ? 0 : kDeletionVersion;
     job.request = DecodeJob(EncodeJob(job)).value().request;
     EXPECT_EQ(Finish(job).deleted.events, is_old ? 2U : 1U);
   }
@@ -253,7 +257,7 @@ TEST_F(JobRunTest, OnlyAnOldDeletionTakesAQuotedNumberForAString) {
       // A search by today's rules may find nothing for an old deletion.
       if (is_old) search_ = [](const ChunkSearch&) { return std::set<Epoch>(); };
       Job job = Store(Job::Kind::kDeleteEvents, one.where);
-      job.request.is_old = is_old;
+      job.request.version = is_old ? 0 : kDeletionVersion;
       job.request = DecodeJob(EncodeJob(job)).value().request;
       EXPECT_EQ(Finish(job).deleted.events, is_old ? one.old : one.today) << one.where;
     }
@@ -262,7 +266,7 @@ TEST_F(JobRunTest, OnlyAnOldDeletionTakesAQuotedNumberForAString) {
 
 TEST_F(JobRunTest, ADeletionWithARuleOfVersion4FailsAndDeletesNothing) {
   Job job = Store(Job::Kind::kDeleteEvents, "v::jsonb IS NOT NULL");
-  job.request.is_old = true;
+  job.request.version = 0;
   std::string line = EncodeJob(job);
   EXPECT_EQ(CheckKeepsMeaning(DecodeJob(line).value().request, job.name), OkStatus());
   const std::string mark = R"(\n/* needs Carillon 0.5.0)";
