@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/ingest/event_fields.h"
+#include "base/text/units.h"
 
 namespace carillon {
 
@@ -26,6 +27,19 @@ std::string_view ScopedId(std::string_view id, std::string_view scope, std::stri
   const Hash128Value hash = Hash128(scope);
   *out = fmt::format("{}\n{:016x}{:016x}", id, hash.high, hash.low);
   return *out;
+}
+
+std::string_view IdsOfRequest::Next(std::string_view id, std::string_view line) {
+  const std::uint32_t earlier = counts_[Hash64(ScopedId(id, line, &id_))]++;
+  if (earlier > 0) id_ += fmt::format("\n{}", earlier);
+  return id_;
+}
+
+std::string WarningOfUncheckedIds(std::size_t events) {
+  return fmt::format(
+      "stored {} without a check for repeats, because an `id` counts only beside a `timestamp`: "
+      "if you repeat requests, add one, or send an Idempotency-Key",
+      Counted(events, "event"));
 }
 
 }  // namespace carillon

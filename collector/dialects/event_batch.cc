@@ -56,7 +56,7 @@ void SentEvents::Clear() {
   events_.clear();
   rejections_.clear();
   warnings_.clear();
-  json_bytes_ = rejection_bytes_ = 0;
+  json_bytes_ = rejection_bytes_ = unchecked_ids_ = 0;
   ends_at_rejection_ = false;
 }
 

@@ -75,8 +75,11 @@ class SentEvents {
   // Something that the client should know about events that were taken.
   void Warn(std::string warning) { warnings_.push_back(std::move(warning)); }
   void ClearWarnings() { warnings_.clear(); }
+  // An event was taken whose id does not count (WarningOfUncheckedIds).
+  void CountUncheckedId() { ++unchecked_ids_; }
   void Clear();
 
+  std::size_t unchecked_ids() const { return unchecked_ids_; }
   std::size_t size() const { return events_.size(); }
   bool empty() const { return events_.empty(); }
   std::size_t rejected() const { return rejections_.size(); }
@@ -129,6 +132,7 @@ class SentEvents {
   std::vector<std::string> warnings_;
   std::size_t json_bytes_ = 0;
   std::size_t rejection_bytes_ = 0;
+  std::size_t unchecked_ids_ = 0;
   bool ends_at_rejection_ = false;
 };
 

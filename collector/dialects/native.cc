@@ -43,7 +43,8 @@ std::string KeyOfBeacon(const EdgeRequest& request) {
 
 class Reader {
  public:
-  explicit Reader(SentEvents* events) : events_(events) {}
+  Reader(std::string_view idempotency_key, SentEvents* events)
+      : idempotency_key_(idempotency_key), events_(events) {}
 
   // `stays`: the event's document is parsed anew only for the next request.
   Status Add(JsonValue event, bool stays) {
@@ -56,7 +57,7 @@ class Reader {
     const Status wrong = ReadNativeEvent(event, &id_, &line_, &fields);
     if (wrong.ok()) {
       if (stays) fields.parsed = event;
-      if (!fields.id.empty()) fields.id = ScopedId(fields.id, fields.json, &scoped_id_);
+      fields.id = IdToCheck(fields);
       events_->Add(fields);
     } else {
       events_->AddRejected({wrong.code(), std::string(Message(wrong))});
@@ -86,9 +87,18 @@ class Reader {
   }
 
  private:
+  // Empty: the event is never a repeat.
+  std::string_view IdToCheck(const EventFields& fields) {
+    if (!fields.id.empty() && fields.time_us) return ids_.Next(fields.id, fields.json);
+    if (!idempotency_key_.empty()) return ids_.Next(idempotency_key_, fields.json);
+    if (!fields.id.empty()) events_->CountUncheckedId();
+    return {};
+  }
+
+  const std::string_view idempotency_key_;
   SentEvents* events_;
   std::string id_;
-  std::string scoped_id_;
+  IdsOfRequest ids_;
   std::string line_;
 };
 
@@ -141,7 +151,12 @@ class Native final : public Dialect {
     }
     const std::string_view body = Trim(WithoutByteOrderMark(request.body));
     if (body.empty()) return InvalidArgument("no events: the body is empty");
-    Reader reader(events);
+    const std::string_view idempotency_key = request.Header("Idempotency-Key");
+    if (idempotency_key.size() > kMaxNativeIdBytes) {
+      return InvalidArgument("Idempotency-Key has {} bytes, at most {} are allowed",
+                             idempotency_key.size(), kMaxNativeIdBytes);
+    }
+    Reader reader(idempotency_key, events);
     JsonDocument* document = ThreadsDocument();
     const bool is_array = body.front() == '[';
     const Status whole = is_array ? document->Parse(body) : document->ParseSequence(body);

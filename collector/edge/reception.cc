@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/hash.h"
+#include "base/ingest/event_id.h"
 #include "base/process/log.h"
 #include "base/reason.h"
 #include "base/text/units.h"
@@ -98,6 +99,7 @@ void SetWarnings(ReceptionScratch* scratch, SentEvents* events) {
   if (const std::size_t far = scratch->shaper.far_guesses(); far > 0) {
     events->Warn(WarningOfFarGuesses(far));
   }
+  if (events->unchecked_ids() > 0) events->Warn(WarningOfUncheckedIds(events->unchecked_ids()));
   if (const std::size_t conflicts = CountIdConflicts(scratch); conflicts > 0) {
     events->Warn(fmt::format(
         "dropped {} with the same id as a different event; give each event its own id, or none",

@@ -135,11 +135,12 @@ HttpResponse PostProblem(const Status& status, bool is_blob = false) {
   return Problem(status);
 }
 
-// The body is a collector's, with `line`, `deleted`, `already_stored`, and `late` added. A request
-// that has sealed its second has succeeded, even if all its events were rejected.
+// The body is a collector's, with `line`, `repeats`, `deleted`, `already_stored`, and `late` added.
+// A request that has sealed its second has succeeded, even if all its events were rejected.
 HttpResponse PostResponse(const PostCounts& counts, bool has_sealed) {
   JsonWriter json;
   json.Field("accepted", counts.accepted).Field("rejected", counts.rejected);
+  if (counts.repeats > 0) json.Field("repeats", counts.repeats);
   if (counts.deleted > 0) json.Field("deleted", counts.deleted);
   if (counts.already_stored) json.Key("already_stored").Bool(true);
   if (counts.is_late) json.Key("late").Bool(true);

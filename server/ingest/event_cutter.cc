@@ -22,7 +22,7 @@ std::size_t MaxLinesBytes(std::size_t max_chunk_bytes) {
 }
 
 constexpr std::size_t kGroupBytes = 512;  // its keys, and its entry in a map
-constexpr std::size_t kBytesOfId = 64;    // here, and in a RepeatCheck
+constexpr std::size_t kBytesOfId = 104;   // here, and in a RepeatCheck
 
 class EventCutter {
  public:
@@ -137,6 +137,10 @@ class EventCutter {
   Status NoteId(JsonValue event, std::size_t index) {
     const std::string_view id = IdOfEvent(event, &id_);
     if (id.empty()) return OkStatus();
+    if (is_at_arrival_) {
+      ++cut_.untimed_ids;
+      return OkStatus();
+    }
     if (cut_.ids.events.empty()) {
       groups_.clear();
       cut_.chunks.clear();
@@ -145,12 +149,10 @@ class EventCutter {
     const auto [group, is_new] =
         id_groups_.try_emplace(key_, static_cast<std::uint32_t>(groups.size()));
     if (is_new) groups.push_back(key_);
-    if (is_at_arrival_) key_.epoch = Epoch(0);
-    const std::string_view scoped = ScopedId(id, event.Line(&scratch_), &scoped_id_);
+    const std::string_view scoped = ids_.Next(id, event.Line(&scratch_));
     cut_.ids.events.push_back({.claim = ClaimIdOfEvent(bucket_, key_, scoped),
                                .index = static_cast<std::uint32_t>(index),
-                               .group = group->second,
-                               .is_at_arrival = is_at_arrival_});
+                               .group = group->second});
     held_bytes_ += kBytesOfId + (is_new ? kGroupBytes : 0);
     return CheckLimits(groups.size());
   }
@@ -203,7 +205,7 @@ class EventCutter {
   bool is_at_arrival_ = false;
   std::string scratch_;
   std::string id_;
-  std::string scoped_id_;
+  IdsOfRequest ids_;
   std::map<ChunkKey, std::uint32_t> id_groups_;  // indexes of BodyIds::groups
   std::map<ChunkKey, Group> groups_;
   std::pair<const ChunkKey, Group>* last_ = nullptr;  // the group of the last event

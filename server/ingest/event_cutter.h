@@ -41,6 +41,7 @@ struct PostError {
 struct PostCounts {
   std::size_t accepted = 0;
   std::size_t rejected = 0;
+  std::size_t repeats = 0;  // of the accepted ones: an earlier request had them, by their ids
   std::size_t deleted = 0;  // of the accepted ones, as in ChunkWrites::Outcome
   // Of a blob or a writer's second: an earlier request has committed these events; they are late.
   bool already_stored = false;
@@ -57,12 +58,11 @@ struct PostCounts {
   }
 };
 
-// An accepted event that has an id.
+// An accepted event that has an id, and a time of its own.
 struct IdentifiedEvent {
-  ClaimId claim;               // ClaimIdOfEvent
-  std::uint32_t index = 0;     // among the events of the request
-  std::uint32_t group = 0;     // in BodyIds::groups
-  bool is_at_arrival = false;  // it is filed under its time of arrival
+  ClaimId claim;            // ClaimIdOfEvent
+  std::uint32_t index = 0;  // among the events of the request
+  std::uint32_t group = 0;  // in BodyIds::groups
 };
 
 struct BodyIds {
@@ -74,6 +74,7 @@ struct CutBody {
   PostCounts counts;
   std::vector<ChunkToWrite> chunks;  // ordered by key
   BodyIds ids;
+  std::size_t untimed_ids = 0;  // accepted events whose id does not count
 };
 
 // Cuts the events of a body into compressed chunks. An invalid event is counted and left out.

@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "base/ingest/event_id.h"
 #include "base/model/bucket_edges.h"
 #include "base/process/flush_scope.h"
 #include "base/random.h"
@@ -114,6 +115,9 @@ class PostJob final : public IngestJob {
     rules_.oldest_at_arrival = EdgesOf(ttl, rules_.terms.arrival_ms / 1000).shown;
     ASSIGN_OR_RETURN(cut_, CutIntoChunks(request().body, rules_, &memory()));
     counts_ = cut_.counts;
+    if (cut_.untimed_ids > 0 && request().idempotency_key.empty()) {
+      counts_.warnings.push_back(WarningOfUncheckedIds(cut_.untimed_ids));
+    }
     if (cut_.ids.events.empty()) return Store(std::move(cut_.chunks));
     return WithClaimsBucket(kEventIdBucket, kEventIdSeconds, [](PostJob* job, Status found) {
       job->may_claim_ids_ = std::move(found).ok();
@@ -151,6 +155,9 @@ class PostJob final : public IngestJob {
         repeats_->Next(static_cast<std::uint64_t>(now), may_claim_ids_ && MayWait());
     if (const auto* done = std::get_if<RepeatCheck::Done>(&step)) {
       RETURN_IF_ERROR(CheckGeneration());
+      // A repeated body makes the chunks of its first attempt again.
+      const bool is_repeated_body = has_key_of_body_ && RepeatWrittenAt().has_value();
+      counts_.repeats = is_repeated_body ? counts_.accepted : done->repeated_events;
       counts_.deleted += done->deleted_events;
       counts_.warnings.append_range(done->warnings);
       return Succeed(std::move(counts_));

@@ -27,10 +27,7 @@ RepeatCheck::RepeatCheck(const CutRules& rules, CutBody cut)
       to_claim_(std::move(cut.ids.events)),
       selected_(cut.counts.accepted + cut.counts.rejected, true) {
   for (const IdentifiedEvent& event : to_claim_) selected_[event.index] = false;
-  // Of equal events within the request, the first one counts.
-  std::ranges::stable_sort(to_claim_, {}, &IdentifiedEvent::claim);
-  const auto repeats = std::ranges::unique(to_claim_, {}, &IdentifiedEvent::claim);
-  to_claim_.erase(repeats.begin(), repeats.end());
+  std::ranges::sort(to_claim_, {}, &IdentifiedEvent::claim);
 }
 
 std::string RepeatCheck::KeyOfBallot() const {
@@ -140,7 +137,7 @@ void RepeatCheck::SelectUnchecked(const IdentifiedEvent& event) {
 }
 
 RepeatCheck::Done RepeatCheck::Result() const {
-  Done done{.deleted_events = deleted_events_};
+  Done done{.repeated_events = repeated_events_, .deleted_events = deleted_events_};
   if (unchecked_events_ > 0) {
     done.warnings.push_back(
         fmt::format("stored {} without a check for repeats, because the cluster gave no verdict on "
@@ -171,9 +168,7 @@ void RepeatCheck::HandleClaims(const Answer& answer) {
       selected_[event.index] = true;
       continue;
     }
-    ChunkKey group = groups_[event.group];
-    if (event.is_at_arrival) group.epoch = Epoch(holder.arrival_ms / 1000);
-    Held& held = held_[std::move(group)][FirstPlaceOf(holder.request)];
+    Held& held = held_[groups_[event.group]][FirstPlaceOf(holder.request)];
     held.arrival_ms = holder.arrival_ms;
     held.events.push_back(event);
   }
@@ -237,6 +232,7 @@ Status RepeatCheck::HandleCommit(const Status& status, Groups::iterator group) {
 
 void RepeatCheck::DropListed(Groups::iterator group) {
   for (const auto& [first, held] : group->second) {
+    if (held.is_listed) repeated_events_ += held.events.size();
     if (held.is_listed && held.is_deleted) deleted_events_ += held.events.size();
   }
   std::erase_if(group->second, [](const auto& holder) { return holder.second.is_listed; });

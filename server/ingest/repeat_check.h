@@ -40,6 +40,7 @@ class RepeatCheck {
     std::string key;
   };
   struct Done {
+    std::size_t repeated_events = 0;
     std::size_t deleted_events = 0;  // repeats whose chunks a deletion has changed
     std::vector<std::string> warnings = {};
   };
@@ -92,6 +93,7 @@ class RepeatCheck {
   Calls commits_;
   bool must_list_again_ = false;
   Duration waited_{0};
+  std::size_t repeated_events_ = 0;
   std::size_t deleted_events_ = 0;
   std::size_t unchecked_events_ = 0;
 };

@@ -5,6 +5,7 @@ The text of an event is made of its id, so that what is read back can be checked
 """
 
 import collections
+import functools
 import hashlib
 import http.client
 import json
@@ -30,6 +31,12 @@ def pad_of(event_id, size):
     """Text that only this event has, up to twice as much as said; half of it is packed away."""
     digest = hashlib.shake_256(event_id.encode())
     return digest.hexdigest(1 + zlib.crc32(event_id.encode()) % size)
+
+
+@functools.cache
+def time_of(_event_id):
+    """A repeat must have the time of the first attempt."""
+    return time.time()
 
 
 def event_of(event_id, type_, pad_bytes):
@@ -137,7 +144,8 @@ class HttpSender(EventSender):
         self.client = None
 
     def encode(self, ids):
-        return "\n".join(json.dumps(self.promises.event(one)) for one in ids)
+        return "\n".join(json.dumps({**self.promises.event(one), "timestamp": time_of(one)})
+                         for one in ids)
 
     def exchange(self, _ids, body):
         if self.client is None:

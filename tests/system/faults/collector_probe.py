@@ -47,6 +47,7 @@ class Sender(threading.Thread):
     def body(self, first):
         return "\n".join(json.dumps({
             "type": self.type, "id": f"{self.type}-{first + i}", "n": first + i,
+            "timestamp": time.time(),
             "pad": self.pads[(first + i) % PADS]}) for i in range(self.events))
 
     def run(self):

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from harness import complete_seconds, http_client, programs
+from harness import complete_seconds, http_client, programs, writers
 
 LOGGER = pathlib.Path(programs.REPOSITORY, "docs/examples/logger.py")
 FEEDER = LOGGER.with_name("feeder.py")
@@ -35,7 +35,7 @@ class Ledger:
 
     def __init__(self, test, nodes, collectors=(), pause=1.0):
         self.test, self.nodes, self.collectors, self.pause = test, nodes, collectors, pause
-        self.sent = []
+        self.sent, self.late = [], set()
         self.stopped, self.abandoned = threading.Event(), threading.Event()
         test.addCleanup(self.abandoned.set)
         self.output = pathlib.Path(test.root, "fed")
@@ -93,7 +93,10 @@ class Ledger:
         self.twice(self.nodes, "POST", "/v1/events", event, {"Idempotency-Key": str(n)})
 
     def with_id(self, _, event):
-        self.twice(self.collectors, "POST", "/v1/events", event)
+        now, event = time.time(), json.loads(event)
+        self.twice(self.collectors, "POST", "/v1/events", json.dumps({**event, "timestamp": now}))
+        if time.time() >= writers.deadline_of(int(now)):
+            self.late.add(event["id"])
 
     def fed(self):
         lines = map(json.loads, self.output.read_bytes().split(b"\n")[:-1])
@@ -113,8 +116,9 @@ class Ledger:
         stored = node.output("read", "--from", "-1d").splitlines()
         self.test.assertCountEqual([json.loads(line)["id"] for line in stored], self.sent)
         self.test.assertCountEqual(self.fed(), self.sent)
-        # The logger and the collectors give each event its time, so all of theirs are punctual.
+        # The logger gives each event its time, and a collector allows for some lateness.
         punctual = [(way, key) for key, event in complete_seconds.stored_events(node.http, "-1d")
-                    if (way := event["id"].split("-")[0]) in ("line", "with_id")]
+                    if (way := event["id"].split("-")[0]) in ("line", "with_id")
+                    and event["id"] not in self.late]
         self.test.assertEqual(self.watcher.errors(punctual), [])
         return collections.Counter(name.split("-")[0] for name in self.sent)

@@ -53,11 +53,11 @@ class CollectorSealsTest(WithCollector):
 
     def test_events_with_ids_hold_their_seconds_through_a_stall(self):
         edge = self.start_collector()
-        self.accept(edge, {"id": "first"}, 1)
+        self.accept(edge, {"id": "first", "timestamp": time.time()}, 1)
         collector.await_events(self.node, 1)
         self.node.process.send_signal(signal.SIGSTOP)
         for number in range(20):
-            self.accept(edge, {"id": number}, 1)
+            self.accept(edge, {"id": number, "timestamp": time.time()}, 1)
             time.sleep(0.25)
         last = int(time.time())
         self.node.process.send_signal(signal.SIGCONT)

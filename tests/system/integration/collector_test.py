@@ -81,6 +81,14 @@ class CollectorTest(WithCollector):
             self.assertAlmostEqual(one.pop("_received"), self.now, delta=60)
             self.assertEqual(one, dict(event, n=one["n"]))
 
+    def test_the_largest_event_follows_the_limit_of_its_bucket(self):
+        event = {"type": "app", "attachment": os.urandom(600_000).hex()}
+        running = self.start_collector()
+        self.assertEqual(running.post(event).json()["accepted"], 0)
+        self.node.output("bucket", "set", "events", "--max-chunk-bytes", "2MiB")
+        self.wait_until(lambda: running.post(event).json()["accepted"] == 1, "it knows the limit")
+        self.assertEqual(collector.await_events(self.node, 1)[0]["attachment"], event["attachment"])
+
     def test_an_event_gets_the_time_and_type_that_it_lacks(self):
         running = self.start_collector()
         self.accept(running, '{"a":1}', 1)
@@ -104,9 +112,11 @@ class CollectorTest(WithCollector):
 
     def test_only_equal_events_with_one_id_are_repeats_unless_the_protocol_says_so(self):
         running = self.start_collector()
-        self.accept(running, [{"id": "job7", "level": 30, "msg": text} for text in "abca"], 4)
+        timed = {"timestamp": self.now}
+        for texts in ("abc", "a"):
+            self.accept(running, [{"id": "job7", "msg": text, **timed} for text in texts], len(texts))
         for state in ("created", "paid", "shipped", "shipped"):
-            self.accept(running, {"id": 7, "type": "order", "msg": state}, 1)
+            self.accept(running, {"id": 7, "type": "order", "msg": state, **timed}, 1)
         running.post([{"specversion": "1.0", "id": "7", "source": "/a", "type": "t", "data": n}
                       for n in (1, 2)], "/hook", Content_Type="application/cloudevents-batch+json")
         self.assertIn("dropped 1 event with the same id as a different", running.log())

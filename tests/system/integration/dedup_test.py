@@ -50,9 +50,9 @@ class DedupTest(support.NodeTest):
 
     def test_an_id_that_comes_again_is_dropped_and_counted(self):
         running = self.start_collector("spool")
-        self.post(running, ["a", "b", "b"])
-        self.await_checked(running, 3)
-        self.post(running, ["b", "c"])
+        self.post(running, ["a", "b"])
+        self.await_checked(running, 2)
+        self.post(running, ["a", "b", "c"])
         self.await_checked(running, 5)
         self.assertEqual(running.metric("dedup_duplicates_total", tenant="acme"), 2)
         self.assertEqual(running.metric("dedup_ratio", tenant="acme"), 0.4)
@@ -75,7 +75,8 @@ class DedupTest(support.NodeTest):
 
     def test_a_lifetime_of_a_tenants_own_and_none(self):
         running = self.start_collector("spool", tenants="[tenants.acme]\ndeduplicate = '36h'\n")
-        self.post(running, ["a", "a"])
+        self.post(running, ["a"])
+        self.post(running, ["a"])
         self.await_checked(running, 2)
         listed = self.node.cli("bucket", "list")
         self.assertIn("claims-129600s", str(listed.stdout))
@@ -85,7 +86,8 @@ class DedupTest(support.NodeTest):
 
         def is_stored_twice():  # from when the file is read again
             name, marker = next(names), next(names)
-            self.post(running, [name, name, marker])
+            self.post(running, [name])
+            self.post(running, [name, marker])
             ids = support.poll(lambda: [one["id"] for one in collector.read_events(self.node)],
                                lambda found: marker in found)
             return ids.count(name) == 2
@@ -111,7 +113,8 @@ class DedupTest(support.NodeTest):
         self.node.kill()
         for n in range(50):
             self.post(other, [f"away{n}"])
-            self.post(running, [f"away{n}", f"away{n}"])
+            self.post(running, [f"away{n}"])
+            self.post(running, [f"away{n}"])
             time.sleep(0.1)
         self.node = self.start()
         self.post(running, ["after"])

@@ -1,4 +1,4 @@
-"""POST /v1/events on nodes: an event with the same id and the same text is stored once."""
+"""POST /v1/events on nodes: an event with the same id, time, and text is stored once."""
 
 import concurrent.futures
 import json
@@ -9,9 +9,11 @@ from typing import Any
 
 from harness import cluster, support
 
+SECOND = int(time.time()) - 5
+
 
 def events(numbers: Iterable[int]) -> list[dict[str, Any]]:
-    return [{"id": f"e{n}", "n": n, "type": "AB"[n % 2]} for n in numbers]
+    return [{"id": f"e{n}", "n": n, "type": "AB"[n % 2], "timestamp": SECOND} for n in numbers]
 
 
 def post(node: Any, sent: list[dict[str, Any]], headers: dict[str, str] | None = None,
@@ -31,12 +33,15 @@ def numbers(node: Any, **query: str) -> list[int]:
 class PostIdsTest(support.NodeTest):
     def test_only_a_repeat_is_dropped_in_any_batch(self) -> None:
         node = self.start()
-        order = [{"id": 7, "n": n, "state": state} for n, state in ((20, "new"), (21, "paid"))]
+        order = [{"id": 7, "n": n, "state": state, "timestamp": SECOND}
+                 for n, state in ((20, "new"), (21, "paid"))]
         timed = [{"id": 8, "n": 22, "timestamp": time.time() - 100}]
         plain = [{"n": 30}]
-        for sent in (events(range(4)), events(range(4)), events([3, 4, 4]), order + timed, order):
-            self.assertEqual(post(node, sent).json(),
-                             {"accepted": len(sent), "rejected": 0, "errors": []})
+        for sent, repeats in ((events(range(4)), 0), (events(range(4)), 4), (events([3, 4]), 1),
+                              (order + timed, 0), (order, 2)):
+            self.assertEqual({"repeats": 0, **post(node, sent).json()},
+                             {"accepted": len(sent), "rejected": 0, "repeats": repeats,
+                              "errors": []})
         node.kill()
         node = self.start()
         for key in (None, None, "k", "k"):

@@ -304,7 +304,7 @@ class WiderAnswers(Answers):
             tail = [{{paths = ['{log}'], start = 'beginning'}}]
             host = {{every_seconds = 1}}
             """)
-        self.wait_until(lambda: main.post({"type": "WEB", "id": "e1"},
+        self.wait_until(lambda: main.post({"type": "WEB", "id": "e1", "timestamp": time.time()},
                                           Authorization=f"Bearer {key}").status == 200, "a post")
         self.wait_until(lambda: main.metric("dedup_checked_total", tenant="shop"), "a claim")
         for method, path, body in COLLECTOR_ROUTES:

@@ -121,13 +121,18 @@ TEST_F(NativeTest, RejectsWhatIsNoTypeOrTooDeep) {
   }
 }
 
-TEST_F(NativeTest, OnlyAnEqualEventIsARepeat) {
+TEST_F(NativeTest, OnlyAnEqualEventWithATimeInAnotherRequestIsARepeat) {
   for (const char* members : {R"("id":"job7","level":30,"msg":"x")", R"("id":0)",
                               R"("id":7,"type":"order")", R"("id":"e1","subtype":"app")"}) {
-    ASSERT_TRUE(
-        Decode(fmt::format(R"([{{{0},"n":1}},{{{0},"n":2}},{{{0},"n":1}}])", members)).ok());
-    EXPECT_EQ(events_.event(0).id, events_.event(2).id) << members;
-    EXPECT_NE(events_.event(0).id, events_.event(1).id) << members;
+    const std::string timed = fmt::format(R"({{{},"timestamp":1700000000}})", members);
+    const std::string other = fmt::format(R"({{{},"timestamp":1700000000,"n":2}})", members);
+    ASSERT_TRUE(Decode(fmt::format("[{0},{1},{0},{{{2}}}]", timed, other, members)).ok());
+    const std::string first(events_.event(0).id);
+    EXPECT_NE(events_.event(1).id, first) << members;
+    EXPECT_NE(events_.event(2).id, first) << members;
+    EXPECT_EQ(events_.event(3).id, "") << members;
+    ASSERT_TRUE(Decode(timed).ok());
+    EXPECT_EQ(events_.event(0).id, first) << members;
   }
 }
 

@@ -26,7 +26,8 @@ class RepeatCheckTest : public testing::Test {
   // Each letter is an event with that id.
   Request Begin(std::string_view ids, const std::string& key) const {
     std::string body;
-    for (const char id : ids) body += fmt::format("{{\"id\":\"{}\"}}\n", id);
+    for (const char id : ids)
+      body += fmt::format("{{\"id\":\"{}\",\"timestamp\":1700000000}}\n", id);
     return Begin(body, {.terms = {.arrival_ms = now_ms_, .max_chunk_bytes = 512'000},
                         .idempotency_key = key,
                         .max_future_seconds = 300});
@@ -116,7 +117,7 @@ TEST_F(RepeatCheckTest, TwoRequestsThatDieAtAnyStepsLoseAndDoubleNothing) {
       chunks_.clear();
       TakeSteps(Begin("abc", "first"), first);
       now_ms_ += 20'000;
-      TakeSteps(Begin("bcdd", "second"), second);
+      TakeSteps(Begin("bcd", "second"), second);
       now_ms_ += 1000;
       ASSERT_EQ(Finish(Begin("edcba", "third")), OkStatus());
       ASSERT_EQ(Finish(Begin("abcde", "fourth")), OkStatus());
@@ -157,7 +158,13 @@ TEST_F(RepeatCheckTest, EventsAreStoredWithoutAVerdictAndAfterTooManyHolders) {
   EXPECT_EQ(claims_.size(), RepeatCheck::kMaxBallots);
   claim_status_ = Unavailable("too few replicas");
   ASSERT_EQ(Finish(Begin("bb", "unchecked")), OkStatus());
-  EXPECT_EQ(Stored(), "ab");
+  EXPECT_EQ(Stored(), "abb");
+}
+
+TEST_F(RepeatCheckTest, EqualEventsOfOneRequestAreNoRepeats) {
+  ASSERT_EQ(Finish(Begin("aab", "first")), OkStatus());
+  ASSERT_EQ(Finish(Begin("aaab", "second")), OkStatus());
+  EXPECT_EQ(Stored(), "aaab");
 }
 
 TEST_F(RepeatCheckTest, ALateAttemptPromisesNothingOfTheCommitOfAnEarlierOne) {
@@ -175,7 +182,7 @@ TEST_F(RepeatCheckTest, ALateAttemptPromisesNothingOfTheCommitOfAnEarlierOne) {
 TEST_F(RepeatCheckTest, TheChunksOfASecondThatNeedsSeveralCommitsProveNothing) {
   std::string body;
   for (std::size_t n = 0; n <= kMaxChunksPerCommit; ++n) {
-    body += fmt::format("{{\"id\":1,\"type\":{}}}\n", n);
+    body += fmt::format("{{\"id\":1,\"type\":{},\"timestamp\":1700000000}}\n", n);
   }
   const CutRules rules = Begin("a", "key").rules;
   ASSERT_EQ(Finish(Begin(body, rules)), OkStatus());
@@ -185,11 +192,14 @@ TEST_F(RepeatCheckTest, TheChunksOfASecondThatNeedsSeveralCommitsProveNothing) {
 TEST_F(RepeatCheckTest, AnIdIsAStringOrANumberAtTheTopOfAnEvent) {
   Lease memory;
   const CutRules rules = Begin("a", "key").rules;
-  const auto cut = CutIntoChunks(
-      R"({"user":{"id":1}} {"id":null} {"id":""} {"id":0} {"id":"x"} {"id":[1]})", rules, &memory);
+  const auto cut =
+      CutIntoChunks(R"({"user":{"id":1}} {"id":null} {"id":""} {"id":0,"timestamp":1700000000})"
+                    R"( {"id":"x","timestamp":1700000000} {"id":[1]} {"id":"without a time"})",
+                    rules, &memory);
+  EXPECT_EQ(cut->untimed_ids, 1U);
   EXPECT_THAT(cut->ids.events, ElementsAre(testing::Field(&IdentifiedEvent::index, 3),
                                            testing::Field(&IdentifiedEvent::index, 4)));
-  EXPECT_EQ(CutIntoChunks("{\"\\u0069d\":1}", rules, &memory)->ids.events.size(), 1U);
+  EXPECT_EQ(CutIntoChunks("{\"\\u0069d\":1}", rules, &memory)->untimed_ids, 1U);
 }
 
 }  // namespace
