@@ -95,6 +95,9 @@ class Dialect {
   // How long the request may wait for room, if there is none now, before it is refused: for clients
   // that lose what is refused, or send it again at once.
   virtual Duration Patience(const EdgeRequest& /*request*/) const { return Duration(0); }
+  // False: a client of it may repeat a whole batch after an error, so a batch of which anything is
+  // kept gets a plain success (EventSource::hears_rejections).
+  virtual bool TellsRejections(const EdgeRequest& /*request*/) const { return true; }
   // Appends the request's events in the client's order. What is wrong with one event rejects it;
   // an error means that the request as a whole cannot be read, and nothing of it is taken.
   // A request that carries no events (a client asking for its configuration) appends none.

@@ -15,7 +15,8 @@ namespace carillon {
 
 // How far the time of an event can be believed.
 enum class TimeOrigin : std::uint8_t {
-  kStated,   // by the client: if it is too old, the event is rejected
+  kStated,     // by the client: if it is too old, the event is rejected, or becomes a dead letter
+  kOfNewLine,  // of a line that was just appended to a file: if too old, the arrival time counts
   kGuessed,  // it may mean something else, as in a field `ts`: if too old, the arrival time counts
 };
 

@@ -158,12 +158,11 @@ class LokiDialect final : public Dialect {
     return IsProtobuf(request) ? DecodeProtobuf(request, &writer)
                                : DecodeJson(request.body, &writer);
   }
-  EdgeAnswer Answer(const EdgeRequest& request, const EdgeOutcome& outcome) const override {
-    // winston-loki queues a whole batch again after any error, and lines have no ids. Unlike the
-    // other clients, it sends neither of these headers.
-    const bool repeats =
-        request.Header("User-Agent").empty() && request.Header("Accept-Encoding").empty();
-    if (repeats && OverallStatus(outcome).ok() && !StatusOfBatch(outcome).ok()) {
+  // winston-loki and Serilog's sink send a whole batch again after any error, and lines have no
+  // ids.
+  bool TellsRejections(const EdgeRequest& /*request*/) const override { return false; }
+  EdgeAnswer Answer(const EdgeRequest& /*request*/, const EdgeOutcome& outcome) const override {
+    if (OverallStatus(outcome).ok() && !StatusOfBatch(outcome).ok()) {
       return JsonAnswer(200, fmt::format(R"({{"success":false{}}})", RejectionMembers(outcome)));
     }
     return AnswerOr(outcome, EmptyAnswer(204));

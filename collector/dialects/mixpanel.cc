@@ -141,6 +141,9 @@ class MixpanelDialect final : public Dialect {
     return OkStatus();
   }
 
+  bool TellsRejections(const EdgeRequest& request) const override {
+    return IsJsonImport(request) || Parameter(request, "verbose") == "1";
+  }
   EdgeAnswer Answer(const EdgeRequest& request, const EdgeOutcome& outcome) const override {
     if (IsJsonImport(request) && outcome.status.ok()) {
       return outcome.events == nullptr ? ImportAnswer({}) : ImportAnswer(*outcome.events);

@@ -86,10 +86,10 @@ class SegmentDialect final : public Dialect {
     return OkStatus();
   }
 
+  // RudderStack's SDK for Android repeats a batch after 400 for ever.
+  bool TellsRejections(const EdgeRequest& /*request*/) const override { return false; }
   EdgeAnswer Answer(const EdgeRequest& request, const EdgeOutcome& outcome) const override {
-    // RudderStack's SDKs send this header, and that for Android repeats a batch after 400 for ever.
-    const bool repeats = !request.Header("AnonymousId").empty();
-    if (repeats && outcome.status.ok() && !StatusOfBatch(outcome).ok()) {
+    if (outcome.status.ok() && !StatusOfBatch(outcome).ok()) {
       return JsonAnswer(200, fmt::format(R"({{"success":false{}}})", RejectionMembers(outcome)));
     }
     return AnswerOr(outcome,

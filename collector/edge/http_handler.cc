@@ -316,6 +316,7 @@ void HttpHandler::Try(Exchange* exchange) {
                            .user_agent = exchange->Header("User-Agent"),
                            .received_us = exchange->received_us,
                            .bytes = exchange->body.size(),
+                           .hears_rejections = exchange->dialect->TellsRejections(*exchange),
                            .is_foreign_page = IsOfAForeignPage(*host_, *exchange)};
   if (!exchange->admission) {
     if (!Admit(exchange, source)) return Answer(exchange);

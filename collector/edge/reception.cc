@@ -184,13 +184,16 @@ void Reception::Keep(const Admission& admission, const EventSource& source, Sent
   const Tenant& tenant = admission.snapshot->table->tenant(admission.tenant);
   TenantState* state = admission.snapshot->states[admission.tenant].get();
   TenantCounters* counters = state->counters();
-  const auto& shaped = scratch->shaper.Shape(tenant,
-                                             {.address = source.address,
-                                              .user_agent = source.user_agent,
-                                              .received_us = source.received_us,
-                                              .user_agents = user_agents_,
-                                              .buckets = &admission.snapshot->buckets},
-                                             events);
+  const auto& shaped =
+      scratch->shaper.Shape(tenant,
+                            {.address = source.address,
+                             .user_agent = source.user_agent,
+                             .received_us = source.received_us,
+                             .user_agents = user_agents_,
+                             .buckets = &admission.snapshot->buckets,
+                             .passes_old = !source.hears_rejections,
+                             .passes_large = !source.hears_rejections || source.sends_once},
+                            events);
   const QuotaUse use{.events = shaped.size()};
   if (!shaped.empty()) {
     if (auto refused = TakeQuota(tenant, state, use, nullptr, *clock_)) {

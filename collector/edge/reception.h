@@ -35,6 +35,8 @@ struct EventSource {
   bool sends_once = false;
   // False: it is never told whether its events are kept, so there is nothing to wait for.
   bool hears_answer = true;
+  // False: its protocol acknowledges a batch as a whole.
+  bool hears_rejections = true;
   // A web page that was not served from this machine has made the request.
   bool is_foreign_page = false;
 };

@@ -125,7 +125,8 @@ void StreamConnection::Try(const BatchPtr& batch) {
                            .address = socket_.address(),
                            .received_us = batch->received_us,
                            .bytes = batch->bytes(),
-                           .hears_answer = batch->comes_again()};
+                           .hears_answer = batch->comes_again(),
+                           .hears_rejections = false};
   if (!batch->admitted) {
     const EdgeOutcome outcome = reception->Admit(source, &batch->admission);
     batch->admitted = outcome.status.ok();

@@ -81,7 +81,8 @@ void SyslogDatagrams::Keep(std::shared_ptr<SentEvents> events, const std::string
                            .address = address,
                            .received_us = reception->NowUs(),
                            .bytes = bytes,
-                           .hears_answer = false};
+                           .hears_answer = false,
+                           .hears_rejections = false};
   Admission admission;
   const EdgeOutcome admitted = reception->Admit(source, &admission);
   if (!admitted.status.ok()) return HandleOutcome(*events, admission, address, admitted.status);

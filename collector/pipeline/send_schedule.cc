@@ -135,6 +135,10 @@ void SendSchedule::Retry(OutboxId id, Chunk* chunk, const Status& status, const 
   Delay(id, chunk, time.now + delay);
 }
 
+void SendSchedule::NoteHopeless(OutboxId id) {
+  if (Chunk* chunk = Find(id, State::kPutting)) chunk->refusals = limits_.refusals;
+}
+
 void SendSchedule::HandlePut(OutboxId id, const Status& status, const SendTime& time,
                              SendEffects* effects) {
   Chunk* chunk = Find(id, State::kPutting);

@@ -113,6 +113,8 @@ class SendSchedule {
 
   void Add(ChunkToSend chunk, const SendTime& time);
   // Answers for what is not under way change nothing.
+  // The next refusal of the chunk is its last, because another attempt cannot succeed.
+  void NoteHopeless(OutboxId id);
   void HandlePut(OutboxId id, const Status& status, const SendTime& time, SendEffects* effects);
   // Instead of HandlePut: other chunks have its events now.
   void HandleReplaced(OutboxId id);

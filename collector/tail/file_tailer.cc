@@ -7,6 +7,7 @@
 
 #include "base/checksum.h"
 #include "base/process/log.h"
+#include "base/text/units.h"
 #include "collector/tail/tail_paths.h"
 
 namespace carillon {
@@ -17,6 +18,12 @@ constexpr Duration kSaveEvery = std::chrono::seconds(10);
 constexpr Duration kMostLookWait = std::chrono::seconds(5);
 constexpr Duration kLeastRetry = std::chrono::milliseconds(200);
 constexpr Duration kWarnEvery = std::chrono::minutes(1);  // of a tail whose lines must wait
+
+// A file that appears with more was not begun a moment ago, but moved or copied here.
+constexpr std::uint64_t kMaxNewFileBytes = std::uint64_t{64} << 10;
+// Lines behind the place where a file ended so lately were written in the present.
+constexpr Duration kPresentLasts = std::chrono::seconds(10);
+constexpr Duration kZoneErrorLasts = std::chrono::hours(1);
 
 std::set<std::string> NamesOf(const std::vector<TailOptions>& tails, bool from_end_only) {
   std::set<std::string> names;
@@ -168,8 +175,13 @@ bool FileTailer::Look(bool siblings) {
       files_.HandleNotOpen(open.number, clock_->Now());
       continue;
     }
-    open_.emplace(open.number, Open{.file = *std::move(file), .served = round_});
+    const std::uint64_t size = SizeOf(*file).value_or(0);
+    Open& opened =
+        open_.emplace(open.number, Open{.file = *std::move(file), .served = round_}).first->second;
+    if (!has_looked_ && files_.Find(open.number)->offset == 0) opened.old_bytes = size;
+    if (has_looked_ && size <= kMaxNewFileBytes) opened.read_to_end_at = clock_->Now();
   }
+  has_looked_ = true;
   packed_.Clear(files_.Missed());
   TellNotes();
   counts_.files = open_.size();
@@ -241,6 +253,15 @@ void FileTailer::TellErrors(ScanNotes notes) {
   for (const auto& [tail, why] : refused_) {
     all.push_back(fmt::format("the lines of the tail '{}' cannot be stored: {}", tail, why));
   }
+  for (const auto& [tail, error] : zone_errors_) {
+    if (clock_->Now() - error.second > kZoneErrorLasts) continue;
+    all.push_back(
+        fmt::format("the times of the tail '{}' are {} {} the present, so new lines are moved "
+                    "there, and others "
+                    "are not: set its `zone`",
+                    tail, FormatSeconds(static_cast<double>(std::abs(error.first))),
+                    error.first > 0 ? "behind" : "ahead of"));
+  }
   errors_.Set(std::move(all));
 }
 
@@ -269,7 +290,10 @@ bool FileTailer::ReadOne(std::uint64_t number, Batch* batch) {
   const bool is_quiet = open.limit == open.end && looked_ - open.changed_at >= kUnendedLineWait;
   const bool has_become_quiet = !std::exchange(open.is_quiet, is_quiet) && is_quiet;
   const bool has_news = !open.is_read || finishing || is_due || has_become_quiet;
-  if (!has_news || open.limit.size <= file.offset) return false;
+  if (!has_news || open.limit.size <= file.offset) {
+    if (open.limit == open.end) open.read_to_end_at = clock_->Now();
+    return false;
+  }
   const std::size_t before = BytesBefore(file.offset);
   const std::uint64_t rest = open.limit.size - file.offset;
   const std::size_t wanted =
@@ -283,6 +307,8 @@ bool FileTailer::ReadOne(std::uint64_t number, Batch* batch) {
   const Sequel sequel = !at_end ? Sequel::kMore : is_final ? Sequel::kNothing : Sequel::kUnknown;
   const bool more = TakeLines(number, fresh, sequel, batch);
   open.is_read = !more;
+  if (!more) open.read_to_end_at = looked_;
+  NoteZoneError(*batch->tail);
   return more;
 }
 
@@ -410,7 +436,7 @@ FileTailer::Taken FileTailer::AddLines(std::uint64_t number, const std::vector<S
                                        bool flush, Batch* batch) {
   const TailOptions& tail = *batch->tail;
   const TailFile& file = *files_.Find(number);
-  LineOrigin origin{.format = tail.format, .stream = tail.stream, .path = file.path, .host = host_};
+  LineOrigin origin = OriginOf(number, tail);
   if (IsOfContainer(tail.format)) origin.names = ContainerNamesOf(file.path);
   if (tail.log.time_format.zone.has_value()) {
     std::optional<TimeReader>& times = open_.at(number).times;
@@ -423,6 +449,7 @@ FileTailer::Taken FileTailer::AddLines(std::uint64_t number, const std::vector<S
   for (const StreamLine& event : joined.events) {
     const std::string id = IdOf(number, event.end, event.rest_is_left_out);
     origin.id = id;
+    origin.is_new = event.end > open_.at(number).old_bytes;
     if (reader_.Add(event, origin, &batch->events) == LineResult::kNoJson) ++counts_.no_json;
     if (event.cut) ++counts_.cut;
     if (event.end > taken.end) taken = {event.end, event.rest_is_left_out, joined.wait};
@@ -440,15 +467,35 @@ FileTailer::Taken FileTailer::AddLog(std::uint64_t number, const std::vector<Fil
   JoinedLog joined = joiner->Join(
       lines, {.max_bytes = tail.max_line_bytes, .flush = flush, .rule = tail.join}, now);
   Taken taken{.end = file.offset, .in_cut_line = file.in_cut_line, .wait = joined.wait};
+  LineOrigin origin = OriginOf(number, tail);
   for (LogEvent& event : joined.events) {
     const std::string id = IdOf(number, event.end, event.cut);
-    reader_.Add(&event, {.stream = tail.stream, .path = file.path, .host = host_, .id = id},
-                &batch->events);
+    origin.id = id;
+    origin.is_new = event.end > open_.at(number).old_bytes;
+    reader_.Add(&event, origin, &batch->events);
     if (!event.time_us.has_value()) ++counts_.no_json;
     if (event.cut) ++counts_.cut;
     taken = {event.end, event.cut, joined.wait};
   }
   return taken;
+}
+
+LineOrigin FileTailer::OriginOf(std::uint64_t number, const TailOptions& tail) const {
+  LineOrigin origin{.format = tail.format,
+                    .stream = tail.stream,
+                    .path = files_.Find(number)->path,
+                    .host = host_};
+  const std::optional<Instant> ended_at = open_.at(number).read_to_end_at;
+  if (ended_at && clock_->Now() - *ended_at <= kPresentLasts) {
+    origin.present_us = clock_->WallNow().time_since_epoch() / std::chrono::microseconds(1);
+  }
+  return origin;
+}
+
+void FileTailer::NoteZoneError(const TailOptions& tail) {
+  if (const std::int64_t seconds = reader_.TakeZoneError(); seconds != 0) {
+    zone_errors_[tail.name] = {seconds, clock_->Now()};
+  }
 }
 
 // `rest_is_left_out`: at the line's end stands the rest of it, which is no line.

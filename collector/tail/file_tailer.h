@@ -134,8 +134,10 @@ class FileTailer {
     ContainerJoiner pieces;
     std::optional<Held> held;
     Instant changed_at;
-    bool is_quiet = false;     // it was read after kUnendedLineWait without a change
-    std::uint64_t served = 0;  // the last round that stored its lines, or found none
+    bool is_quiet = false;        // it was read after kUnendedLineWait without a change
+    std::uint64_t served = 0;     // the last round that stored its lines, or found none
+    std::uint64_t old_bytes = 0;  // that it had when the agent first saw it, at the agent's start
+    std::optional<Instant> read_to_end_at = {};
   };
   // Lines of one tail on their way.
   struct Batch {
@@ -169,6 +171,8 @@ class FileTailer {
   Taken AddLines(std::uint64_t number, const std::vector<StreamLine>& lines, bool flush,
                  Batch* batch);
   Taken AddLog(std::uint64_t number, const std::vector<FileLine>& lines, bool flush, Batch* batch);
+  LineOrigin OriginOf(std::uint64_t number, const TailOptions& tail) const;
+  void NoteZoneError(const TailOptions& tail);
   std::string IdOf(std::uint64_t number, std::uint64_t end, bool rest_is_left_out) const;
   void Send(std::vector<Batch>* batches);
   void Finish(Batch* batch);
@@ -188,6 +192,9 @@ class FileTailer {
   std::vector<TailPattern> patterns_;
   ScanNotes scanned_;                           // at the last look
   std::map<std::string, std::string> refused_;  // by tail: why its tenant takes no lines
+  std::map<std::string, std::pair<std::int64_t, Instant>>
+      zone_errors_;  // by tail: seconds, and when
+  bool has_looked_ = false;
   std::map<std::uint64_t, Open> open_;
   std::map<std::string, std::size_t> careful_;     // by tail: lines to be kept one by one
   std::map<std::string, LogPace> retry_warnings_;  // by tail

@@ -4,6 +4,7 @@
 
 #include "base/ingest/event_fields.h"
 #include "base/ingest/json_text.h"
+#include "base/ingest/written_time.h"
 #include "base/time/event_time.h"
 
 namespace carillon {
@@ -40,7 +41,32 @@ LineTime ChooseTime(std::optional<std::int64_t> own_us, bool is_stated, std::int
   return TimeOfWriting(is_stated || is_near ? own_us : std::optional(recorded_us));
 }
 
+TimeOrigin OriginInFile(TimeOrigin origin, const LineOrigin& line) {
+  return origin == TimeOrigin::kStated && line.is_new ? TimeOrigin::kOfNewLine : origin;
+}
+
+bool LacksZone(std::string_view time) {
+  const std::optional<WrittenTime> written = ScanWholeTime(time);
+  return written && !written->offset_seconds && written->zone_name.empty();
+}
+
 }  // namespace
+
+std::int64_t LineReader::InZoneOfPresent(std::int64_t local_us, const LineOrigin& origin) {
+  constexpr std::int64_t kZoneStepUs = 15 * 60 * kSecondUs;
+  constexpr std::int64_t kMaxZoneErrorUs = 26 * 3600 * kSecondUs;
+  constexpr std::int64_t kToleranceUs = 20 * kSecondUs;
+  if (!origin.present_us) return local_us;
+  const std::int64_t off_us = *origin.present_us - local_us;
+  const std::int64_t steps = (off_us + (off_us < 0 ? -kZoneStepUs : kZoneStepUs) / 2) / kZoneStepUs;
+  const std::int64_t error_us = steps * kZoneStepUs;
+  if (steps == 0 || std::abs(error_us) > kMaxZoneErrorUs ||
+      std::abs(off_us - error_us) > kToleranceUs) {
+    return local_us;
+  }
+  zone_error_seconds_ = error_us / kSecondUs;
+  return local_us + error_us;
+}
 
 void AddOrigin(JsonValue event, std::string_view name, std::string_view value,
                JsonObjectWriter* writer) {
@@ -64,6 +90,7 @@ LineResult LineReader::AddJson(const StreamLine& line, const LineOrigin& origin,
   } else if (field.has_value() && origin.local_times != nullptr) {
     own_us = origin.local_times->Read(field->member.value.Text(&time_))
                  .value_or(line.time_us.value_or(field->time.time_us));
+    own_us = InZoneOfPresent(*own_us, origin);
   } else if (field.has_value() && !line.time_us.has_value()) {
     own_us = field->time.time_us;
   }
@@ -87,7 +114,7 @@ LineResult LineReader::AddJson(const StreamLine& line, const LineOrigin& origin,
                .id = origin.id,
                .time_us = time.us,
                .json = json_,
-               .time_origin = time.origin});
+               .time_origin = OriginInFile(time.origin, origin)});
   return LineResult::kRead;
 }
 
@@ -111,7 +138,7 @@ LineResult LineReader::Add(const StreamLine& line, const LineOrigin& origin, Sen
                .id = origin.id,
                .time_us = line.time_us,
                .json = json_,
-               .time_origin = OriginOfClockTime(line.time_us)});
+               .time_origin = OriginInFile(OriginOfClockTime(line.time_us), origin)});
   return is_json ? LineResult::kNoJson : LineResult::kRead;
 }
 
@@ -122,12 +149,15 @@ void LineReader::Add(LogEvent* event, const LineOrigin& origin, SentEvents* even
   if (event->cut) entry.fields += ",\"cut\":true";
   json_.clear();
   entry.AppendJson(&json_);
-  const LineTime time = TimeOfWriting(event->time_us);
+  LineTime time = TimeOfWriting(event->time_us);
+  const bool is_off =
+      time.us && origin.present_us && std::abs(*time.us - *origin.present_us) > kMaxLineDelayUs;
+  if (is_off && LacksZone(entry.time)) time.us = InZoneOfPresent(*time.us, origin);
   events->Add({.stream = origin.stream,
                .id = origin.id,
                .time_us = time.us,
                .json = json_,
-               .time_origin = time.origin});
+               .time_origin = OriginInFile(time.origin, origin)});
 }
 
 }  // namespace carillon

@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/ingest/json_document.h"
 #include "base/ingest/json_text.h"
@@ -36,6 +37,8 @@ struct LineOrigin {
   std::string_view id;
   ContainerNames names;
   TimeReader* local_times = nullptr;  // reads JSON times without a zone; null: no zone is known
+  bool is_new = false;                // the line was not in its file when the agent first saw that
+  std::optional<std::int64_t> present_us = {};  // set if the line was written in the last seconds
 };
 
 // Adds a field of the origin. If `event` has a field of that name, such as `_file` in GELF, the
@@ -59,12 +62,18 @@ class LineReader {
   // field of that name.
   void Add(LogEvent* event, const LineOrigin& origin, SentEvents* events);
 
+  // A time without a zone that fits the present only in another zone is moved there. Returns by how
+  // many seconds that was last done since the previous call; 0: it was not.
+  std::int64_t TakeZoneError() { return std::exchange(zone_error_seconds_, 0); }
+
  private:
+  std::int64_t InZoneOfPresent(std::int64_t local_us, const LineOrigin& origin);
   LineResult AddJson(const StreamLine& line, const LineOrigin& origin, SentEvents* events);
 
   JsonDocument document_;
   std::string time_;
   std::string json_;
+  std::int64_t zone_error_seconds_ = 0;
 };
 
 }  // namespace carillon

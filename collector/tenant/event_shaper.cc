@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::int64_t kMicros = 1'000'000;
 constexpr std::size_t kMaxUserAgentBytes = 1024;
+constexpr std::size_t kCutEventBytes = std::size_t{64} << 10;
 constexpr std::size_t kKeptBytes = std::size_t{8} << 20;
 
 void AssignName(std::string_view text, std::string* name) {
@@ -46,9 +47,8 @@ std::size_t MaxChunkBytesOf(const KnownBuckets* buckets, std::string_view bucket
 }
 
 std::int64_t MaxAgeSeconds(const Tenant& tenant, std::optional<std::uint64_t> ttl_seconds) {
-  if (!ttl_seconds.has_value()) return tenant.max_age_seconds.value_or(kDefaultMaxAgeSeconds);
   const std::int64_t limit = tenant.max_age_seconds.value_or(kLongestMaxAgeSeconds);
-  if (*ttl_seconds == 0) return limit;
+  if (ttl_seconds.value_or(0) == 0) return limit;
   // The event must not expire on its way to the nodes.
   constexpr std::uint64_t kMaxMarginSeconds = 600;
   const std::uint64_t taken = *ttl_seconds - std::min(*ttl_seconds / 10, kMaxMarginSeconds);
@@ -56,21 +56,29 @@ std::int64_t MaxAgeSeconds(const Tenant& tenant, std::optional<std::uint64_t> tt
 }
 
 bool EventShaper::IsTooOld(const Tenant& tenant, const RequestOrigin& origin,
-                           std::int64_t time_us) const {
-  const std::int64_t max_age = MaxAgeSeconds(tenant, TtlOf(origin.buckets, event_.bucket));
-  return time_us < origin.received_us - max_age * kMicros;
+                           const EventFields& fields) const {
+  // Without a known ttl, a field such as `date` is taken for the event's time only up to this age.
+  constexpr std::uint64_t kMaxAgeOfGuessSeconds = 7 * 86'400;
+  std::optional<std::uint64_t> ttl = TtlOf(origin.buckets, event_.bucket);
+  if (fields.time_origin == TimeOrigin::kStated && origin.passes_old) ttl.reset();
+  if (fields.time_origin == TimeOrigin::kGuessed && !ttl && !tenant.max_age_seconds) {
+    ttl = kMaxAgeOfGuessSeconds;
+  }
+  return fields.time_us &&
+         *fields.time_us < origin.received_us - MaxAgeSeconds(tenant, ttl) * kMicros;
 }
 
 // When it happened, as far as that can be believed.
 std::int64_t EventShaper::PlaceTime(const Tenant& tenant, const RequestOrigin& origin,
-                                    std::optional<std::int64_t> said) {
+                                    const EventFields& fields) {
+  const std::optional<std::int64_t> said = fields.time_us;
   const std::int64_t now_us = origin.received_us;
   if (!said.has_value()) return now_us;
   if (*said > now_us + tenant.max_ahead_seconds * kMicros) {
     ++replaced_.too_new;
     return now_us;
   }
-  if (IsTooOld(tenant, origin, *said)) {
+  if (IsTooOld(tenant, origin, fields)) {
     ++replaced_.too_old;
     return now_us;
   }
@@ -111,6 +119,18 @@ void EventShaper::RemoveReserved() {
   for (const std::string_view name : kReserved) {
     if (document_.root()[name].exists()) RemoveMembers(name, &document_, &event_.json);
   }
+  root_ = document_.root();
+}
+
+// Of an event that no spool takes: its beginning becomes the message of a marked one.
+void EventShaper::CutOff() {
+  std::string json;
+  JsonObjectWriter writer(&json);
+  writer.AddText("message", std::string_view(event_.json).substr(0, kCutEventBytes));
+  writer.Add("cut", "true");
+  writer.End();
+  event_.json = std::move(json);
+  CHECK(document_.Parse(event_.json).ok());
   root_ = document_.root();
 }
 
@@ -178,11 +198,13 @@ void EventShaper::ShapeOne(const Tenant& tenant, const RequestOrigin& origin, st
       return batch->Reject(place,
                            {StatusCode::kPermissionDenied, "blocked by a rule of the tenant"});
   }
-  if (fields.time_origin == TimeOrigin::kStated && fields.time_us.has_value() &&
-      IsTooOld(tenant, origin, *fields.time_us)) {
+  const bool may_be_rejected = fields.time_origin == TimeOrigin::kStated &&
+                               (!origin.passes_old || tenant.max_age_seconds.has_value());
+  if (may_be_rejected && IsTooOld(tenant, origin, fields)) {
     return batch->Reject(place, TooOld(*fields.time_us));
   }
   if (!tenant.rules.empty()) root_ = document_.root();  // they may have changed it
+  if (origin.passes_large && event_.json.size() > kMaxShapedEventBytes - kCutEventBytes) CutOff();
   RemoveReserved();
   Piece piece{.place = place,
               .bucket = Keep(event_.bucket),
@@ -193,7 +215,7 @@ void EventShaper::ShapeOne(const Tenant& tenant, const RequestOrigin& origin, st
   AppendJson(tenant, origin, native, fields.time_us.value_or(origin.received_us));
   piece.json.size = text_.size() - piece.json.begin;
   const std::size_t max_chunk_bytes = MaxChunkBytesOf(origin.buckets, event_.bucket);
-  if (piece.json.size > max_chunk_bytes / 2) {
+  if (piece.json.size > max_chunk_bytes / 2 && !origin.passes_large) {
     const Status fits = piece.json.size > kMaxShapedEventBytes
                             ? OutOfRange("the event has {} bytes; the limit is {}", piece.json.size,
                                          kMaxShapedEventBytes)
@@ -205,7 +227,7 @@ void EventShaper::ShapeOne(const Tenant& tenant, const RequestOrigin& origin, st
   }
   pieces_.push_back(piece);
   if (!fields.time_us.has_value() && HasUnreadableTimestamp(native)) ++replaced_.unreadable;
-  const std::int64_t time_us = PlaceTime(tenant, origin, fields.time_us);
+  const std::int64_t time_us = PlaceTime(tenant, origin, fields);
   if (fields.time_origin == TimeOrigin::kGuessed && time_us < origin.received_us - kFarGuessUs) {
     ++far_guesses_;
   }

@@ -33,7 +33,8 @@ using KnownBuckets = std::map<std::string, BucketProperties, std::less<>>;
 std::size_t MaxChunkBytesOf(const KnownBuckets* buckets, std::string_view bucket);
 
 // The age up to which an event is accepted: the tenant's limit, but no more than the bucket
-// takes. `ttl_seconds` is nullopt while the collector does not know the bucket.
+// takes. `ttl_seconds` is nullopt while the collector does not know the bucket; the cluster then
+// decides, and what it refuses becomes a dead letter.
 std::int64_t MaxAgeSeconds(const Tenant& tenant, std::optional<std::uint64_t> ttl_seconds);
 
 // Events that were filed under their time of arrival instead of their own.
@@ -51,6 +52,10 @@ struct RequestOrigin {
   std::int64_t received_us = 0;
   const UserAgentParser* user_agents = nullptr;  // nullptr: none is parsed. Always the same one
   const KnownBuckets* buckets = nullptr;         // nullptr: none is known
+  // The sender would not learn of a rejection. So an event that the bucket will refuse for its age,
+  // or for its size, goes on, and becomes a dead letter.
+  bool passes_old = false;
+  bool passes_large = false;
 };
 
 // One event as it will be stored, and where.
@@ -102,9 +107,10 @@ class EventShaper {
   void Place(const Tenant& tenant, const EventFields& fields);
   void ShapeOne(const Tenant& tenant, const RequestOrigin& origin, std::size_t place,
                 SentEvents* batch);
-  bool IsTooOld(const Tenant& tenant, const RequestOrigin& origin, std::int64_t time_us) const;
+  bool IsTooOld(const Tenant& tenant, const RequestOrigin& origin, const EventFields& fields) const;
   std::int64_t PlaceTime(const Tenant& tenant, const RequestOrigin& origin,
-                         std::optional<std::int64_t> said);
+                         const EventFields& fields);
+  void CutOff();
   void RemoveReserved();
   void AppendJson(const Tenant& tenant, const RequestOrigin& origin, const NativeFields& native,
                   std::int64_t time_us);

@@ -33,7 +33,7 @@ Status CheckSecond(Epoch epoch, const Tenant& tenant, std::int64_t received_us) 
     return EpochIsAhead(epoch, static_cast<std::uint64_t>(second - now),
                         static_cast<std::uint64_t>(tenant.max_ahead_seconds));
   }
-  const std::int64_t oldest = now - tenant.max_age_seconds.value_or(kDefaultMaxAgeSeconds);
+  const std::int64_t oldest = now - tenant.max_age_seconds.value_or(kLongestMaxAgeSeconds);
   if (second < oldest) {
     return InvalidArgument("epoch {}: want {}..{}", second, oldest, now + tenant.max_ahead_seconds);
   }

@@ -40,8 +40,6 @@ struct Enrichment {
   std::vector<std::string> user_agent_fields;
 };
 
-// The age limit if neither the tenant nor a bucket's ttl gives one.
-inline constexpr std::int64_t kDefaultMaxAgeSeconds = 7 * 86'400;
 // The highest limit. An older time is that of a clock that was never set.
 inline constexpr std::int64_t kLongestMaxAgeSeconds = std::int64_t{20} * 366 * 86'400;
 

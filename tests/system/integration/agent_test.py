@@ -392,7 +392,7 @@ class ChunkTest(WithCollector):
                 (key, self.pack(b"no json\n"), {}, 400),
                 (key, value, {"X_Carillon_Crc32c": "00000000"}, 400),
                 (key.replace(":1:", ":2:"), value, {}, 400),
-                (f"{self.now - 90 * 86400}:1:cell9:WEB:app:chunk0", value, {}, 400)]:
+                (f"{self.now - 9000 * 86400}:1:cell9:WEB:app:chunk0", value, {}, 400)]:
             answer = self.put(running, wrong_key, wrong, **headers)
             self.assertEqual(answer.status, status, (wrong_key, headers, answer))
         self.assertEqual(running.stop(), 0)

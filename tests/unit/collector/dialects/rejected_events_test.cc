@@ -24,9 +24,9 @@ std::vector<RejectedCase> RejectedCases() {
   const std::string member = R"("rejected":1,"error":"why")";
   return {
       {"POST /v1/events", {}, list, 200, R"("rejected":1)"},
-      {"POST /loki/api/v1/push", {json, {"User-Agent", "promtail"}}, loki, 400, counted},
+      {"POST /loki/api/v1/push", {json, {"User-Agent", "promtail"}}, loki, 200, member},
       {"POST /loki/api/v1/push", {json}, loki, 200, member},
-      {"POST /v1/batch", {}, batch, 400, counted},
+      {"POST /v1/batch", {}, batch, 200, member},
       {"POST /v1/batch", {{"AnonymousId", "YQ=="}}, batch, 200, R"("success":false)"},
       {"POST /batch/", {}, batch, 400, counted},
       {"POST /collectd", {}, R"([{"plugin":"a"},{"plugin":"b"}])", 400, counted},
@@ -70,7 +70,7 @@ TEST_F(DialectTest, NoResponseHidesARejectedEvent) {
 
 // After 413, clients halve the batch and send the accepted events again.
 TEST_F(DialectTest, ALargeEventAmongOthersIsABadRequest) {
-  const TestRequest request("POST /v1/batch", {}, R"({"batch":[{},{}]})");
+  const TestRequest request("POST /collectd", {}, R"([{"plugin":"a"},{"plugin":"b"}])");
   ASSERT_TRUE(Send(request).ok());
   events_.Reject(1, {StatusCode::kOutOfRange, "too large"});
   EXPECT_EQ(Answer(request).status, 400);

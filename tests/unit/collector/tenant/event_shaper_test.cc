@@ -117,12 +117,30 @@ TEST_F(EventShaperTest, RejectsAnEventThatIsTooOldUnlessItsTimeIsAGuess) {
   batch.Add({.time_us = kOld, .json = "{}"});
   batch.Add({.time_us = -1, .json = "{}"});
   batch.Add({.time_us = kOld, .json = "{}", .time_origin = TimeOrigin::kGuessed});
-  const auto& shaped = shaper_.Shape(table_->tenant(0), {.received_us = kNow}, &batch);
+  buckets_["events"].ttl_seconds = std::uint64_t{7} * 86'400;
+  const auto& shaped =
+      shaper_.Shape(table_->tenant(0), {.received_us = kNow, .buckets = &buckets_}, &batch);
   ASSERT_EQ(shaped.size(), 1U);
   EXPECT_EQ(shaped[0].time_us, kNow);
   EXPECT_EQ(shaper_.replaced_times().too_old, 1U);
   ASSERT_EQ(batch.rejected(), 2U);
   EXPECT_TRUE(batch.rejection(0)->text.contains("older than the bucket's ttl"));
+}
+
+TEST_F(EventShaperTest, RejectsNothingThatItsSenderWouldNotLearnOf) {
+  constexpr std::int64_t kOld = kNow - (8 * 86'400'000'000);
+  buckets_["events"].ttl_seconds = 86'400;
+  SentEvents batch;
+  const std::string huge = R"({"a":")" + std::string(kMaxShapedEventBytes, 'x') + "\"}";
+  batch.Add({.time_us = kOld, .json = "{}"});
+  batch.Add({.json = huge});
+  const auto& shaped = shaper_.Shape(
+      table_->tenant(0),
+      {.received_us = kNow, .buckets = &buckets_, .passes_old = true, .passes_large = true},
+      &batch);
+  ASSERT_EQ(shaped.size(), 2U);
+  EXPECT_EQ(shaped[0].time_us, kOld);
+  EXPECT_TRUE(shaped[1].json.contains(R"("cut":true)"));
 }
 
 TEST_F(EventShaperTest, StoresAtTheSecondItCameWhatClaimsAnImpossibleTime) {

@@ -81,9 +81,9 @@ TEST_F(PackedChunkTest, IsRefusedForAKeyThatIsNone) {
 
 TEST_F(PackedChunkTest, IsRefusedForASecondThatItsTenantDoesNotBelieve) {
   const Tenant tenant;
-  EXPECT_TRUE(Check(value_, "", kNow - kDefaultMaxAgeSeconds).ok());
+  EXPECT_TRUE(Check(value_, "", kNow - kLongestMaxAgeSeconds).ok());
   EXPECT_TRUE(Check(value_, "", kNow + tenant.max_ahead_seconds).ok());
-  EXPECT_EQ(Refusal(value_, "", kNow - kDefaultMaxAgeSeconds - 1), StatusCode::kInvalidArgument);
+  EXPECT_EQ(Refusal(value_, "", kNow - kLongestMaxAgeSeconds - 1), StatusCode::kInvalidArgument);
   EXPECT_EQ(Refusal(value_, "", kNow + tenant.max_ahead_seconds + 1), StatusCode::kUnavailable);
 }
 
