@@ -1,3 +1,3 @@
 # feed/hooks: what a hook is, what it has had, and its stored results. Pure.
-carillon_library(feed simdjson::simdjson PkgConfig::curl)
+carillon_library(base_ingest feed simdjson::simdjson PkgConfig::curl)
 carillon_compile_quickly(feed_hooks)

@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 #include <simdjson.h>
 
+#include "base/ingest/json_document.h"
 #include "base/model/epoch_set.h"
 #include "base/text/json_writer.h"
 #include "base/text/split.h"
@@ -115,13 +116,13 @@ StatusOr<Hook> DecodeHook(std::string_view line) {
 StatusOr<std::string> EventsOfAnswer(std::string_view answer) {
   constexpr std::string_view kOrderMark = "\xef\xbb\xbf";
   if (answer.starts_with(kOrderMark)) answer.remove_prefix(kOrderMark.size());
-  simdjson::dom::parser parser;
+  JsonDocument document;
   std::string events;
   for (std::size_t number = 1; !answer.empty(); ++number) {
     std::string_view line = TakeLine(&answer);
     line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
     if (line.empty()) continue;
-    if (parser.parse(line).get_object().error() != simdjson::SUCCESS) {
+    if (!document.Parse(line).ok() || !document.root().IsObject()) {
       return InvalidArgument("line {} of the response is not a JSON object", number);
     }
     events.append(line).push_back('\n');

@@ -1,95 +1,107 @@
 #include "tools/load/event_parser.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
 #include <simdjson.h>
 
-#include "base/check.h"
 #include "base/chunk/chunk_codec.h"
 #include "base/ingest/json_document.h"
 #include "base/model/event_name.h"
+#include "base/text/ascii.h"
 #include "base/time/event_time.h"
-#include "tools/load/long_numbers.h"
-#include "tools/load/stream_buffer.h"
 
 namespace carillon {
 namespace {
 
-using simdjson::dom::element;
-using simdjson::dom::element_type;
+constexpr char kTypePointer[] = "/type";
+constexpr char kSecondOfExport[] = "_second";
 
-constexpr std::size_t kFirstCapacity = 64 << 10;
-
-Status NotJson(simdjson::error_code error, std::string_view text) {
-  if (error == simdjson::DEPTH_ERROR) {
-    return InvalidArgument("the event's JSON is nested deeper than {} levels", kMaxEventDepth);
-  }
-  if (error == simdjson::UTF8_ERROR) {
+Status NotJson(std::string_view text, const Status& why) {
+  if (!simdjson::validate_utf8(text.data(), text.size())) {
     return InvalidArgument(
         "not in UTF-8: convert the file first, as with iconv -f WINDOWS-1252 -t UTF-8 FILE");
   }
-  // simdjson does not say where the error is.
-  const Status located = JsonDocument().Parse(text);
-  return InvalidArgument("no JSON: the record cannot be parsed: {}",
-                         located.ok() ? simdjson::error_message(error) : Message(located));
+  return InvalidArgument("no JSON: the record cannot be parsed: {}", Message(why));
+}
+
+template <typename Number>
+std::optional<Number> NumberIn(JsonValue value) {
+  const std::string_view text = value.raw();
+  Number number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const bool is_whole = error == std::errc() && end == text.data() + text.size();
+  return value.type() == JsonType::kNumber && is_whole ? std::optional(number) : std::nullopt;
 }
 
 // False: `value` is neither a string nor a number.
-bool AppendScalar(const element& value, std::string* out) {
-  std::string_view text;
-  std::int64_t integer = 0;
-  double number = 0;
-  if (value.get_string().get(text) == simdjson::SUCCESS) {
-    out->append(text);
-  } else if (value.get_int64().get(integer) == simdjson::SUCCESS) {
-    out->append(fmt::format_int(integer).c_str());
-  } else if (value.get_double().get(number) == simdjson::SUCCESS) {
-    fmt::format_to(std::back_inserter(*out), "{}", number);
+bool AppendScalar(JsonValue value, std::string* out) {
+  std::string scratch;
+  if (value.IsString() || NumberIn<std::int64_t>(value)) {
+    out->append(value.Text(&scratch));
+  } else if (const auto number = NumberIn<double>(value)) {
+    fmt::format_to(std::back_inserter(*out), "{}", *number);
   } else {
     return false;
   }
   return true;
 }
 
-// A text, or an integer or a bool as text.
-Status NameOf(const element& value, std::string_view pointer, std::string* name) {
-  std::string_view text;
-  std::int64_t integer = 0;
-  bool boolean = false;
-  if (value.get_string().get(text) == simdjson::SUCCESS) {
-    MapToName(text, name);
-  } else if (value.get_int64().get(integer) == simdjson::SUCCESS) {
-    MapToName(fmt::format("{}", integer), name);
-  } else if (value.get_bool().get(boolean) == simdjson::SUCCESS) {
-    *name = boolean ? "true" : "false";
-  } else {
+// As on a node, a null gives the empty name.
+Status NameOf(JsonValue value, std::string_view pointer, std::string* name) {
+  if (value.IsObject() || value.IsArray()) {
     return InvalidArgument(
         "the field {} must be a string, a number, or a boolean to name a type or subtype", pointer);
   }
+  std::string scratch;
+  MapToName(value.Text(&scratch), name);
   return OkStatus();
 }
 
-bool FindExactly(const element& root, std::string_view pointer, element* value) {
-  return root.at_pointer(pointer).get(*value) == simdjson::SUCCESS;
+JsonValue PartOf(JsonValue parent, std::string_view escaped) {
+  if (parent.IsArray()) {
+    std::size_t index = 0;
+    for (const JsonValue item : parent.items()) {
+      if (escaped == fmt::format_int(index++).c_str()) return item;
+    }
+    return {};
+  }
+  if (!escaped.contains('~')) return parent[escaped];
+  return parent[absl::StrReplaceAll(std::string(escaped), {{"~1", "/"}, {"~0", "~"}})];
+}
+
+bool FindExactly(JsonValue root, std::string_view pointer, JsonValue* value) {
+  *value = root;
+  while (pointer.starts_with('/') && value->exists()) {
+    const std::size_t end = std::min(pointer.find('/', 1), pointer.size());
+    *value = PartOf(*value, pointer.substr(1, end - 1));
+    pointer.remove_prefix(end);
+  }
+  return pointer.empty() && value->exists();
 }
 
 // What `pointer` points to, or else a field at the top whose name differs in upper case alone, as
 // in the headers of tables.
-bool Find(const element& root, std::string_view pointer, element* value) {
+bool Find(JsonValue root, std::string_view pointer, JsonValue* value) {
   if (FindExactly(root, pointer, value)) return true;
   const std::string_view name = pointer.substr(std::min<std::size_t>(1, pointer.size()));
-  return name.find_first_of("/~") == name.npos &&
-         root.get_object().at_key_case_insensitive(name).get(*value) == simdjson::SUCCESS;
+  if (name.find_first_of("/~") != name.npos) return false;
+  const auto is_alike = [](char a, char b) { return AsciiLower(a) == AsciiLower(b); };
+  for (const JsonMember member : root.members()) {
+    if (!std::ranges::equal(member.name.Written(), name, is_alike)) continue;
+    *value = member.value;
+    return true;
+  }
+  return false;
 }
 
-void AppendFields(const element& parent, const std::string& path, int levels,
+void AppendFields(JsonValue parent, const std::string& path, int levels,
                   std::vector<FieldText>* all) {
-  simdjson::dom::object fields;
-  if (parent.get_object().get(fields) != simdjson::SUCCESS) return;
-  for (const auto& [key, value] : fields) {
+  for (const auto [key, value] : parent.members()) {
     FieldText field{.pointer = path + '/'};
-    for (const char c : key) {
+    for (const char c : key.Text()) {
       field.pointer += c == '~' ? "~0" : c == '/' ? "~1" : std::string(1, c);
     }
     if (AppendScalar(value, &field.text)) {
@@ -165,37 +177,22 @@ struct EventParser::State {
     if (rules.subtype.has_value()) MapToName(*rules.subtype, &subtype);
   }
 
-  // Room for `size` bytes, with the depth's limit.
-  void Reserve(std::size_t size) {
-    if (parser.capacity() >= size && parser.max_depth() == kMaxEventDepth) return;
-    const std::size_t capacity = std::max(2 * size, kFirstCapacity);
-    CHECK(parser.allocate(capacity, kMaxEventDepth) == simdjson::SUCCESS);
-  }
-
-  StatusOr<element> ParseJson(std::string_view text) {
-    Reserve(text.size());
-    element root;
-    auto error = parser.parse(text.data(), text.size(), false).get(root);
-    if (error != simdjson::SUCCESS) {  // its versions have different codes for this:
-      // Perhaps a number is only too long for 64 bits, which is none of our business.
-      if (!BlankLongNumbers(text, &blanked)) return NotJson(error, text);
-      const std::size_t size = blanked.size();
-      blanked.resize(size + kTextPadding);
-      error = parser.parse(blanked.data(), size, false).get(root);
-    }
-    if (error != simdjson::SUCCESS) return NotJson(error, text);
-    if (root.type() != element_type::OBJECT) {
+  StatusOr<JsonValue> ParseJson(std::string_view text) {
+    if (const Status parsed = document.Parse(text); !parsed.ok()) return NotJson(text, parsed);
+    const JsonValue root = document.root();
+    if (!root.IsObject()) {
       return InvalidArgument("no JSON object: each input record must be an object");
     }
+    RETURN_IF_ERROR(Annotate(CheckEventShape(root, {}), "the event's JSON"));
     return root;
   }
 
   // Sets *value to the field that the result points to; null: the event has no time.
-  const TimeSource* FindTimeSource(const element& root, element* value) {
+  const TimeSource* FindTimeSource(JsonValue root, JsonValue* value) {
     for (const TimeSource& source : time_sources) {
       if (!Find(root, source.pointer, value)) continue;
       const bool has_other = &source != &time_sources.back() && !time_sources.back().is_guess;
-      if (value->is_null() && has_other) continue;
+      if (value->type() == JsonType::kNull && has_other) continue;
       if (!source.is_guess) return &source;
       if (SetTimeText(root, source, *value) && times.IsTime(time_text)) return &source;
     }
@@ -203,33 +200,32 @@ struct EventParser::State {
   }
 
   // False: a part of the time is missing, or is neither a string nor a number.
-  bool SetTimeText(const element& root, const TimeSource& source, const element& value) {
+  bool SetTimeText(JsonValue root, const TimeSource& source, JsonValue value) {
     time_text.clear();
     if (!AppendScalar(value, &time_text)) return false;
     if (source.clock_pointer.empty()) return true;
     // Spreadsheets add midnight to a date.
     if (time_text.ends_with("00:00:00")) time_text.resize(time_text.find_last_of(" T") + 1);
     if (!time_text.ends_with(' ') && !time_text.ends_with('T')) time_text += ' ';
-    element clock;
+    JsonValue clock;
     return Find(root, source.clock_pointer, &clock) && AppendScalar(clock, &time_text);
   }
 
-  Status FindTime(const element& root, EventPlace* place) {
+  Status FindTime(JsonValue root, EventPlace* place) {
     if (rules.time.has_value()) {
       place->epoch = *rules.time;
       return OkStatus();
     }
-    element value;
+    JsonValue value;
     const TimeSource* const source = FindTimeSource(root, &value);
     if (source == nullptr) return InvalidArgument("no field {} for the time", rules.time_pointer);
-    std::int64_t number = 0;
-    const bool is_integer =
-        source->clock_pointer.empty() && value.get_int64().get(number) == simdjson::SUCCESS;
+    const std::optional<std::int64_t> number = NumberIn<std::int64_t>(value);
+    const bool is_integer = source->clock_pointer.empty() && number.has_value();
     if (!is_integer && !SetTimeText(root, *source, value)) {
       return InvalidArgument("the time field {} is neither a string nor a number", source->written);
     }
     const StatusOr<std::int64_t> us =
-        is_integer ? times.ReadInteger(number) : times.Read(time_text);
+        is_integer ? times.ReadInteger(*number) : times.Read(time_text);
     if (!us.ok()) return Annotate(us.status(), source->written);
     place->epoch = Epoch{static_cast<std::uint64_t>(*us / kSecondUs)};
     place->has_local_time = times.was_local();
@@ -247,37 +243,54 @@ struct EventParser::State {
         source.written);
   }
 
-  Status FindType(const element& root) {
+  // Of an event whose type is empty or null. Empty: the user has named a field for it.
+  std::string TypeAsOnNode() const {
+    if (rules.type_pointer != kTypePointer) return {};
+    return rules.default_type.empty() ? "event" : rules.default_type;
+  }
+
+  // A writer's event may have any `timestamp`, so an export also has its second.
+  Status FindTimeOrSecond(JsonValue root, EventPlace* place) {
+    Status found = FindTime(root, place);
+    if (found.ok() || rules.time_pointer != kTimePointer) return found;
+    const auto second = NumberIn<std::uint64_t>(root[kSecondOfExport]);
+    if (!second || *second > kMaxEpoch) return found;
+    *place = {.epoch = Epoch(*second), .type = {}, .subtype = {}};
+    return OkStatus();
+  }
+
+  Status FindType(JsonValue root) {
     if (rules.type.has_value()) return OkStatus();
-    element value;
+    JsonValue value;
     has_exact_names = FindExactly(root, rules.type_pointer, &value);
     if (!has_exact_names && !Find(root, rules.type_pointer, &value)) {
       type = rules.default_type;
+      if (type.empty() && root[kSecondOfExport].exists()) type = TypeAsOnNode();
       if (!type.empty()) return OkStatus();
       return InvalidArgument("no field {} for the type: --type NAME gives all events one",
                              rules.type_pointer);
     }
     RETURN_IF_ERROR(NameOf(value, rules.type_pointer, &type));
+    if (type.empty()) type = TypeAsOnNode();
     if (type.empty()) return InvalidArgument("the type field {} is empty", rules.type_pointer);
     return OkStatus();
   }
 
-  Status FindSubtype(const element& root) {
+  Status FindSubtype(JsonValue root) {
     if (rules.subtype.has_value()) return OkStatus();
     subtype.clear();
-    element value;
+    JsonValue value;
     const bool found = has_exact_names ? FindExactly(root, rules.subtype_pointer, &value)
                                        : Find(root, rules.subtype_pointer, &value);
-    return found && !value.is_null() ? NameOf(value, rules.subtype_pointer, &subtype) : OkStatus();
+    return found ? NameOf(value, rules.subtype_pointer, &subtype) : OkStatus();
   }
 
   FieldRules rules;
   const std::vector<TimeSource> time_sources;
   TimeReader times;
   std::string time_text;
-  std::optional<element> event;  // the last one
-  simdjson::dom::parser parser;
-  std::string blanked;
+  std::optional<JsonValue> event;  // the last one
+  JsonDocument document;
   std::string type;
   std::string subtype;
   bool has_exact_names = true;  // of the last event: its type is not called TYPE, or the like
@@ -292,10 +305,10 @@ StatusOr<EventPlace> EventParser::Parse(std::string_view text) {
   if (text.size() > kMaxEventBytes) {
     return InvalidArgument("the event has {} bytes; the limit is {}", text.size(), kMaxEventBytes);
   }
-  ASSIGN_OR_RETURN(const element root, state_->ParseJson(text));
+  ASSIGN_OR_RETURN(const JsonValue root, state_->ParseJson(text));
   state_->event = root;
   EventPlace place;
-  RETURN_IF_ERROR(state_->FindTime(root, &place));
+  RETURN_IF_ERROR(state_->FindTimeOrSecond(root, &place));
   RETURN_IF_ERROR(state_->FindType(root));
   RETURN_IF_ERROR(state_->FindSubtype(root));
   place.type = state_->type;
@@ -308,7 +321,7 @@ bool EventParser::has_object() const {
 }
 
 std::optional<FieldText> EventParser::TimeField() {
-  element value;
+  JsonValue value;
   const TimeSource* const source = state_->FindTimeSource(*state_->event, &value);
   if (source == nullptr || !state_->SetTimeText(*state_->event, *source, value))
     return std::nullopt;

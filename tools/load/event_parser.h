@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/ingest/native_event.h"
 #include "base/status.h"
 #include "collector/formats/time_reader.h"
 
 // What an event says of its place: its second, type, and subtype.
 namespace carillon {
 
-inline constexpr std::size_t kMaxEventDepth = 64;
 inline constexpr char kTimePointer[] = "/timestamp";
 
 // Where to find them: a constant, or a JSON pointer (RFC 6901) into the event. A name at the top
@@ -66,7 +66,7 @@ class EventParser {
   explicit EventParser(FieldRules rules);
   ~EventParser();
 
-  // Requires: kTextPadding readable bytes behind `text`. The result is valid until the next call.
+  // It accepts the JSON that a node accepts. The result is valid until the next call.
   // INVALID_ARGUMENT: not one JSON object in UTF-8, nested deeper than kMaxEventDepth, or without
   // the fields the rules want; a number of any length is fine.
   StatusOr<EventPlace> Parse(std::string_view text);

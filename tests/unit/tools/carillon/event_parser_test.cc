@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/load/long_numbers.h"
 #include "tools/load/stream_buffer.h"
 
 namespace carillon {
@@ -91,7 +90,6 @@ TEST_F(EventParserTest, TakesANullOrMissingSubtypeAsNone) {
 TEST_F(EventParserTest, NamesTheFieldThatIsMissing) {
   EXPECT_THAT(Parse(R"({"type":"A"})"), HasSubstr("no field /timestamp"));
   EXPECT_THAT(Parse(R"({"timestamp":5})"), HasSubstr("no field /type"));
-  EXPECT_THAT(Parse(R"({"timestamp":5,"type":""})"), HasSubstr("/type is empty"));
   EXPECT_THAT(Parse(R"({"timestamp":null,"type":"A"})"),
               HasSubstr("neither a string nor a number"));
   EXPECT_THAT(Parse(R"({"timestamp":5,"type":[]})"), HasSubstr("/type must be a string"));
@@ -122,7 +120,7 @@ TEST_F(EventParserTest, RefusesWhatIsNestedTooDeep) {
     return R"({"timestamp":5,"type":"A","x":)" + std::string(depth - 1, '[') +
            std::string(depth - 1, ']') + "}";
   };
-  EXPECT_EQ(Parse(nested(kMaxEventDepth - 1)), "5 A ");
+  EXPECT_EQ(Parse(nested(kMaxEventDepth)), "5 A ");
   EXPECT_THAT(Parse(nested(kMaxEventDepth + 1)), HasSubstr("nested deeper"));
 }
 
@@ -137,13 +135,11 @@ TEST_F(EventParserTest, RefusesLongNumbersThatAreNone) {
   EXPECT_THAT(Parse(R"({"timestamp":5,"type":"A","x":1e999.5})"), HasSubstr("no JSON"));
 }
 
-TEST(LongNumbersTest, BlanksOnlyNumbersAndOnlyLongOnes) {
-  std::string out;
-  EXPECT_TRUE(BlankLongNumbers(R"({"12345678901234567890":12345678901234567890,"a":12})", &out));
-  EXPECT_EQ(out, R"({"12345678901234567890":null                ,"a":12})");
-  EXPECT_FALSE(BlankLongNumbers(R"({"a":"1e999","b":17})", &out));
-  EXPECT_FALSE(BlankLongNumbers("\"", &out));
-  EXPECT_FALSE(BlankLongNumbers("\"\\", &out));
+TEST_F(EventParserTest, TakesWhatANodeTakes) {
+  EXPECT_EQ(Parse(R"({"timestamp":5,"type":null})"), "5 event ");
+  EXPECT_EQ(Parse(R"({"timestamp":5,"type":""})"), "5 event ");
+  EXPECT_EQ(Parse(R"({"timestamp":5,"type":1.5,"text":"cut \ud83d"})"), "5 1.5 ");
+  EXPECT_EQ(Parse(R"({"timestamp":"soon","_second":1700000000})"), "1700000000 event ");
 }
 
 TEST(JsonPointerTest, RefusesPointersThatAreNone) {
