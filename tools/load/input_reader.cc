@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/time/clock.h"
+#include "tools/load/input_identities.h"
 #include "tools/load/time_field.h"
 
 namespace carillon {
@@ -60,9 +61,11 @@ StatusOr<std::unique_ptr<InputReader>> InputReader::Open(std::unique_ptr<ByteSou
   const std::int64_t archived = file->file().written;
   InputPlan plan =
       PlanInput(sample, format, choices, archived > kYear1990 ? FileAge{.written = archived} : age);
+  std::string head(sample.text.substr(0, InputIdentities::kHeadBytes));
   if (buffer->view().starts_with(kByteOrderMark)) buffer->Consume(kByteOrderMark.size());
   std::unique_ptr<RecordReader> records = OpenRecords(std::move(buffer), plan);
   std::unique_ptr<InputReader> reader(new InputReader(std::move(records), std::move(plan)));
+  reader->head_ = std::move(head);
   reader->has_own_date_ = archived > kYear1990;
   return reader;
 }

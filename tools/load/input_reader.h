@@ -50,6 +50,7 @@ class InputReader {
   void SetPresent(Epoch now, std::optional<Epoch> time);
 
   const InputPlan& plan() const { return plan_; }
+  const std::string& head() const { return head_; }  // as InputIdentities needs it
   // A sentence for each guess so far that the user should check.
   std::vector<std::string> Warnings() const;
   // How far the file has been read, in its own bytes.
@@ -67,6 +68,7 @@ class InputReader {
   std::optional<EventParser> keyed_parser_;  // nullopt: lines with keys are events like others
   ChunkKey key_;                             // of the last such line
   std::string key_text_;
+  std::string head_;
   std::uint64_t records_read_ = 0;
   bool counts_from_1970_ = false;  // a time has shown that the file has small numbers of seconds
   bool may_have_days_ = false;

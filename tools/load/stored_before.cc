@@ -128,6 +128,13 @@ Status StoredBefore::Pass(std::uint64_t record, const EventPlace& place, std::st
   return Hold(held, record, json);
 }
 
+bool StoredBefore::IsOfInput(const Known& chunk, std::uint64_t record, ByteSpan lines) const {
+  const auto is_of = [&](std::uint64_t source) {
+    return IsChunkNumberOf(chunk.number, {source, record}, lines);
+  };
+  return is_of(source_) || std::ranges::any_of(former_sources_, is_of);
+}
+
 Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, std::string_view json) {
   Held& stream = held->second;
   stream.lines.append(json).push_back('\n');
@@ -136,7 +143,7 @@ Status StoredBefore::Hold(HeldStreams::iterator held, std::uint64_t record, std:
   const std::size_t size = stream.lines.size();
   for (const Known& chunk : stream.chunks) {
     if (chunk.raw_bytes != size) continue;
-    if (!IsChunkNumberOf(chunk.number, {source_, stream.records[0].record}, stream.lines)) continue;
+    if (!IsOfInput(chunk, stream.records[0].record, stream.lines)) continue;
     if (chunk.events != stream.records.size()) {
       const Status restored =
           restore_({held->first.first, stream.type, stream.subtype}, chunk.number, stream.lines);
@@ -203,7 +210,7 @@ StatusOr<bool> StoredBefore::FindOtherForm(const Stream& stream, const Held& hel
     ASSIGN_OR_RETURN(const Bytes lines, read_(place, chunk.number));
     std::deque<std::string> events;
     AppendEventsOf(lines, &events);
-    if (IsChunkNumberOf(chunk.number, {source_, record}, lines)) {
+    if (IsOfInput(chunk, record, lines)) {
       other_forms_[stream] = std::move(events);
       if (!SkipOtherForm(stream, held.JsonAt(0))) continue;
       RETURN_IF_ERROR(Keep(place, chunk));

@@ -14,6 +14,7 @@
 #include "base/model/event_origin.h"
 #include "client/client.h"
 #include "tools/load/event_parser.h"
+#include "tools/load/input_identities.h"
 
 namespace carillon {
 
@@ -52,9 +53,10 @@ class StoredBefore {
   using Read = std::function<StatusOr<Bytes>(const EventPlace&, std::uint64_t number)>;
   using Sink = std::function<Status(const EventOrigin&, const EventPlace&, std::string_view json)>;
 
-  StoredBefore(std::uint64_t source, List list, Read read, Restore restore, Confirm confirm,
+  StoredBefore(InputIdentity input, List list, Read read, Restore restore, Confirm confirm,
                Sink sink)
-      : source_(source),
+      : source_(input.source),
+        former_sources_(std::move(input.former)),
         list_(std::move(list)),
         read_(std::move(read)),
         restore_(std::move(restore)),
@@ -104,6 +106,7 @@ class StoredBefore {
   };
   using HeldStreams = std::map<Stream, Held>;
 
+  bool IsOfInput(const Known& chunk, std::uint64_t record, ByteSpan lines) const;
   Status Look(Epoch epoch);
   void Learn(const SecondsPage& page);
   Status Pass(std::uint64_t record, const EventPlace& place, std::string_view json);
@@ -115,6 +118,7 @@ class StoredBefore {
   Held Take(HeldStreams::iterator held);
 
   const std::uint64_t source_;
+  const std::vector<std::uint64_t> former_sources_;
   const List list_;
   const Read read_;
   const Restore restore_;

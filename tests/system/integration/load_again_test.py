@@ -122,8 +122,9 @@ class LoadAgainTest(support.NodeTest):
             path = f"{self.path}.{name}"
             with open(path, "wb") as file:
                 file.write(packed)
+            node.output("bucket", "create", name)
             for stored_before in (0, 1000):
-                summary = self.load(node, path=path)
+                summary = self.load(node, "--bucket", name, path=path)
                 self.assertEqual((summary["events"], summary["stored_before"], summary["bad"]),
                                  (1000, stored_before, 0), name)
 

@@ -327,11 +327,11 @@ class LoadRun {
       Report(name, decision, &decisions_);
     }
     RETURN_IF_ERROR(reader->plan().refusal);
-    source_ = source_name.empty() ? 0 : Hash64(source_name);
-    repeated_->BeginInput(source_, input.ChangedAt().value_or(Now().value()));
+    identity_ = identities_.Of(source_name, reader->head());
+    repeated_->BeginInput(identity_.source, input.ChangedAt().value_or(Now().value()));
     has_other_forms_ = reader->plan().format == InputFormat::kCsv || reader->plan().log.has_value();
     // The lists have what was loaded of it a moment ago.
-    if (source_ != 0 && !sources_.insert(source_).second) {
+    if (identity_.source != 0 && !sources_.insert(identity_.source).second) {
       RETURN_IF_ERROR(writer_status_ = FinishWrites());
     }
     if (rejects_ == nullptr || options_.reject.empty()) {
@@ -371,7 +371,7 @@ class LoadRun {
     const EventPlace& place = event.place;
     cell_.first = place.dc.empty() ? std::string_view(options_.dc) : place.dc;
     cell_.second = place.cell.empty() ? std::string_view(options_.cell) : place.cell;
-    if (source_ != 0) {
+    if (identity_.source != 0) {
       writer_->NoteRead(cell_.first, place.epoch);
       return BeforeOf(cell_).Add(event.record, place, event.text);
     }
@@ -411,7 +411,7 @@ class LoadRun {
       ASSIGN_OR_RETURN(SecondWriter* const writer, writer_->Of(cell, place.epoch));
       return writer->AddFrom(origin, place.epoch, place.type, place.subtype, json);
     };
-    return {source_, list, has_other_forms_ ? read : nullptr, restore, confirm, store};
+    return {identity_, list, has_other_forms_ ? read : nullptr, restore, confirm, store};
   }
 
   // Two loads of one file at once would both store what neither finds in the lists. An input stays
@@ -539,7 +539,8 @@ class LoadRun {
   DcAndCell cell_;                             // of the last event
   std::map<DcAndCell, StoredBefore> befores_;  // of the current input
   HeldSeconds held_{&befores_};
-  std::uint64_t source_ = 0;         // of the current file; 0: it cannot be recognized
+  InputIdentities identities_{MachineName()};
+  InputIdentity identity_;           // of the current file
   bool has_other_forms_ = false;     // of the current file: see stored_form.h
   std::set<std::uint64_t> sources_;  // that were begun
   std::vector<LoadInput*> locked_;

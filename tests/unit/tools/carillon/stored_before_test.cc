@@ -35,7 +35,7 @@ class StoredBeforeTest : public ::testing::Test {
     std::map<std::pair<std::uint64_t, std::string>, std::vector<std::pair<EventOrigin, Bytes>>>
         open;
     StoredBefore before(
-        kSource, [this](EpochRange range) { return List(range); }, /*read=*/nullptr,
+        {.source = kSource}, [this](EpochRange range) { return List(range); }, /*read=*/nullptr,
         [&](const EventPlace& /*place*/, std::uint64_t number, ByteSpan lines) {
           restored += Restore(number, lines);
           return OkStatus();
