@@ -7,13 +7,11 @@
 #include "server/catalog/take_batches.h"
 #include "server/http/message_json.h"
 #include "server/http/problem_json.h"
-#include "server/http/query_string.h"
 
 namespace carillon {
 namespace {
 
 StatusOr<v1::TakeBatchesRequest> ParseTake(const HttpRequest& http) {
-  RETURN_IF_ERROR(QueryString::Parse(http.query, {}).status());
   RETURN_IF_ERROR(CheckName("name", http.parameter));
   v1::TakeBatchesRequest request;
   if (!http.body.empty()) {

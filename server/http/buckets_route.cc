@@ -51,8 +51,6 @@ std::string CallerMembers(const AccessGate& gate, const Caller& caller, const Cl
 }  // namespace
 
 void HandleListBuckets(const RouteContext& context, HttpRequest request, Reply reply) {
-  const auto query = QueryString::Parse(request.query, {});
-  if (!query.ok()) return reply(Problem(query.status()));
   std::string out = R"({"buckets":[)";
   const SharedState shared = context.core->node()->state();
   const ClusterState& state = *shared;
@@ -66,8 +64,6 @@ void HandleListBuckets(const RouteContext& context, HttpRequest request, Reply r
 }
 
 void HandleGetBucket(const RouteContext& context, HttpRequest request, Reply reply) {
-  const auto query = QueryString::Parse(request.query, {});
-  if (!query.ok()) return reply(Problem(query.status()));
   const SharedState shared = context.core->node()->state();
   const ClusterState& state = *shared;
   const BucketProperties* bucket = state.FindBucket(request.parameter);
@@ -76,8 +72,6 @@ void HandleGetBucket(const RouteContext& context, HttpRequest request, Reply rep
 }
 
 void HandlePutBucket(const RouteContext& context, HttpRequest request, Reply reply) {
-  const auto query = QueryString::Parse(request.query, {});
-  if (!query.ok()) return reply(Problem(query.status()));
   if (const Status name = CheckName("bucket", request.parameter); !name.ok()) {
     return reply(Problem(name));
   }

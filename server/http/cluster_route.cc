@@ -2,7 +2,6 @@
 
 #include "base/text/json_writer.h"
 #include "server/http/problem_json.h"
-#include "server/http/query_string.h"
 #include "server/http/route_admin.h"
 #include "server/members/member_reports.h"
 
@@ -111,8 +110,6 @@ std::string ClusterJson(const ClusterView& view, const std::map<NodeId, std::str
 }
 
 void HandleCluster(const RouteContext& context, HttpRequest request, Reply reply) {
-  const auto query = QueryString::Parse(request.query, {});
-  if (!query.ok()) return reply(Problem(query.status()));
   ClusterView view = AdminOf(context, request).View();
   if (context.members == nullptr) return reply(TextResponse(kJsonType, ClusterJson(view)));
   if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();

@@ -5,7 +5,6 @@
 #include "base/text/json_writer.h"
 #include "server/access/request_trace.h"
 #include "server/http/problem_json.h"
-#include "server/http/query_string.h"
 #include "server/members/member_reports.h"
 #include "server/query/counts/count_keeper.h"
 
@@ -16,7 +15,6 @@ using Reports = MemberReports::Reports;
 
 // What a route does before it asks all members.
 Status PrepareToAsk(const RouteContext& context, const HttpRequest& request) {
-  RETURN_IF_ERROR(QueryString::Parse(request.query, {}).status());
   if (context.members == nullptr)
     return Unimplemented("this node cannot ask the other nodes for their status");
   if (request.visit.trace != nullptr) request.visit.trace->SetOpenEnded();
@@ -77,8 +75,6 @@ void HandleRingTransfers(const RouteContext& context, HttpRequest request, Reply
 }
 
 void HandleSizes(const RouteContext& context, HttpRequest request, Reply reply) {
-  const auto query = QueryString::Parse(request.query, {});
-  if (!query.ok()) return reply(Problem(query.status()));
   if (context.queries == nullptr) {
     return reply(Problem(Unimplemented("sizes are not available on this node")));
   }

@@ -79,8 +79,6 @@ StatusOr<std::string> ParseCommitOrder(ByteSpan body) {
 }
 
 void HandleRing(const RouteContext& context, HttpRequest request, Reply reply) {
-  const auto query = QueryString::Parse(request.query, {});
-  if (!query.ok()) return reply(Problem(query.status()));
   const ClusterView view = AdminOf(context, request).View();
   const auto answer = [view, reply = std::move(reply)](const ClusterProblems& problems) {
     reply(TextResponse(kJsonType, StatusJson({.view = view, .problems = problems})));

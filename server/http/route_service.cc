@@ -7,6 +7,7 @@
 #include "base/reason.h"
 #include "net/http/http_connection.h"
 #include "server/http/problem_json.h"
+#include "server/http/query_string.h"
 #include "server/http/web_route.h"
 
 namespace carillon {
@@ -180,9 +181,12 @@ void RouteService::Receive(HttpExchange* received) {
     exchange->gone = std::move(gone);
     exchange->needs_client = true;
   };
-  exchange->match.route->handler(
-      context_, std::move(request),
-      Watched(context_.core->gate(), std::move(exchange->visit), ReplyTo(*exchange)));
+  const HttpRoute& route = *exchange->match.route;
+  Reply reply = Watched(context_.core->gate(), std::move(exchange->visit), ReplyTo(*exchange));
+  const Status known =
+      route.reads_query ? OkStatus() : QueryString::Parse(request.query, {}).status();
+  if (!known.ok()) return reply(Problem(known));
+  route.handler(context_, std::move(request), std::move(reply));
 }
 
 Reply RouteService::ReplyTo(const HttpExchange& exchange) {

@@ -49,6 +49,25 @@ std::string_view WithoutOrigin(std::string_view target) {
   return target;
 }
 
+// Browsers, probes, and scrapers add parameters of their own to the paths outside the API.
+bool ReadsQuery(const HttpRoute& route) {
+  constexpr std::string_view kWithParameters[] = {
+      "events",    "post_events",   "put_second",  "delete_writer", "seconds",
+      "hours",     "changes",       "manifest",    "commit",        "get_chunk",
+      "put_chunk", "delete_bucket", "ring_history"};
+  return !route.path.starts_with("/v1/") || std::ranges::contains(kWithParameters, route.name);
+}
+
+std::vector<HttpRoute> WithOtherRoutes(std::vector<HttpRoute> routes) {
+  routes.append_range(WebRoutes());
+  for (HttpRoute& route : routes) route.reads_query = ReadsQuery(route);
+  for (HttpRoute& route : CatalogRoutes()) {
+    route.reads_query = route.name != "anomalies";
+    routes.push_back(route);
+  }
+  return routes;
+}
+
 HttpResponse MethodNotAllowed(const std::vector<std::string_view>& allowed,
                               std::string_view method) {
   const std::string list = fmt::format("{}", fmt::join(allowed, ", "));
@@ -150,11 +169,7 @@ std::vector<HttpRoute> NodeRoutes() {
       {"GET", "/readyz", "readyz", 0, HandleReady},
       {"GET", "/healthz", "healthz", 0, HandleReady},
   };
-  const std::vector<HttpRoute> catalog = CatalogRoutes();
-  routes.insert(routes.end(), catalog.begin(), catalog.end());
-  const std::vector<HttpRoute> files = WebRoutes();
-  routes.insert(routes.end(), files.begin(), files.end());
-  return routes;
+  return WithOtherRoutes(std::move(routes));
 }
 
 }  // namespace carillon

@@ -59,6 +59,9 @@ struct HttpRoute {
   RouteObject about = RouteObject::kBucketOfQuery;
   std::string_view action = {};     // what follows the parameter in the path: "/replay"
   bool has_long_parameter = false;  // the parameter may have several segments
+  // Its handler decides about the query string. Any other route refuses one, so that a parameter
+  // such as `dry_run` is never ignored.
+  bool reads_query = false;
 };
 
 struct RouteMatch {

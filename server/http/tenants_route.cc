@@ -5,7 +5,6 @@
 #include "base/text/json_writer.h"
 #include "ring/report/write_key_json.h"
 #include "server/http/problem_json.h"
-#include "server/http/query_string.h"
 
 namespace carillon {
 namespace {
@@ -49,9 +48,7 @@ std::string TenantsJson(const TenantSection& section, std::uint64_t now_seconds)
   return json.EndArray().Take() + "\n";
 }
 
-void HandleTenants(const RouteContext& context, HttpRequest request, Reply reply) {
-  const auto query = QueryString::Parse(request.query, {});
-  if (!query.ok()) return reply(Problem(query.status()));
+void HandleTenants(const RouteContext& context, HttpRequest /*request*/, Reply reply) {
   const SharedState state = context.core->node()->state();
   reply(
       TextResponse(kJsonType, TenantsJson(state->tenants, WallSeconds(context.clock->WallNow()))));

@@ -62,7 +62,12 @@ class OpenApiTest(support.NodeTest):
                 if parameter["in"] == "query" and parameter["name"] not in ("follow", "complete"):
                     answer = self.call(name, **{parameter["name"]: "1"})
                     self.assertNotIn(b"unknown parameter", answer.body, (name, parameter["name"]))
-        self.assertIn(b"unknown parameter", self.call("getEvents", other="1").body)
+
+    def test_every_route_of_the_api_refuses_an_unknown_parameter(self):
+        for name, operation in OPERATIONS.items():
+            if any(str(part).startswith("/v1/") for part in operation[:2]):
+                answer = self.call(name, dry_run="1")
+                self.assertIn(b"unknown parameter", answer.body, name)
 
     def test_responses_have_the_described_form(self):
         now = int(time.time())
