@@ -9,12 +9,16 @@
 #include <fmt/ranges.h>
 
 #include "base/process/resource_limits.h"
+#include "base/text/ascii.h"
+#include "base/text/split.h"
 #include "base/text/units.h"
 #include "client/sql.h"
 #include "feed/services/exports/parquet_rows.h"
 #include "feed/services/history/backup_query.h"
 #include "query/events/field_survey.h"
 #include "query/parser/sql.h"
+#include "query/parser/sql_tokens.h"
+#include "query/plan/type_table.h"
 #include "query/result/render.h"
 #include "tools/carillon/output/progress.h"
 #include "tools/carillon/output/table.h"
@@ -333,14 +337,35 @@ Outcome RunSqlPrompt(Session* session, SqlOptions options) {
   return ExitCode::kDone;
 }
 
-Outcome RunSqlCommand(Session* session, SqlOptions options) {
+// FROM chooses the bucket, and a type there is one of the bucket `events`.
+Status CheckReadsBucket(const std::string& query, const std::string& bucket) {
+  const auto names_bucket = [&](const sql::SqlToken& token) {
+    const std::string_view text =
+        std::string_view(query).substr(token.begin, token.end - token.begin);
+    return !token.is_free_text &&
+           std::ranges::equal(TrimAny(text, "\""), bucket, {}, AsciiLower, AsciiLower);
+  };
+  const std::vector<sql::SqlToken> tokens = sql::TokensOf(query);
+  if (bucket == sql::kBucketOfEvents || tokens.empty() ||
+      std::ranges::any_of(tokens, names_bucket)) {
+    return OkStatus();
+  }
+  return InvalidArgument(
+      "the query does not read --bucket {0}: write FROM \"{0}\" WHERE type = '...', or leave the "
+      "option out",
+      bucket);
+}
+
+Outcome RunSqlCommand(Session* session, SqlOptions options, bool has_bucket) {
   if (options.as == "parquet" && (IsTerminal(1) || (options.sql.empty() && IsTerminal(0)))) {
     return UsageError(InvalidArgument("Parquet is a binary file of one query: use SQL > FILE"));
   }
   if (options.sql.empty() && IsTerminal(0)) return RunSqlPrompt(session, std::move(options));
   if (options.sql.empty()) options.sql.assign(std::istreambuf_iterator<char>(std::cin), {});
   if (options.sql.empty()) return UsageError(InvalidArgument("SQL is required"));
-  return RunSql(session, options);
+  const Status reads =
+      has_bucket ? CheckReadsBucket(options.sql, session->options.bucket) : OkStatus();
+  return reads.ok() ? RunSql(session, options) : UsageError(reads);
 }
 
 }  // namespace
@@ -358,7 +383,8 @@ void AddSql(CommandParser* parser, Session* session) {
   verb.Flag("--all", &options->all, "read the whole bucket if the query has no start time");
   verb.Flag("--partial", &options->partial,
             "if too many nodes are down, return a result that may be incomplete");
-  verb.OnRun([=] { return OutcomeOfRead(RunSqlCommand(session, *options)); });
+  verb.OnRun(
+      [=] { return OutcomeOfRead(RunSqlCommand(session, *options, parser->IsGiven("--bucket"))); });
 }
 
 }  // namespace carillon
