@@ -52,8 +52,9 @@ class FollowersTest(support.NodeTest):
         return numbers
 
     def seal_now(self, *writers):
+        second = int(self.time.now()) - 1 - self.first  # or the last writer's is never complete
         for writer in writers:
-            self.put(writer, int(self.time.now()) - 1 - self.first)
+            self.put(writer, second)
 
     def await_all(self, some=None, wanted=None):
         for one in self.followers if some is None else some:
